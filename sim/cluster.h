@@ -119,6 +119,7 @@ struct cluster_options {
     uint32_t replica_count;
     uint32_t partition_count;
     uint32_t deadline_ms;
+    enum ordering ordering;
     uint32_t max_requests; /* of a shard */
     uint64_t buffer_bytes;
     uint32_t exchange_period_ms;

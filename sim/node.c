@@ -456,6 +456,7 @@ static struct budget budget_of(struct node *node) {
 static void shard_launch(struct node *node, struct sim_shard *shard, const struct shard_options *options) {
     const struct front_options front = {.notify_flags = node->cluster->options.notify_flags,
                                         .answers_for_cluster = true,
+                                        .ordering = options->ordering,
                                         .slow_us = 10000,
                                         .slow_most = 16,
                                         .max_pipelined = 64};
@@ -524,6 +525,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .script_slice_us = cluster->options.long_write_elements < 64 ? 15 : 0,
         .scan_records = cluster->options.scan_records,
         .deadline_ms = cluster->options.deadline_ms,
+        .ordering = cluster->options.ordering,
         .budget = budget_of(node),
         .max_requests = cluster->options.max_requests,
         .background_latency_ms = 50,

@@ -264,6 +264,16 @@ static void send_calls(struct connection_state *connection) {
     buffer_release(&text);
 }
 
+/* With `ordering bulk`, the commands of a bulk load may overlap, so a pipeline has no write twice in a row. */
+static void draw_call(struct connection_state *connection, uint32_t at) {
+    struct serial_run *serial = connection->serial;
+    struct serial_request *request = &connection->requests[at];
+    const bool is_bulk = serial->run->cluster_options.ordering == ORDERING_BULK && at > connection->answered;
+    do {
+        request_draw(&serial->source, request, &serial->history.calls[connection->index][at]);
+    } while (is_bulk && request_repeats_write(request, request - 1));
+}
+
 static void on_thought(struct world *world, struct world_event *event) {
     struct connection_state *connection = CONTAINER_OF(event, struct connection_state, next);
     struct serial_run *serial = connection->serial;
@@ -271,7 +281,7 @@ static void on_thought(struct world *world, struct world_event *event) {
     (void)world;
     for (uint64_t left = rng_between(&serial->run->rng, 1, uses(serial, SERIAL_PIPELINES) ? PIPELINE_MAX : 1); left > 0;
          left--, ++*count) {
-        request_draw(&serial->source, &connection->requests[*count], &serial->history.calls[connection->index][*count]);
+        draw_call(connection, *count);
     }
     connection->sends_left--;
     send_calls(connection);
@@ -391,6 +401,7 @@ static void configure(struct feature_run *run, void *state) {
         run->cluster_options.shard_count = (uint32_t)rng_between(&run->rng, 1, SIM_SHARDS_MOST);
     }
     run->cluster_options.deadline_ms = 1000; /* the default */
+    run->cluster_options.ordering = rng_chance(&run->rng, HALF) ? ORDERING_STRICT : ORDERING_BULK;
     serial->run = run;
     serial->source = (struct request_source){.rng = &run->rng, .workloads = run->options->serial_workloads};
     serial->next_phase.happen = on_next_phase;

@@ -24,6 +24,10 @@
     X(EXPIRY_OVERWRITTEN, "expiry-overwritten", "a write over an expired key hides its expiry")                        \
     X(EXPIRY_OVERFLOW_LOST, "expiry-overflow-lost", "a full expiry queue forgets that it has dropped keys")            \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
+    X(READ_PASSES_COMMIT, "read-passes-commit", "a read does not wait for a transaction that has locked its key")      \
+    X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
+    X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
+    X(MESSAGES_UNSEQUENCED, "messages-unsequenced", "each node sends its messages to the others itself")               \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \

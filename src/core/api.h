@@ -21,6 +21,7 @@
 #include "ring/ring.h"
 #include "wire/event_message.h"
 #include "wire/operation.h"
+#include "wire/publish_message.h"
 #include "wire/script_message.h"
 #include "wire/table_id.h"
 #include "wire/tracking_message.h"
@@ -134,14 +135,16 @@ struct program {
 void core_add_program(struct shard *shard, const struct program *program);
 
 /* Locks the operation's key, and applies the operation to the transaction's copy. The result is valid until the next
- * execution_begin_command(). Once the run has ended, it is a refusal that nobody will see. */
+ * execution_begin_command(). Once the run has ended, it is a refusal that nobody will see. An OPERATION_PUBLISH only
+ * counts the subscribers, and its messages are published if the transaction commits. */
 struct result execution_apply(struct execution *execution, const struct operation *operation);
 /* Has the keys locked together with the next one that the run waits for. */
 void execution_expect(struct execution *execution, const struct view *keys, size_t count);
 /* Locks the watched keys, and returns false if one has changed. */
 bool execution_watches_hold(struct execution *execution);
-/* The message is published if the transaction commits. */
-void execution_publish(struct execution *execution, bool is_sharded, struct view channel, struct view payload);
+/* Marks a point at which clients that are blocked on its keys would be served, if the program were not one transaction.
+ * The run is refused with REASON_LIMIT if it then takes away what they would have got. */
+void execution_serve_blocked(struct execution *execution);
 /* Lets a write by a recipe that is too large for one step become a transfer. It must be the run's only large write. */
 void execution_allow_transfer(struct execution *execution);
 /* If the run has read anything, a tracking client's cached reply also depends on the keys that the message names. */
@@ -186,7 +189,8 @@ struct core_listener {
     void (*on_users_revoked)(void *self);
     /* Records of keyspace events, and the flags of the channels on which they are published. */
     void (*on_key_events)(void *self, struct view records, uint32_t channels);
-    void (*on_published)(void *self, bool is_sharded, struct view channel, struct view payload);
+    /* Delivers a message, unless `only_counts`. Returns its number of subscribers here. */
+    uint32_t (*on_published)(void *self, const struct message_publish *message, bool only_counts);
     void (*on_note)(void *self, uint32_t from_shard, struct view note);
     /* Appends the answer to one of wire/thread_question.h, or returns false if the question is not for it. */
     bool (*on_question)(void *self, struct view question, struct buffer *answer);
@@ -194,8 +198,6 @@ struct core_listener {
 
 /* The listener is told the present version of every table before this returns. */
 void core_add_listener(struct shard *shard, const struct core_listener *listener);
-/* Sends the message to the listeners of all other shards and nodes. */
-void core_publish(struct shard *shard, bool is_sharded, struct view channel, struct view payload);
 /* Sends the note to the listeners of another shard of this node. */
 void core_send_note(struct shard *shard, uint32_t to_shard, struct view note);
 

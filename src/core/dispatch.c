@@ -8,6 +8,7 @@
 #include "admin/operator.h"
 #include "members/table_changes.h"
 #include "queries/census.h"
+#include "queries/publish.h"
 #include "queries/remote_copies.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
@@ -40,6 +41,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_TABLE] = table_changes_begin,
     [OPERATION_WAIT] = remote_copies_await,
     [OPERATION_LIST] = census_asked,
+    [OPERATION_PUBLISH] = publish_begin,
     [OPERATION_THREAD] = ask_listeners,
 };
 

@@ -1,5 +1,6 @@
 /* Which module takes each kind of message. */
 #include "coordinator/coordinator.h"
+#include "coordinator/commit_waits.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/read_batch.h"
@@ -103,9 +104,11 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_TABLE] = {.of_several = cluster_tables_receive},
     [MESSAGE_TABLE_PROGRESS] = {.of_several = cluster_tables_receive},
     [MESSAGE_OF_TABLE] = {.of_several = cluster_tables_receive},
-    [MESSAGE_PUBLISH] = {.of_several = publish_receive},
-    [MESSAGE_PUBLISHED] = {.of_several = publish_receive},
-    [MESSAGE_SHOWN] = {.of_several = publish_receive},
+    [MESSAGE_PUBLISH] = {.of_one = publish_on_unordered},
+    [MESSAGE_TO_SEQUENCE] = {.of_one = publish_on_sequencing},
+    [MESSAGE_PUBLICATION] = {.of_one = publish_on_publication},
+    [MESSAGE_SUBSCRIBERS] = {.of_one = publish_on_subscribers},
+    [MESSAGE_SHOWN] = {.of_one = publish_on_note},
     [MESSAGE_BOUND] = {.of_several = witness_receive},
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
     [MESSAGE_HANDED_OVER] = {.of_one = coordinator_on_handed_over},
@@ -125,9 +128,9 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},
-    [MESSAGE_READ] = {.of_one = replica_on_read},
+    [MESSAGE_READ] = {.of_one = commit_waits_on_read},
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
-    [MESSAGE_COMPARE] = {.of_one = replica_on_compare},
+    [MESSAGE_COMPARE] = {.of_one = commit_waits_on_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
     [MESSAGE_OPERATION] = {.of_one = router_on_operation},
     [MESSAGE_RESULT] = {.of_one = router_on_result},

@@ -2,6 +2,8 @@
 
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
+#include "queues/woken_clients.h"
+#include "replica/change_times.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -87,6 +89,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     read_batches_peer_lost(shard);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
+    publish_peer_lost(shard, member);
     redo_log_peer_lost(shard, member);
     redos_tick(shard);
     entry_node_update(shard);
@@ -164,6 +167,7 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(due);
     ALLOCATE(horizons);
     ALLOCATE(absences);
+    ALLOCATE(change_times);
     ALLOCATE(cache_index);
     ALLOCATE(eviction);
     ALLOCATE(informed);
@@ -189,6 +193,7 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(coordinator);
     ALLOCATE(waits);
     ALLOCATE(held_replies);
+    ALLOCATE(woken_clients);
     ALLOCATE(item_leases);
     ALLOCATE(runners);
     ALLOCATE(atomic_batches);
@@ -331,6 +336,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     moves_init(shard);
     farewell_init(shard);
     listing_init(shard);
+    publish_init(shard);
     detection_init(shard);
     label_init(shard);
     fence_init(shard);
@@ -390,6 +396,7 @@ void shard_free(struct shard *shard) {
     exchange_release(shard);
     filling_release(shard);
     listing_release(shard);
+    publish_release(shard);
     reaper_release(shard);
     flush_release(shard);
     council_release(shard);

@@ -1,5 +1,6 @@
 #include "front/backlog.h"
 
+#include "front/runs.h"
 #include "front/state.h"
 
 enum {
@@ -46,7 +47,7 @@ static void count(struct front *front, struct session *session, size_t bytes) {
 static size_t session_bytes(const struct session *session) {
     const struct batch *batch = session->batch;
     size_t queued = batch != NULL ? buffer_size(&batch->commands) + buffer_size(&batch->segment.replies) : 0;
-    return session_unread(session) + buffer_size(&session->input) + queued;
+    return session_unread(session) + buffer_size(&session->input) + queued + buffer_size(&session->order.run.replies);
 }
 
 void backlog_count(struct front *front, struct session *session) {
@@ -59,7 +60,7 @@ void backlog_settle(struct front *front, struct session *session) {
     size_t input = buffer_size(&session->input);
     reservations_settle(front, session);
     bool waits_for_reader = session->has_more && session->in_flight == 0 && !backlog_allows(front, session, input);
-    size_t most = waits_for_reader && !is_scarce(front) ? INPUT_KEPT_BYTES : SCARCE_BYTES;
+    size_t most = is_scarce(front) ? SCARCE_BYTES : waits_for_reader ? INPUT_KEPT_BYTES : RUN_BYTES_MAX;
     backlog->takes_input = session->has_more && input < most;
     backlog->is_stuck = (waits_for_reader && !backlog->takes_input) || unread > LIMIT_OUTPUT_BYTES;
     front->backlogs.has_stuck |= backlog->is_stuck;

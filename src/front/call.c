@@ -4,6 +4,7 @@
 #include "front/guard.h"
 #include "front/joint.h"
 #include "front/monitors.h"
+#include "front/ordering.h"
 #include "front/reports.h"
 #include "front/scripted.h"
 #include "front/secrets.h"
@@ -389,8 +390,8 @@ static bool may_run_beside_monitoring(struct call *call) {
     return false;
 }
 
-/* A session that redirects is served what this node owns, and whatever no owner in reach could serve. */
-static bool is_moved(struct call *call) {
+/* A session that redirects is served what this node owns, and whatever no reachable replica could serve. */
+bool call_finds_redirect(const struct call *call) {
     struct front *front = call->front;
     struct buffer *text = &front->encoding;
     if (!call->session->redirects) {
@@ -401,7 +402,6 @@ static bool is_moved(struct call *call) {
         buffer_clear(text);
         buffer_append_view(text, VIEW("MOVED "));
         if (front->port.moved(front->port.self, call->arguments[key], front->options.moved_port_offset, text)) {
-            call_error(call, buffer_view(text));
             return true;
         }
         if (command_sorts(call->command)) {
@@ -409,24 +409,6 @@ static bool is_moved(struct call *call) {
         }
     }
     return false;
-}
-
-/* A push can complete another client's BLMOVE, which changes a second list. A pipelined command that might look at that
- * list therefore waits for the push. Commands on the pushed key are already ordered, and further pushes do not wait. */
-static bool must_wait_for_push(struct call *call) {
-    const struct command *command = call->command;
-    struct session *session = call->session;
-    bool is_on_list = command->group == GROUP_LIST;
-    session->pushed_hash = session->in_flight == 0 ? 0 : session->pushed_hash;
-    if (is_on_list && (command->keys.flags & KEY_INSERT) != 0) {
-        session->pushed_hash = hash64(call->arguments[1], 0);
-        return false;
-    }
-    if (session->pushed_hash == 0 || command->keys.first != 1) {
-        return false;
-    }
-    bool may_see_list = is_on_list || (command->group == GROUP_GENERIC && (command->flags & COMMAND_READONLY) != 0);
-    return may_see_list && hash64(call->arguments[1], 0) != session->pushed_hash && call_must_wait_alone(call);
 }
 
 /* The command sees its keys under the names by which they are stored. */
@@ -440,8 +422,8 @@ static void enter_database(struct call *call) {
     call->arguments = arguments;
 }
 
-/* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. PUBLISH may write
- * messages for its own session, which are no part of its reply. */
+/* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. PUBLISH may
+ * deliver messages to its own session, which are no part of its reply. */
 static void run_handler(struct call *call) {
     if (call->command->keys.first != 0 || call->command->group == GROUP_TRANSACTIONS ||
         call->command->group == GROUP_PUBSUB) {
@@ -475,7 +457,8 @@ static void call_dispatch(struct call *call) {
         batch_abort(call);
         return;
     }
-    if (is_moved(call)) {
+    if (call_finds_redirect(call)) {
+        call_error(call, buffer_view(&call->front->encoding));
         batch_abort(call);
         return;
     }
@@ -491,7 +474,8 @@ static void call_dispatch(struct call *call) {
         batch_queue(call);
         return;
     }
-    if (is_useless_read(call) || must_wait_for_push(call) || !reservations_admit(call)) {
+    if (is_useless_read(call) || (!call->session->is_on_copies && !ordering_admits(call)) ||
+        !reservations_admit(call)) {
         return;
     }
     call->did_run = true;
@@ -551,6 +535,7 @@ bool call_run(struct front *front, struct session *session, const struct view *a
     front->statistics.commands += counted;
     latency_begin(front, arguments, count);
     call_dispatch(&call);
+    session->order.read = READ_UNORDERED;
     reservations_revoke(front, session);
     if (call.has_to_wait) {
         front->statistics.commands -= counted;

@@ -32,6 +32,9 @@ void call_replay(struct front *front, struct session *session, const struct view
 /* The error of a command that was too large to be kept: in its place among the replies, and in a batch. */
 void call_refuse_unread(struct front *front, struct session *session, struct view problem, const struct turn *turn);
 
+/* Whether the client should ask another node. The MOVED error is then in the front's encoding buffer. */
+bool call_finds_redirect(const struct call *call);
+
 /* ---- replies at once ---- */
 
 /* `text` begins with its code: "ERR syntax error". */

@@ -248,6 +248,8 @@ void figures_list_stats(const struct figures *figures, const struct figure_list 
     figure_count(list, VIEW("acl_access_denied_cmd"), statistics->denied_commands);
     figure_count(list, VIEW("acl_access_denied_key"), statistics->denied_keys);
     figure_count(list, VIEW("acl_access_denied_channel"), statistics->denied_channels);
+    figure_count(list, VIEW("gramme_pipeline_runs"), statistics->runs);
+    figure_count(list, VIEW("gramme_repeated_reads"), statistics->rereads);
     figure_count(list, VIEW("gramme_transactions_unisolated"), statistics->unisolated_reads);
     figure_count(list, VIEW("expired_keys"), figures->keys.expired);
     figure_count(list, VIEW("evicted_keys"), figures->keys.evicted);

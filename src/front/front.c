@@ -39,6 +39,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     buffer_init(&front->scratch);
     buffer_init(&front->encoding);
     buffer_init(&front->ids);
+    resp_parser_init(&front->lookahead);
     buffer_init(&front->line);
     buffer_init(&front->report.entries);
     front_users_init(front);
@@ -75,6 +76,7 @@ void front_free(struct front *front) {
     buffer_release(&front->scratch);
     buffer_release(&front->encoding);
     buffer_release(&front->ids);
+    resp_parser_release(&front->lookahead);
     buffer_release(&front->line);
     buffer_release(&front->sentinel.asked_names);
     buffer_release(&front->report.entries);

@@ -2,10 +2,9 @@
  * single keys, their results become replies in the order of the commands. Knows nothing of rings or replicas:
  * operations leave through `front_port`, results come back by token, possibly before submit() returns.
  *
- * A session runs its commands concurrently (pipelining) and answers in order. Two of its operations on the same key are
- * under way together only if both are reads, or both plain SETs, whose order the router keeps (router.h): or a GET
- * could be told the value of a SET that the client sent after it. The others stand in line for their key, and the
- * session goes on with what comes behind them. */
+ * A session answers its commands in order, and they take effect in order too (ordering.h). Where they overlap, two
+ * operations on the same key are under way together only if both are reads, or both plain SETs, whose order the router
+ * keeps. The others stand in line for their key, and the session goes on with what comes behind them. */
 #ifndef GRAMME_FRONT_FRONT_H
 #define GRAMME_FRONT_FRONT_H
 
@@ -81,8 +80,6 @@ struct front_port {
     uint8_t (*least_write_quorum)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
-    /* PUBLISH: to all other shards and nodes; this front has served its own subscribers. May be NULL. */
-    void (*publish)(void *self, bool is_sharded, struct view channel, struct view payload);
     /* MONITOR: a line for another thread of the node (front_shown()). An empty one says that this has no monitors. */
     void (*show)(void *self, uint32_t thread, struct view line);
     /* SCRIPT KILL: stops this thread's long scripts, and returns whether there were any. NULL: it runs none. */
@@ -168,7 +165,7 @@ struct front_call {
  * returns. Returns REASON_LIMIT if the command has failed because of a limit, and otherwise REASON_NONE. */
 enum reason front_call(struct front *front, struct session *session, const struct front_call *called,
                        struct arena *arena, struct buffer *reply);
-/* Lets a front for such commands answer INFO, CLUSTER and PUBLISH as `of_clients` does. */
+/* Lets a front for such commands answer INFO and CLUSTER as `of_clients` does. */
 void front_describe_node_as(struct front *front, const struct front *of_clients);
 /* The report of one run of a script or batch (wire/script_report.h), in a front for such commands. */
 void front_report_begin(struct front *front, enum script_reporting reporting);
@@ -244,6 +241,7 @@ struct front_statistics {
     uint64_t commands, errors, connections_total, connections_now, keyspace_hits, keyspace_misses;
     uint64_t denied_passwords, denied_commands, denied_keys, denied_channels;
     uint64_t unisolated_reads; /* transactions that read several keys and ran command by command */
+    uint64_t runs, rereads;    /* runs.h, and the commands that rereads.h has repeated */
     uint64_t connections_refused, input_bytes, output_bytes; /* the driver counts these, of clients */
     uint64_t commands_per_s, input_bytes_per_s, output_bytes_per_s;
 };

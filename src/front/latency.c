@@ -383,6 +383,11 @@ void latency_end(const struct call *call, bool did_run) {
     }
 }
 
+void latency_count(struct front *front, const struct command *command, bool has_failed) {
+    front->statistics.commands++;
+    count(front, command, 0, has_failed);
+}
+
 void latency_measure(struct answer *answer, bool has_failed) {
     struct front *front = answer->front;
     struct pending *pending = answer->pending;

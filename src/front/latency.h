@@ -115,6 +115,8 @@ static inline void latency_follow(struct latency *latency, struct pending *pendi
 static inline void latency_lose(struct latency *latency, const struct pending *pending) {
     latency->begun = latency->begun == pending ? NULL : latency->begun;
 }
+/* For a command that was neither dispatched nor counted by a transaction. */
+void latency_count(struct front *front, const struct command *command, bool has_failed);
 /* A pending command is over. */
 void latency_measure(struct answer *answer, bool has_failed);
 /* Every error reply, "WORD and so on". */

@@ -1,7 +1,9 @@
 #include "front/pending.h"
 
 #include "front/latency.h"
+#include "front/ordering.h"
 #include "front/postponed.h"
+#include "front/rereads.h"
 #include "front/tracking/accesses.h"
 
 #include "front/notifications.h"
@@ -33,6 +35,10 @@ struct pending *pending_begin(struct front *front, struct session *session, cons
     pending->tracking = session->cache != NULL ? accesses_wanted(session) : PENDING_UNTRACKED;
     if (kind != NULL) {
         latency_follow(&front->latency, pending);
+    }
+    if (session->order.read != READ_UNORDERED) {
+        rereads_keep(front, pending, session->order.read);
+        session->order.read = READ_UNORDERED;
     }
     if (session->tail == NULL) {
         session->head = pending;
@@ -102,6 +108,7 @@ static void pending_free(struct front *front, struct pending *pending) {
     give_scratch(front, pending);
     blob_give(&front->blobs, &pending->reply);
     blob_give(&front->blobs, &pending->typed);
+    blob_give(&front->blobs, &pending->arguments);
     pool_give(&front->pending_pool, pending);
 }
 
@@ -264,9 +271,13 @@ static void session_pop(struct front *front, struct session *session) {
     pending_free(front, head);
 }
 
-/* The head is gone: sends the replies that waited for it. */
-static void session_advance(struct front *front, struct session *session) {
+/* Sends the replies at the head of the line. */
+static void session_advance(struct front *front, struct session *session, const struct answer *answer) {
     while (session->head != NULL && session->head->is_done) {
+        if (rereads_are_due(session->head)) {
+            rereads_begin(front, session, &(struct turn){front->now, answer->wall, answer->arena});
+            continue;
+        }
         session->held_bytes -= session->head->reply.size;
         buffer_append_view(&session->output, blob_view(&session->head->reply));
         session_pop(front, session);
@@ -274,9 +285,11 @@ static void session_advance(struct front *front, struct session *session) {
 }
 
 static void keep_reply(struct front *front, struct pending *pending) {
-    pending->reply = blob_copy(&front->blobs, buffer_view(&front->scratch));
+    if (pending->reply.size == 0) {
+        pending->reply = blob_copy(&front->blobs, buffer_view(&front->scratch));
+        pending->session->held_bytes += pending->reply.size;
+    }
     pending->is_done = true;
-    pending->session->held_bytes += pending->reply.size;
     buffer_clear(&front->scratch);
     buffer_shrink(&front->scratch, OUTPUT_PAUSE_BYTES);
 }
@@ -299,22 +312,26 @@ static void pending_finish(struct front *front, struct answer *answer) {
         leave_blocked(front, pending);
         accesses_sync(front, session, false);
     }
-    bool is_head = session->head == pending;
+    const bool leaves_now = session->head == pending && !rereads_are_due(pending) && pending->reply.size == 0;
     ENSURE(buffer_size(&front->scratch) == 0 && session->scatter != pending);
-    answer->reply = is_head && !pending->is_muted ? &session->output : &front->scratch;
+    answer->reply = leaves_now && !pending->is_muted ? &session->output : &front->scratch;
     uint64_t errors = front->statistics.errors;
     pending->kind->finish(answer);
     latency_measure(answer, front->statistics.errors != errors);
+    if (front->statistics.errors != errors && pending->read == READ_OF_SEVERAL_KEYS) {
+        pending->read = READ_FIRST; /* it has shown no values, and might meet the same limit again */
+        blob_give(&front->blobs, &pending->arguments);
+    }
     if (pending->is_muted) {
         buffer_clear(&front->scratch);
     }
-    if (is_head) {
+    if (leaves_now) {
         session_pop(front, session);
-        session_advance(front, session);
     } else {
         give_scratch(front, pending);
         keep_reply(front, pending);
     }
+    session_advance(front, session, answer);
 }
 
 void pending_finish_empty(struct front *front, struct pending *pending, const struct turn *turn) {
@@ -484,6 +501,10 @@ static void track_write(const struct pending *pending, const struct result *resu
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer) {
     if (flight->access != FLIGHT_UNTRACKED) {
         accesses_take_result(flight, answer);
+    }
+    if (flight->pending->session != NULL) {
+        ordering_note_outcome(flight->pending->session, answer->result->outcome);
+        rereads_note_result(front, flight->pending, answer->result);
     }
     if (answer->result->regions != 0) { /* only in a cluster with regions */
         track_write(flight->pending, answer->result);

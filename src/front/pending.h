@@ -88,7 +88,7 @@ struct pending {
     enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */
-    struct blob reply;  /* is_done */
+    struct blob reply;  /* is_done; before that only if rereads.h has replaced it */
     struct blob key;    /* for contexts */
     struct blob rest;   /* sized arguments of a scatter, not yet submitted */
     size_t rest_position;
@@ -102,6 +102,9 @@ struct pending {
     struct blob pieces;  /* of a chain: sized ones so far, */
     size_t pieces_bytes; /* in so many of its bytes */
     struct instant begun;
+    enum read_place read; /* these three: rereads.h */
+    bool is_recent;
+    struct blob arguments; /* their count, and then each one sized; empty if the read will not be repeated */
     const struct command *command;
     struct map_node blocked; /* by the id of its session */
     struct blob typed;       /* the start of the command as it was typed, for the slow log (latency.h) */

@@ -80,7 +80,6 @@ const struct command *command_named(const struct front *front, const struct view
 }
 
 void front_describe_node_as(struct front *front, const struct front *of_clients) {
-    front->client_subscriptions = &of_clients->subscriptions;
     front->node_port = &of_clients->port;
     front->options.shard_index = of_clients->options.shard_index;
     front->options.shard_count = of_clients->options.shard_count;

@@ -10,6 +10,7 @@
 #include "front/session.h"
 
 #include "front/commands/commands.h"
+#include "front/runs.h"
 #include "front/tracking/cache_clients.h"
 #include "front/tracking/invalidations.h"
 #include "front/users.h"
@@ -150,6 +151,19 @@ static void expect_more(const struct front *front, const struct session *session
     }
 }
 
+/* The command has taken `consumed` bytes of the input. Returns false if it has to wait. */
+static bool begin_command(struct front *front, struct session *session, const struct resp_command *command,
+                          struct view input, size_t consumed, const struct turn *turn) {
+    session->order.position = session->received_bytes - input.size;
+    if (run_has_reply(session) && run_replay(front, session, command->arguments, command->count, turn)) {
+        return true;
+    }
+    session->order.ahead = view_slice(input, consumed, input.size - consumed);
+    const bool has_begun = call_run(front, session, command->arguments, command->count, turn);
+    session->order.ahead = (struct view){0};
+    return has_begun;
+}
+
 /* Takes the next command from the front of the input and runs it; one that has to wait stays there. */
 static enum input_step input_run_next(struct front *front, struct session *session, struct view *input,
                                       struct expected *expected, const struct turn *turn) {
@@ -163,7 +177,7 @@ static enum input_step input_run_next(struct front *front, struct session *sessi
     if (status == RESP_COMMAND && session->has_more) {
         expect_more(front, session, expected, view_slice(*input, consumed, input->size - consumed));
     }
-    if (status == RESP_COMMAND && !call_run(front, session, command.arguments, command.count, turn)) {
+    if (status == RESP_COMMAND && !begin_command(front, session, &command, *input, consumed, turn)) {
         return INPUT_WAITS;
     }
     if (status == RESP_REFUSED) {
@@ -223,6 +237,7 @@ static void session_drop(struct front *front, struct session *session) {
     buffer_release(&session->output);
     buffer_release(&session->input);
     buffer_release(&session->told);
+    buffer_release(&session->order.run.replies);
     session->is_closing = true;
     session->is_overflown = true;
     session->has_more = false;
@@ -326,6 +341,7 @@ void front_close(struct front *front, struct session *session) {
     buffer_release(&session->output);
     buffer_release(&session->input);
     buffer_release(&session->told);
+    buffer_release(&session->order.run.replies);
     buffer_release(&session->passwords);
     resp_parser_release(&session->parser);
     list_remove(&session->link);

@@ -151,6 +151,49 @@ struct batch {
     bool is_aborted;   /* a command could not be queued */
 };
 
+/* ---- the order of a session's commands (ordering.h) ---- */
+
+/* Which commands may begin beside those that are in flight. */
+enum overlap {
+    OVERLAP_NONE,
+    OVERLAP_READS,
+    OVERLAP_WRITES, /* plain writes with the same command, on other keys */
+    OVERLAP_MESSAGES,
+    OVERLAP_ANY, /* only commands on the same key keep their order */
+};
+
+/* What a read must be consistent with (rereads.h). */
+enum read_place {
+    READ_UNORDERED, /* also any other command */
+    READ_FIRST,     /* it reads one key, and no command was in flight when it began */
+    READ_BEHIND,    /* it reads one key, beside earlier reads */
+    READ_OF_SEVERAL_KEYS,
+};
+
+enum run_outcome { RUN_COMMITTED, RUN_IN_DOUBT, RUN_KILLED };
+
+/* Commands that have run as one transaction, and are still in the session's input (runs.h). */
+struct run {
+    uint64_t end; /* they begin before this position */
+    enum run_outcome outcome;
+    struct buffer replies; /* of those commands; or the error, unless the run has committed */
+};
+
+/* A position counts the bytes of input since the connection was opened. */
+struct session_order {
+    uint64_t position; /* of the command that is being dispatched */
+    struct view ahead; /* the input behind that command, until its dispatch returns */
+    enum overlap overlap;
+    const struct command *command; /* the first of those in flight */
+    uint8_t database;              /* of those in flight */
+    enum read_place read;          /* of the command that is being dispatched */
+    bool has_waited;               /* the present command could not overlap with those before it */
+    uint64_t single_until;         /* the commands before this position form no run */
+    uint64_t uniform_until;        /* likewise, unless one of them has to wait */
+    uint64_t unordered_until;      /* the commands before this position overlap freely, because one has failed */
+    struct run run;
+};
+
 /* ---- sessions ---- */
 
 enum reply_mode {
@@ -216,7 +259,7 @@ struct session {
     bool waits_for_key; /* its next operation has to wait for others on the key: */
     enum key_use waiting_use;
     uint64_t waiting_hash;
-    uint64_t pushed_hash; /* of the key of the last list push that may still be in flight; 0: none */
+    struct session_order order;
     bool was_told_to_close;
     bool refused_input; /* session_wants_input() was false */
     bool skips_reads;   /* session_skip_reads() */
@@ -301,17 +344,16 @@ struct front {
     struct map blocked; /* struct pending by the id of its session */
     struct transaction_queue transaction_queue;
     struct subscriptions subscriptions;
-    uint32_t notify_flags; /* notifications.h */
-    /* In a front for the commands of scripts: those of the thread's clients, which PUBLISH counts. Otherwise NULL. */
-    const struct subscriptions *client_subscriptions;
-    struct texts texts;      /* of scripts */
-    struct scripts *scripts; /* to see whether a text compiles; NULL until one is loaded */
-    uint64_t monitoring;     /* a bit for each thread of the node that has a monitor (monitors.h) */
-    struct buffer line;      /* for them, while it is written */
-    struct buffer scratch;   /* a reply that must wait, while it is written */
-    struct buffer encoding;  /* a context, or a question, on its way into an operation */
-    struct buffer ids;       /* of clients, on their way into a question */
-    struct instant now;      /* of this step */
+    uint32_t notify_flags;        /* notifications.h */
+    struct texts texts;           /* of scripts */
+    struct scripts *scripts;      /* to see whether a text compiles; NULL until one is loaded */
+    uint64_t monitoring;          /* a bit for each thread of the node that has a monitor (monitors.h) */
+    struct buffer line;           /* for them, while it is written */
+    struct buffer scratch;        /* a reply that must wait, while it is written */
+    struct buffer encoding;       /* a context, or a question, on its way into an operation */
+    struct resp_parser lookahead; /* for the commands behind the present one (runs.h) */
+    struct buffer ids;            /* of clients, on their way into a question */
+    struct instant now;           /* of this step */
     struct latency latency;
     struct instant paused_until; /* CLIENT PAUSE: until then commands wait, ... */
     bool pauses_writes_alone;    /* ... or only those that write */

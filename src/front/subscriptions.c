@@ -220,10 +220,15 @@ static void keep_own(struct session *session, const struct told *told) {
     buffer_release(&merged);
 }
 
+/* The message may be its own, which must come before the commands behind its PUBLISH. Those have not begun. */
+static bool is_publishing(const struct session *session) {
+    return session->in_flight > 0 && session->order.overlap == OVERLAP_MESSAGES;
+}
+
 static void tell_session(struct front *front, struct session *session, const struct told *told) {
     if (is_in_the_middle(session) && session->is_running) {
         keep_own(session, told);
-    } else if (session->is_running || (!session->has_more && !is_in_the_middle(session))) {
+    } else if (session->is_running || ((!session->has_more || is_publishing(session)) && !is_in_the_middle(session))) {
         put_in_line(front, session, told);
     } else {
         write_told(&session->told, told, session->received_bytes);

@@ -28,7 +28,7 @@ struct transaction_request {
     bool if_absent;        /* a recipe that must not replace an existing key */
     bool uses_other_keys;  /* besides `key` */
     bool spans_slots;      /* its keys, including watched keys, are in several slots */
-    bool must_run_locally; /* it counts this shard's subscribers, selects a database, or may need a transfer */
+    bool must_run_locally; /* it names no key, selects a database, or may need a transfer */
     bool may_be_queued;    /* it has neither scripts nor watched keys, as transaction_queue.h requires */
     bool has_few_keys;     /* a pipeline with few distinct keys, which is as cheap to forward as a short transaction */
     bool is_read_only;

@@ -70,13 +70,11 @@ void function_index_build(struct function_index *index, uint64_t version, struct
     *index = (struct function_index){.version = version, .table = table};
     for (struct reader libraries = reader_of(table); function_library_read(&libraries, &library);) {
         struct function_library *kept = ARENA_ARRAY(&index->arena, struct function_library, 1);
-        bool mentions_publish = script_mentions_publish(library.code);
         *kept = library;
         index->library_count++;
         for (struct reader functions = reader_of(library.functions); function_read(&functions, &function);) {
             index->entries = arena_grow(&index->arena, index->entries, index->function_count, sizeof(*index->entries));
-            index->entries[index->function_count++] =
-                (struct function_entry){function.name, function.flags, mentions_publish, kept};
+            index->entries[index->function_count++] = (struct function_entry){function.name, function.flags, kept};
         }
     }
     index->entries =

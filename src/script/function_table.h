@@ -54,7 +54,6 @@ bool function_table_apply(struct view table, struct view change, struct buffer *
 struct function_entry {
     struct view name;
     uint8_t flags;
-    bool mentions_publish; /* anywhere in its library */
     const struct function_library *library;
 };
 

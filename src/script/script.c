@@ -335,21 +335,6 @@ bool script_register_library(struct scripts *scripts, struct view code, const st
     return !has_failed && library.functions.size > 0;
 }
 
-/* Searches for the word's rarest letter, because this reads every script that is called. */
-bool script_mentions_publish(struct view text) {
-    const struct view word = VIEW("publish");
-    for (const char *letter = "bB"; *letter != '\0'; letter++) {
-        for (struct view rest = text; rest.size >= word.size; rest = view_slice(rest, 1, rest.size - 1)) {
-            size_t start = view_find(view_slice(rest, 2, rest.size - 2), (uint8_t)*letter);
-            rest = view_slice(rest, start, rest.size - start);
-            if (rest.size >= word.size && view_equal_ignoring_case(view_slice(rest, 0, word.size), word)) {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 void script_name(struct view text, char ret_name[SCRIPT_NAME_BYTES]) {
     sha1_text(text, ret_name);
 }

@@ -96,7 +96,6 @@ bool script_read_library_name(struct view code, struct view *ret_name, struct bu
  * appending an error to the reply. The world needs no `call`, and must not suspend the run. */
 bool script_register_library(struct scripts *scripts, struct view code, const struct script_world *world,
                              struct buffer *table, struct buffer *reply);
-bool script_mentions_publish(struct view text);
 /* The SHA1 of a text, in small hexadecimal digits: its name for EVALSHA. */
 void script_name(struct view text, char ret_name[SCRIPT_NAME_BYTES]);
 

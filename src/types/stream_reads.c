@@ -7,12 +7,9 @@
 
 /* ---- options ---- */
 
-static void read_timeout(struct type_call *call, size_t argument, bool is_in_script, struct stream_read *read) {
+static void read_timeout(struct type_call *call, size_t argument, struct stream_read *read) {
     read->blocks = true;
-    if (is_in_script) {
-        TYPE_ERROR_OF(call, VIEW("ERR "), call->arguments[0],
-                      VIEW(" command is not allowed with BLOCK option from scripts"));
-    } else if (!view_to_int64(call->arguments[argument], &read->timeout_ms)) {
+    if (!view_to_int64(call->arguments[argument], &read->timeout_ms)) {
         type_error(call, VIEW("ERR timeout is not an integer or out of range"));
     } else if (read->timeout_ms < 0) {
         type_error(call, VIEW("ERR timeout is negative"));
@@ -27,14 +24,14 @@ static void require_xreadgroup(struct type_call *call, struct view option) {
 }
 
 /* Returns how many arguments the option at `place` takes, or 0 if there is no option. */
-static size_t read_option(struct type_call *call, size_t place, bool is_in_script, struct stream_read *read) {
+static size_t read_option(struct type_call *call, size_t place, struct stream_read *read) {
     bool has_value = place + 1 < call->count;
     if (has_value && type_is(call, place, VIEW("count"))) {
         (void)type_integer(call, place + 1, &read->limit);
         return 2;
     }
     if (has_value && type_is(call, place, VIEW("block"))) {
-        read_timeout(call, place + 1, is_in_script, read);
+        read_timeout(call, place + 1, read);
         return 2;
     }
     if (place + 2 < call->count && type_is(call, place, VIEW("group"))) {
@@ -50,11 +47,11 @@ static size_t read_option(struct type_call *call, size_t place, bool is_in_scrip
     return 0;
 }
 
-bool stream_read_parse(struct type_call *call, bool is_in_script, struct stream_read *ret) {
+bool stream_read_parse(struct type_call *call, struct stream_read *ret) {
     *ret = (struct stream_read){0};
     size_t place = 1;
     for (size_t used = 1; used > 0 && place < call->count && !call->has_failed; place += used) {
-        used = read_option(call, place, is_in_script, ret);
+        used = read_option(call, place, ret);
     }
     if (place + 1 >= call->count || !type_is(call, place, VIEW("streams"))) {
         type_syntax_error(call);

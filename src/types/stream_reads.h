@@ -24,6 +24,6 @@ struct stream_read {
 
 /* Writes the error and returns false if the options are wrong. It does not check the ids, because Redis reports a
  * wrong type first. */
-bool stream_read_parse(struct type_call *call, bool is_in_script, struct stream_read *ret);
+bool stream_read_parse(struct type_call *call, struct stream_read *ret);
 
 #endif

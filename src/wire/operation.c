@@ -16,7 +16,7 @@ enum {
 };
 
 /* In the byte of a result's outcome. */
-enum { HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+enum { HAS_AGE = 1 << 3, HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of an operation's kind. */
 enum { HAS_CLIENT = 1 << 7 };
 
@@ -36,6 +36,7 @@ enum wire_kind {
     WIRE_REDO = 13,
     WIRE_MERGE = 14,
     WIRE_WAIT = 15,
+    WIRE_PUBLISH = 16, /* only between shards */
 };
 
 /* The first six bits are those of `enum operation_flag`. */
@@ -109,6 +110,7 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
     [OPERATION_WAIT] = {TRAIT_SLEEPS, PLACE_FIRST_SHARD, WIRE_WAIT, WIRE_WAITS},
     [OPERATION_LIST] = {0, PLACE_HERE, WIRE_LIST, 0},
     [OPERATION_THREAD] = {0, PLACE_THREAD, WIRE_THREAD, 0},
+    [OPERATION_PUBLISH] = {0, PLACE_FIRST_SHARD, WIRE_PUBLISH, 0},
 };
 
 /* The flags that have another bit in a message. */
@@ -154,7 +156,7 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, operation->read_whole.bytes_max, 0, at_ms};
     case OPERATION_WAIT_FOR_ITEM:
         return (struct wire_fields){flags, operation->wait_for_item.timeout_ms,
-                                    (uint64_t)operation->wait_for_item.waiter, at_ms};
+                                    (uint64_t)operation->wait_for_item.waiter, operation->wait_for_item.waited_ms};
     case OPERATION_SPLICE:
         return (struct wire_fields){flags, operation->splice.offset, 0, at_ms};
     case OPERATION_INCREMENT:
@@ -164,6 +166,8 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return operation->update.backdated_to != 0
                    ? (struct wire_fields){flags | WIRE_BACKDATED, 0, operation->update.backdated_to, at_ms}
                    : (struct wire_fields){flags, 0, operation->update.arrival_ms, at_ms};
+    case OPERATION_PROGRAM:
+        return (struct wire_fields){flags, operation->transaction.is_impatient, 0, at_ms};
     case OPERATION_LOCK:
         return (struct wire_fields){flags, operation->lock.may_wait, (uint64_t)operation->lock.age,
                                     operation->lock.lease_ms};
@@ -181,6 +185,8 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, operation->table.id, 0, at_ms};
     case OPERATION_THREAD:
         return (struct wire_fields){flags, operation->thread.index, 0, at_ms};
+    case OPERATION_PUBLISH:
+        return (struct wire_fields){flags, operation->publish.mode, 0, at_ms};
     default:
         return (struct wire_fields){flags, 0, 0, at_ms};
     }
@@ -288,6 +294,8 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
     case OPERATION_WAIT_FOR_ITEM:
         operation->wait_for_item.timeout_ms = fields->offset;
         operation->wait_for_item.waiter = (int64_t)fields->addend;
+        operation->wait_for_item.waited_ms = (uint32_t)fields->expires_at_ms;
+        operation->expires_at_ms = 0;
         break;
     case OPERATION_SPLICE:
         operation->splice.offset = fields->offset;
@@ -299,6 +307,9 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
     case OPERATION_INSTALL:
         operation->update.backdated_to = take_flag(operation, WIRE_BACKDATED) ? fields->addend : 0;
         operation->update.arrival_ms = operation->update.backdated_to == 0 ? fields->addend : 0;
+        break;
+    case OPERATION_PROGRAM:
+        operation->transaction.is_impatient = fields->offset == 1;
         break;
     case OPERATION_LOCK:
         operation->lock.age = (int64_t)fields->addend;
@@ -325,6 +336,9 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
         break;
     case OPERATION_THREAD:
         operation->thread.index = fields->offset;
+        break;
+    case OPERATION_PUBLISH:
+        operation->publish.mode = fields->offset;
         break;
     default:
         break;
@@ -394,7 +408,7 @@ void result_encode(struct buffer *buffer, const struct result *result) {
     write_u8(buffer,
              (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
                        (result->has_written ? HAS_WRITTEN : 0) | (result->reason != REASON_NONE ? HAS_REASON : 0) |
-                       (result->absent_since != 0 ? HAS_ABSENCE : 0)));
+                       (result->absent_since != 0 ? HAS_ABSENCE : 0) | (result->unchanged_us != 0 ? HAS_AGE : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
         key_filter_write(buffer, result->no_ops);
@@ -405,6 +419,9 @@ void result_encode(struct buffer *buffer, const struct result *result) {
     }
     if (result->absent_since != 0) {
         write_u64(buffer, result->absent_since);
+    }
+    if (result->unchanged_us != 0) {
+        write_u32(buffer, result->unchanged_us);
     }
     write_sized(buffer, result->object);
     write_sized(buffer, result->context);
@@ -431,6 +448,10 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
     if ((outcome & HAS_ABSENCE) != 0) {
         outcome -= HAS_ABSENCE;
         result.absent_since = read_u64(reader);
+    }
+    if ((outcome & HAS_AGE) != 0) {
+        outcome -= HAS_AGE;
+        result.unchanged_us = read_u32(reader);
     }
     result.has_written = (outcome & HAS_WRITTEN) != 0;
     outcome &= (uint8_t)~HAS_WRITTEN;

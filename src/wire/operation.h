@@ -15,7 +15,7 @@ enum operation_kind {
     OPERATION_READ,          /* the object; or the siblings of one field, which `value` names behind the sized key */
     OPERATION_READ_WHOLE,    /* the object with all elements of its collection */
     OPERATION_QUERY,         /* `value` is a command on a collection (types/type_call.h); the result is its reply */
-    OPERATION_WAIT_FOR_ITEM, /* a QUERY that sleeps while its reply is 0 (queues/waits.h) */
+    OPERATION_WAIT_FOR_ITEM, /* a QUERY that sleeps while its reply is 0; or without one a report (queues/waits.h) */
     OPERATION_COMBINE,       /* `value` is a recipe (types/recipe.h); only within a transaction */
     /* Writes of a key. */
     OPERATION_PUT,       /* a string or a tombstone */
@@ -46,6 +46,9 @@ enum operation_kind {
     OPERATION_WAIT,      /* `value` asks for the remote copies of writes (wire/wait_message.h) */
     OPERATION_LIST,      /* `value` asks for keys, or asks all threads (queries/census.h) */
     OPERATION_THREAD,    /* `value` is a question to one shard of this node (wire/thread_question.h) */
+    /* `value` is a series of messages (wire/publish_message.h). The result is their number of subscribers, a u32. It is
+     * never sent to another node. */
+    OPERATION_PUBLISH,
     OPERATION_KIND_COUNT
 };
 
@@ -58,7 +61,7 @@ enum operation_flag {
     OPERATION_KEEP_EXPIRY = 1 << 5, /* the new string keeps the old one's expiry time */
     OPERATION_GIVES_WAY = 1 << 6,   /* a delete that loses to every concurrent write */
     OPERATION_AT_FIRST = 1 << 7,    /* a read that must go to the key's coordinator */
-    /* The client moves an item to another list, and the reply to a push may be waiting (queues/held_replies.h). */
+    /* A step of a blocked client that others may be waiting for (queues/held_replies.h, woken_clients.h). */
     OPERATION_FOR_MOVE = 1 << 8,
     OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (routing/delegation.h) */
     /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
@@ -74,6 +77,21 @@ enum ttl_condition {
     TTL_IF_EARLIER = 1 << 3,
 };
 
+/* The result of an OPERATION_WAIT_FOR_ITEM is one of these as a RESP integer, or any other reply of its command. */
+enum wait_reply {
+    WAIT_OVER = 0,
+    WAIT_WOKEN = 1,          /* the key may have an element */
+    WAIT_WOKEN_FOR_MOVE = 2, /* likewise, and the client must report when its move is done (queues/held_replies.h) */
+    WAIT_WOKEN_FIRST = 3,    /* likewise, and the client must report when it is done (queues/woken_clients.h) */
+    WAIT_OVER_IN_PLACE = 4,  /* the client keeps its place, and must ask again or pass its turn on */
+};
+
+enum publish_mode {
+    PUBLISH_DELIVERED, /* it ends when every subscriber's shard has the messages */
+    PUBLISH_SEQUENCED, /* it ends when the messages have their place among all others, and counts only some */
+    PUBLISH_COUNTED,   /* it delivers nothing */
+};
+
 #define OPERATION_AT_END UINT32_MAX
 
 /* Of a PROGRAM, a STORE or a CONVERT. A PROGRAM without any runs in its key's batch, for as long as it can. */
@@ -82,6 +100,7 @@ struct transaction_options {
     /* With either of these it runs in the shard that it was submitted to, so no other node gives up waiting for it. */
     bool in_steps;      /* it may take many steps (transactions/transfer.h) */
     bool may_fall_back; /* if it exceeds a limit, its sender runs it in parts */
+    bool is_impatient;  /* it fails soon if replicas are missing, because its sender can do without it */
 };
 
 struct operation {
@@ -122,6 +141,7 @@ struct operation {
         } read_whole;
         struct {
             uint32_t timeout_ms; /* 0: it does not sleep, but the next sleeper is woken if there is an item */
+            uint32_t waited_ms;  /* since the client first blocked, and at least 1; 0 from a node of protocol 10 */
             int64_t waiter;      /* tells the clients of one node apart; each sleeps once on a key */
         } wait_for_item;
         struct {
@@ -162,6 +182,9 @@ struct operation {
         struct {
             uint32_t index;
         } thread;
+        struct {
+            uint32_t mode; /* of enum publish_mode */
+        } publish;
     };
 };
 
@@ -181,6 +204,8 @@ struct result {
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
+    /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
+    uint32_t unchanged_us;
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */

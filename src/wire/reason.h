@@ -20,6 +20,8 @@ enum reason {
     REASON_NEW_ITEMS = 9,       /* see operation_arrival_ms() */
     REASON_WRONG_TYPE = 10,     /* the key holds another type of value */
     REASON_STORE_FAILED = 11,   /* the node cannot read or write its copy, and another replica may */
+    REASON_KILLED = 12,         /* a client has stopped the transaction's script */
+    REASON_HAS_BLOCKED = 13,    /* of a lock that was granted: clients are blocked on its key */
     REASON_COUNT,
 };
 

@@ -25,12 +25,13 @@ struct watched_key {
     bool may_be_purged;    /* the watch no longer keeps tombstones */
 };
 
-/* The number of a program (core/api.h). These four belong to the Redis front end. */
+/* The number of a program (core/api.h). These belong to the Redis front end. */
 enum script_kind {
     SCRIPT_IN_LUA,
     SCRIPT_BATCH,    /* EXEC: the reply is an array of theirs */
     SCRIPT_COMMAND,  /* one that changes a key by what others hold */
     SCRIPT_FUNCTION, /* FCALL: the text is the name of the function */
+    SCRIPT_PIPELINE, /* the reply is a series of theirs; it is refused if one of them meets a limit */
 };
 
 enum { PROGRAM_NUMBERS = 16 };

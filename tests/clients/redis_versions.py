@@ -12,8 +12,7 @@ LEFT_OUT = collections.Counter()
 
 # Redis 7.2 allows these in scripts, where they do not block.
 BLOCKING = {"BLPOP", "BRPOP", "BLMOVE", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX"}
-# Gramme, like Redis 7.0, refuses the option BLOCK in a script.
-DIFFERENT_IN_SCRIPTS = BLOCKING if IS_OLDER else {"BLOCK"}
+DIFFERENT_IN_SCRIPTS = BLOCKING | {"BLOCK"} if IS_OLDER else set()
 SCORE_RANGES = {"ZCOUNT", "ZRANGE", "ZRANGESTORE", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE", "ZREMRANGEBYSCORE"}
 
 # Gramme's ACL errors have the wording of Redis 7.0. These map a pattern for the later wording to that one.
@@ -91,8 +90,8 @@ def is_left_out(command):
         return leave_out("arguments that this version reads differently")
     if not IS_OLDER and name in ("LSET", "LINDEX") and words[1:2] in ([str(-2**63)], [str(2**63 - 1)]):
         return leave_out("an index that overflows in Redis")
-    if not IS_OLDER and name in BLOCKING | {"BLMPOP", "BZMPOP"} and "1e400" in words:
-        return leave_out("a huge timeout, which Gramme calls negative")
+    if IS_OLDER and name in BLOCKING | {"BLMPOP", "BZMPOP"} and "1e400" in words:
+        return leave_out("a huge timeout, which this version calls negative")
     return False
 
 

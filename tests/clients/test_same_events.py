@@ -47,7 +47,8 @@ def differences(commands, ours, theirs, are_misses):
 
 def compare(letters, first_seed, in_scripts=False):
     lines, count = [], 0
-    settings = {"storage": "memory", "partitions": 16}
+    # Only the events of one key are ordered, so several shards could deliver them after the marker.
+    settings = {"storage": "memory", "partitions": 16, "shards": 1}
     with harness.Cluster(1, settings=settings) as gramme, RedisCluster(1, PROGRAM or REDIS) as redis:
         for seed in range(first_seed, first_seed + BATCHES):
             draw = differential.RecentGenerator(seed, Reference(PROGRAM)) if PROGRAM else differential.Generator(seed)

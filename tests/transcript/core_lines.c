@@ -443,6 +443,20 @@ static void print_users(struct rig *rig, const struct frame *frame) {
     }
 }
 
+static void print_publication(struct rig *rig, const struct frame *frame) {
+    struct message_publication message;
+    struct message_subscribers answer;
+    if (frame->kind == MESSAGE_SUBSCRIBERS) {
+        assert_true(message_decode_subscribers(frame->body, &answer));
+        print_format(&rig->log, "#%u has %u subscribers", (unsigned)answer.number, answer.count);
+        return;
+    }
+    assert_true(message_decode_publication(frame->body, &message));
+    print_format(&rig->log, "%s #%u, ", frame->kind == MESSAGE_TO_SEQUENCE ? "sequence" : "deliver",
+                 (unsigned)message.number);
+    print_publish(rig, message.series);
+}
+
 static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     switch (frame->kind) {
     case MESSAGE_STAGE:
@@ -450,6 +464,11 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
         break;
     case MESSAGE_PUBLISH:
         print_publish(rig, frame->body);
+        break;
+    case MESSAGE_TO_SEQUENCE:
+    case MESSAGE_PUBLICATION:
+    case MESSAGE_SUBSCRIBERS:
+        print_publication(rig, frame);
         break;
     case MESSAGE_CATCH_UP:
     case MESSAGE_CATCH_UP_ANSWER:

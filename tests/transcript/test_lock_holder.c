@@ -2,6 +2,7 @@
  * (coordinator/locks.h, transactions/atomic_batch.h). */
 #include "core_harness.h"
 
+#include "coordinator/commit_waits.h"
 #include "coordinator/coordinator.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -15,7 +16,7 @@ static struct rig *with_two_keys(struct rig_options options) {
 
 /* ---- holding ---- */
 
-static void a_held_key_keeps_writes_waiting_and_no_reads(void **state) {
+static void a_held_key_keeps_writes_waiting_and_reads_for_a_moment(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     disk_holds(rig, "k", "b1=x");
@@ -26,7 +27,11 @@ static void a_held_key_keeps_writes_waiting_and_no_reads(void **state) {
     client(rig, "SET k v");
     says_nothing(rig);
     client_of(rig, 1, "GET k");
-    says(rig, "B: read k");
+    peer_reads(rig, 'C', "k", "b1=x");
+    pass_ms(rig, COMMIT_WAIT_MS_MAX - 1);
+    says_nothing(rig);
+    pass_ms(rig, 1);
+    says(rig, "B: read k", "C: same");
     answer(rig, 'B', "same");
     says(rig, "client 1: x");
     peer_settles(rig, 'B', "leave k");
@@ -372,7 +377,7 @@ static void a_hold_waits_for_a_set_that_is_between_its_stamps(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_held_key_keeps_writes_waiting_and_no_reads),
+        cmocka_unit_test(a_held_key_keeps_writes_waiting_and_reads_for_a_moment),
         cmocka_unit_test(settle_writes_with_the_stamp_that_hold_was_told),
         cmocka_unit_test(settle_writes_several_keys_as_one),
         cmocka_unit_test(settle_waits_until_all_keys_are_at_hand),

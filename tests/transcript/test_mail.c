@@ -65,7 +65,7 @@ static void operations_of_one_client_keep_their_order_over_the_mail(void **state
     client(rig, "GET hers");
     says(rig, "shard 1: operation set hers v"); /* the read waits for the write that it is to see */
     mail_answers(rig, 1, "done");
-    says(rig, "shard 1: operation get hers", "client: OK");
+    says(rig, "client: OK", "shard 1: operation get hers");
     mail_answers(rig, 1, "done b1=v");
     says(rig, "client: v");
     rig_free(rig);

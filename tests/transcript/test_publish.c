@@ -1,50 +1,103 @@
-/* The way of what a client publishes, from shard to shard and node to node (queries/publish.h). */
+/* The way of a published message from node to node (queries/publish.h). A is the sequencer while it is reachable. */
 #include "core_harness.h"
+#include "queries/publish.h"
 #include "shared/shard_state.h"
-#include "wire/publish_message.h"
 
-static struct buffer message(enum publish_message_kind kind, bool is_sharded) {
-    struct buffer frames;
-    buffer_init(&frames);
-    message_encode_publish(
-        &frames, kind, &(struct message_publish){.is_sharded = is_sharded, .channel = VIEW("a"), .payload = VIEW("x")});
-    return frames;
+static const struct message_publish message = {.channel = {(const uint8_t *)"a", 1},
+                                               .payload = {(const uint8_t *)"x", 1}};
+
+static void peer_publishes(struct rig *rig, char peer, enum publish_message_kind kind, char origin, uint64_t number) {
+    struct buffer series = {0};
+    struct buffer frames = {0};
+    published_add(&series, &message);
+    const uint64_t run = (uint32_t)(origin - 'A') == rig->options.self ? rig->shard->options.run : 7;
+    message_encode_publication(
+        &frames, kind,
+        &(struct message_publication){
+            .origin = rig->ids[origin - 'A'], .run = run, .number = number, .series = buffer_view(&series)});
+    peer_sends(rig, peer, 0, false, &frames);
+    buffer_release(&series);
+    buffer_release(&frames);
 }
 
-static void what_is_published_here_goes_to_all_others(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
+static void peer_counts(struct rig *rig, char peer, uint64_t number, uint32_t count) {
+    struct buffer frames = {0};
+    message_encode_subscribers(&frames, &(struct message_subscribers){rig->shard->options.run, number, count});
+    peer_sends(rig, peer, 0, false, &frames);
+    buffer_release(&frames);
+}
+
+static struct rig *rig_with_subscriber(struct rig_options options) {
+    struct rig *rig = rig_new(options);
     client_of(rig, 1, "SUBSCRIBE a");
     rig_forget(rig);
+    return rig;
+}
+
+static void the_reply_counts_the_subscribers_of_all_nodes(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_subscriber((struct rig_options){0});
     client(rig, "PUBLISH a x");
-    says(rig, "B bulk: publish a x", "C bulk: publish a x", "client: :1", "client 1: [message, a, x]");
-    peer_dies(rig, 'B');
-    rig_forget(rig);
+    says(rig, "B bulk: deliver #1, publish a x", "C bulk: deliver #1, publish a x", "client 1: [message, a, x]");
+    peer_counts(rig, 'B', 1, 2);
+    peer_counts(rig, 'B', 1, 2);
+    says_nothing(rig);
+    peer_counts(rig, 'C', 1, 4);
+    says(rig, "client: :7");
     client(rig, "SPUBLISH a x");
-    says(rig, "C bulk: publish a x, sharded", "client: :0");
+    peer_counts(rig, 'C', 2, 0);
+    rig_forget(rig);
+    peer_dies(rig, 'B');
+    says(rig, "client: :0");
     rig_free(rig);
 }
 
-static void what_comes_goes_no_further(void **state) {
+static void the_sequencer_passes_a_publication_on(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    client(rig, "SUBSCRIBE a");
-    rig_forget(rig);
-    struct buffer frames = message(MESSAGE_PUBLISH, false);
-    peer_sends(rig, 'B', 0, false, &frames);
-    says(rig, "client: [message, a, x]");
-    buffer_release(&frames);
-    frames = message(MESSAGE_PUBLISHED, false); /* within a node, and only there */
-    peer_sends(rig, 'B', 0, false, &frames);
+    struct rig *rig = rig_with_subscriber((struct rig_options){0});
+    peer_publishes(rig, 'C', MESSAGE_TO_SEQUENCE, 'C', 1);
+    says(rig, "B bulk: deliver #1, publish a x", "C: #1 has 1 subscribers", "C bulk: deliver #1, publish a x",
+         "client 1: [message, a, x]");
+    peer_publishes(rig, 'C', MESSAGE_PUBLICATION, 'C', 1);
     says_nothing(rig);
+    rig_free(rig);
+}
+
+static void an_overdue_publication_is_sent_directly(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_subscriber((struct rig_options){.self = 1});
+    client(rig, "PUBLISH a x");
+    says(rig, "A bulk: sequence #1, publish a x");
+    pass_ms(rig, PUBLISH_PATIENCE_MS + 1);
+    says(rig, "A bulk: deliver #1, publish a x", "C bulk: deliver #1, publish a x", "client 1: [message, a, x]");
+    client_of(rig, 2, "PUBLISH a x");
+    peer_publishes(rig, 'A', MESSAGE_PUBLICATION, 'B', 1);
+    peer_counts(rig, 'C', 1, 1);
+    says_nothing(rig);
+    pass_ms(rig, PUBLISH_PATIENCE_MS + 1);
+    says(rig, "A bulk: sequence #2, publish a x", "client: :2");
+    rig_free(rig);
+}
+
+static void a_node_of_protocol_10_gets_its_own_format(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_subscriber((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST});
+    client(rig, "PUBLISH a x");
+    says(rig, "B bulk: publish a x", "C bulk: publish a x", "client: :1", "client 1: [message, a, x]");
+    struct buffer frames = {0};
+    message_encode_publish(&frames, MESSAGE_PUBLISH, &message);
+    peer_sends(rig, 'B', 0, false, &frames);
+    says(rig, "client 1: [message, a, x]");
     buffer_release(&frames);
     rig_free(rig);
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_published_here_goes_to_all_others),
-        cmocka_unit_test(what_comes_goes_no_further),
+        cmocka_unit_test(the_reply_counts_the_subscribers_of_all_nodes),
+        cmocka_unit_test(the_sequencer_passes_a_publication_on),
+        cmocka_unit_test(an_overdue_publication_is_sent_directly),
+        cmocka_unit_test(a_node_of_protocol_10_gets_its_own_format),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -59,7 +59,12 @@ static void an_unconfirmed_key_gets_an_ordinary_read(void **state) {
     give_verdicts(rig, 'B', "0+ 1- 2+ 3+");
     says(rig, "B: read l");
     answer(rig, 'B', "object b2=new");
-    says(rig, "disk: write l b2=new", "client: [x, new, z, (nil)]");
+    /* The other keys may have changed before l did, so MGET locks them all and reads them again. */
+    says(rig, "disk: write l b2=new", "B: read k", "B: read l", "B: read m", "B: read none");
+    for (int i = 0; i < 4; i++) {
+        answer(rig, 'B', i < 3 ? "same" : "absent");
+    }
+    says(rig, "client: [x, new, z, (nil)]");
     free_idle_rig(rig);
 }
 
@@ -181,7 +186,7 @@ static void a_later_write_in_the_pipeline_waits_for_the_batch(void **state) {
     client(rig, "SET k new");
     says_nothing(rig);
     give_verdicts(rig, 'B', "0+ 1+ 2+ 3+");
-    says(rig, "disk: write k...", "B: put k...", "C: put k...", "client: [x, y, z, (nil)]");
+    says(rig, "client: [x, y, z, (nil)]", "disk: write k...", "B: put k...", "C: put k...");
     rig_free(rig);
 }
 

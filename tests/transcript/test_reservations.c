@@ -55,7 +55,8 @@ static void a_read_waits_for_memory_and_keeps_its_place(void **state) {
     assert_string_equal(last_reply(rig, 1), ":1");
     shared.used[MEMORY_FOR_CLIENTS] -= MEMORY_LIMIT;
     pass_ms(rig, 5);
-    assert_true(was_said(rig, "client: :300000\nclient: OK"));
+    assert_true(was_said(rig, "client: :300000"));
+    assert_string_equal(last_reply(rig, 0), "OK");
     node_free(rig, &shared);
 }
 

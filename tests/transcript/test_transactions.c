@@ -215,26 +215,6 @@ static void whose_time_ends_while_it_rests_is_told_what_was_in_its_way(void **st
     rig_free(rig);
 }
 
-/* Subscribers hear of what was done, and once. */
-static void what_a_script_publishes_is_told_when_it_is_written(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    rig_key(rig, "j", "BCA");
-    client(rig, "EVAL return(redis.call('publish','c','x')..redis.call('append',KEYS[2],'w')) 2 k j");
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    answer(rig, 'B', "held b1=v, next b2");
-    says(rig, "B: operation settle j append w, hopped");
-    answer(rig, 'B', "unchanged");
-    answer(rig, 'B', "absent");
-    rig_forget(rig);
-    answer(rig, 'B', "held b3=new, next b4");
-    says(rig, "B: operation settle j append w, hopped");
-    answer(rig, 'B', "done");
-    says(rig, "B bulk: publish c x", "C bulk: publish c x", "client: 04");
-    rig_free(rig);
-}
-
 /* k may be below the floor, and j above it: one would go, and the other stay. */
 static void what_a_flush_came_between_begins_anew(void **state) {
     (void)state;
@@ -535,28 +515,6 @@ static void exec_does_nothing_once_a_watched_key_was_written(void **state) {
     rig_free(rig);
 }
 
-/* ---- versions ---- */
-
-static void who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction(void **state) {
-    (void)state;
-    struct rig *rig = with_two_keys((struct rig_options){.read_quorum = 1});
-    client_of(rig, 1, "WATCH j");
-    client_of(rig, 1, "MULTI");
-    client_of(rig, 1, "APPEND j w");
-    disk_holds(rig, "j", "b1=v");
-    disk_slow(rig, "k");
-    client(rig,
-           "EVAL return(redis.call('publish','c','x')..redis.call('append',KEYS[1],redis.call('get',KEYS[2]))) 2 k j");
-    client_of(rig, 1, "EXEC");
-    rig_forget(rig);
-    disk_found(rig, "k");
-    says(rig, "disk: write k a1=v", "B: put k a1=v", "C: put k a1=v", "client 1: (nil)");
-    disk_done(rig);
-    answer(rig, 'B', "stored");
-    says(rig, "B bulk: publish c x", "C bulk: publish c x", "client: 01");
-    rig_free(rig);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(exec_reads_its_keys_and_writes_them_in_one_step),
@@ -568,7 +526,6 @@ int main(void) {
         cmocka_unit_test(what_was_written_nowhere_begins_anew),
         cmocka_unit_test(what_cannot_be_written_is_tried_again_after_a_rest),
         cmocka_unit_test(whose_time_ends_while_it_rests_is_told_what_was_in_its_way),
-        cmocka_unit_test(what_a_script_publishes_is_told_when_it_is_written),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
         cmocka_unit_test(what_a_holder_was_told_when_it_was_lost_is_in_doubt),
         cmocka_unit_test(a_key_whose_holder_is_lost_before_is_held_at_the_next),
@@ -585,7 +542,6 @@ int main(void) {
         cmocka_unit_test(who_waits_for_a_key_is_served_in_order),
         cmocka_unit_test(a_group_that_is_written_within_another_is_sent_by_itself),
         cmocka_unit_test(exec_does_nothing_once_a_watched_key_was_written),
-        cmocka_unit_test(who_runs_when_a_key_is_let_go_does_not_publish_for_the_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

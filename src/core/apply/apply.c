@@ -6,6 +6,7 @@
 #include "apply/operation_events.h"
 #include "orset/part_values.h"
 #include "orset/print.h"
+#include "types/stream_layout.h"
 #include "types/type_call.h"
 #include "version/counter.h"
 #include "version/object_codec.h"
@@ -649,14 +650,34 @@ static bool apply_to_values(struct draft *draft, struct effect *effect, const st
     return true;
 }
 
+/* Each new element can serve one blocked client. The consumers of a stream must also hear that it has been replaced. */
+static uint32_t count_arrivals(const struct object *object, const struct effect *effect) {
+    const struct element_write *elements = &effect->elements;
+    const bool was_stream = object->collection != NULL && object->collection->kind == VALUE_ENTRY;
+    const bool replaces = effect_has_elements(effect) ? elements->replaces_all : effect->kind == EFFECT_VALUE;
+    if (effect->wakes_all || (was_stream && replaces)) {
+        return UINT32_MAX;
+    }
+    uint32_t count = 0;
+    for (uint32_t i = 0; effect_has_elements(effect) && i < elements->count; i++) {
+        const struct element_change *change = &elements->changes[i];
+        bool is_for_clients = elements->kind != VALUE_ENTRY || stream_name_is_entry(change->name);
+        count += change->verb != ELEMENT_REMOVE && is_for_clients ? 1 : 0;
+    }
+    return count;
+}
+
 bool apply_effect(struct draft *draft, struct effect *effect, const struct apply_env *env) {
-    if (!collection_is_affected(&draft->object, effect)) {
+    if (!collection_is_affected(&draft->object, effect) && !effect_has_elements(effect) && !effect->wakes_all) {
         return apply_to_values(draft, effect, env);
     }
+    const uint32_t arrivals = count_arrivals(&draft->object, effect);
     struct draft next = *draft;
-    if (!collection_apply_effect(&next, effect, env) || !apply_to_values(&next, effect, env)) {
+    if ((collection_is_affected(&draft->object, effect) && !collection_apply_effect(&next, effect, env)) ||
+        !apply_to_values(&next, effect, env)) {
         return false;
     }
+    next.arrivals = arrivals > UINT32_MAX - next.arrivals ? UINT32_MAX : next.arrivals + arrivals;
     *draft = next;
     return true;
 }

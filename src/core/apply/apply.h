@@ -90,6 +90,7 @@ struct draft {
     struct stamp stamp; /* the dot and time of the next write */
     enum conflict_rule rule;
     struct part_env *trees; /* for the environment of its operations */
+    uint32_t arrivals;      /* how many blocked clients its changes can serve */
     bool is_changed;
     bool has_changed_values; /* unlike `is_changed`, a script does not clear it between commands */
     bool has_delta;          /* all changes so far are in `delta` */

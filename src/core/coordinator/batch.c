@@ -18,8 +18,9 @@
 #include "coordinator/write_obstacle.h"
 #include "members/flush.h"
 #include "queues/item_leases.h"
+#include "queues/waits.h"
+#include "queues/woken_clients.h"
 #include "wire/limit_errors.h"
-#include "types/stream_layout.h"
 #include "replica/cache_index.h"
 #include "replica/collections.h"
 #include "replica/informed.h"
@@ -36,7 +37,6 @@ struct batch {
     struct collection_access *access; /* NULL if no operation of the batch can touch a collection part */
     struct draft draft;
     struct effect effect; /* of the latest operation */
-    uint32_t arrivals;
     size_t bytes;
     struct write_log log;
 };
@@ -232,23 +232,6 @@ static void keep_reply_context(struct shard *shard, const struct batch *batch, s
     request_keep_context(shard, &request->reply.context, &context);
 }
 
-/* Each new element can serve one blocked client. The consumers of a stream must also hear that it has been replaced. */
-static uint32_t count_arrivals(const struct copy *copy, const struct effect *effect) {
-    const struct element_write *elements = &effect->elements;
-    const bool was_stream = copy->object.collection != NULL && copy->object.collection->kind == VALUE_ENTRY;
-    const bool replaces = effect_has_elements(effect) ? elements->replaces_all : effect->kind == EFFECT_VALUE;
-    if (effect->wakes_all || (was_stream && replaces)) {
-        return UINT32_MAX;
-    }
-    uint32_t count = 0;
-    for (uint32_t i = 0; effect_has_elements(effect) && i < elements->count; i++) {
-        const struct element_change *change = &elements->changes[i];
-        bool is_for_clients = elements->kind != VALUE_ENTRY || stream_name_is_entry(change->name);
-        count += change->verb != ELEMENT_REMOVE && is_for_clients ? 1 : 0;
-    }
-    return count;
-}
-
 static bool stores_value(const struct effect *effect) {
     return effect->kind == EFFECT_VALUE ? effect->value.type != VALUE_TOMBSTONE
                                         : effect->kind == EFFECT_INCREMENT || effect->kind == EFFECT_RESTORE;
@@ -349,8 +332,6 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
     keep_reply_context(shard, batch, request, stamp);
     request->write.has_no_op = (effect->kind == EFFECT_NONE || !draft->is_changed) &&
                                operation_was_no_op(shard, &request->operation, &draft->object, ret_result);
-    uint32_t arrivals = count_arrivals(batch->copy, effect);
-    batch->arrivals = arrivals > UINT32_MAX - batch->arrivals ? UINT32_MAX : batch->arrivals + arrivals;
     if (batch->leader->write.mode == WRITE_SHARED) {
         batch->bytes += object_value_bytes(&draft->object);
         write_log_add(shard, &batch->log, stamp.dot, &draft->object, effect);
@@ -363,7 +344,6 @@ static enum step_outcome apply_request(struct shard *shard, struct batch *batch,
     if (request->operation.kind != OPERATION_PROGRAM) {
         return apply_operation(shard, batch, request, ret_result);
     }
-    batch->arrivals = UINT32_MAX; /* a script may have pushed anything */
     if (!shard->up.apply_script(shard, request, batch->copy, &batch->draft, ret_result)) {
         return STEP_LEFT;
     }
@@ -405,6 +385,14 @@ static struct request *next_follower(const struct shard *shard, const struct req
     return is_compatible && may_use_read_of(shard, leader, next) ? next : NULL;
 }
 
+static bool must_yield_to_blocked(const struct shard *shard, const struct batch *batch,
+                                  const struct request *follower) {
+    const struct operation *operation = &follower->operation;
+    return woken_clients_queue(shard, operation) != NULL ||
+           (batch->draft.arrivals > 0 && waits_has_any(shard, operation->key) &&
+            operation_may_overtake_woken(operation));
+}
+
 static void apply_followers(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
     bool is_timed = leader->operation.kind == OPERATION_PROGRAM;
@@ -413,7 +401,7 @@ static void apply_followers(struct shard *shard, struct batch *batch) {
     for (uint32_t count = 0; follower != NULL && count < FOLLOWERS_MAX && batch->bytes < BATCH_BYTES_MAX; count++) {
         struct result result;
         struct request *next = next_follower(shard, leader, follower);
-        if ((is_timed && shard_clock(shard).ns >= until.ns) ||
+        if ((is_timed && shard_clock(shard).ns >= until.ns) || must_yield_to_blocked(shard, batch, follower) ||
             apply_request(shard, batch, follower, &result) != STEP_APPLIED) {
             return;
         }
@@ -430,7 +418,7 @@ static void apply_followers(struct shard *shard, struct batch *batch) {
 static void commit(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
     uint64_t planted_id = MUTANT(RIDERS_TOLD_EARLY) && leader->write.mode == WRITE_SHARED ? leader->id : 0;
-    leader->write.arrivals = batch->arrivals;
+    leader->write.arrivals = batch->draft.arrivals;
     commit_draft(shard, leader, batch->copy, &batch->draft, is_series(leader) ? NULL : &batch->effect, &batch->log);
     if (planted_id != 0 && request_find(shard, planted_id) != NULL) {
         request_finish_followers(shard, leader, &(struct result){.outcome = OUTCOME_DONE});
@@ -613,7 +601,7 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
     } else {
         keep_reply(shard, request, &write->result);
         update_leases(shard, request, &write->effect);
-        request->write.arrivals = count_arrivals(copy, &write->effect);
+        request->write.arrivals = write->draft.arrivals;
         commit_draft(shard, request, copy, &write->draft, &write->effect, &(struct write_log){0});
     }
 }

@@ -16,12 +16,14 @@
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
 #include "links/progress.h"
+#include "queues/woken_clients.h"
 
 /* A write is slow once it has taken this fraction of its deadline. */
 enum { SLOW_DEADLINE_DIVISOR = 4 };
 
 static alarm_handler on_deadline, on_hedge, on_next_step;
 static parked_handler on_loaded;
+static woken_clients_handler on_woken_served;
 
 void coordinator_init(struct shard *shard) {
     struct coordinator *coordinator = shard->coordinator;
@@ -40,6 +42,7 @@ void coordinator_init(struct shard *shard) {
     coordinator->next_step.ring = on_next_step;
     coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
+    woken_clients_init(shard->woken_clients, on_woken_served);
 }
 
 void coordinator_release(struct shard *shard) {
@@ -55,6 +58,7 @@ void coordinator_release(struct shard *shard) {
     pool_release(&coordinator->request_pool);
     pool_release(&coordinator->key_lock_pool);
     pool_release(&coordinator->retired_actor_pool);
+    woken_clients_release(shard->woken_clients);
 }
 
 /* ---- operations ---- */
@@ -67,6 +71,11 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
     }
     if (operation->kind == OPERATION_MERGE) {
         merge_write_begin(shard, request_new(shard, operation, origin, partition));
+        return;
+    }
+    if (operation->kind == OPERATION_WAIT_FOR_ITEM && operation->value.size == 0) {
+        woken_clients_remove(shard, operation->key, operation->wait_for_item.waiter);
+        origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
         return;
     }
     /* A transaction that has other locks must not wait for a handover, which may be waiting for those locks. */
@@ -206,6 +215,20 @@ void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, boo
     }
 }
 
+static void on_woken_served(struct shard *shard, struct list *requests) {
+    struct list_node *node;
+    while ((node = list_take_first(requests)) != NULL) {
+        struct request *request = CONTAINER_OF(node, struct request, waiting);
+        struct key_lock *lock = key_lock_blocking(shard, &request->operation);
+        if (request->operation.kind == OPERATION_LOCK && lock != NULL &&
+            !key_lock_admits_transaction(shard, lock, &request->operation)) {
+            request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
+        } else {
+            request_queue_or_enter(shard, request, lock);
+        }
+    }
+}
+
 void coordinator_retry_versions(struct shard *shard) {
     struct list waiting;
     struct list_node *node;
@@ -291,7 +314,12 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     if (request->write.length == WRITE_LONG && since_ms < deadline_ms) {
         return true;
     }
-    if (since_ms >= (deadline_ms + request->write.task_ms) * DEADLINES_MOST + progress_pace_ms(request->bytes.size)) {
+    /* A commit's own deadline is several usual ones already, so it is not multiplied again. */
+    const uint64_t usual_ms = request->operation.kind == OPERATION_LOCK && shard->options.deadline_ms < deadline_ms
+                                  ? shard->options.deadline_ms
+                                  : deadline_ms;
+    const uint64_t limit_ms = deadline_ms - usual_ms + (usual_ms + request->write.task_ms) * DEADLINES_MOST;
+    if (since_ms >= limit_ms + progress_pace_ms(request->bytes.size)) {
         return false;
     }
     switch (request->state) {
@@ -358,6 +386,8 @@ static void on_hedge(struct shard *shard, struct alarm *alarm) {
         read_on_hedge(shard, request);
     } else if (request->state == REQUEST_PROPOSED) {
         optimistic_on_hedge(shard, request);
+    } else if (request->state == REQUEST_QUEUED) {
+        request_end_commit_wait(shard, request);
     }
 }
 

@@ -28,6 +28,7 @@ void key_lock_acquire(struct shard *shard, struct request *request) {
         lock = pool_take(&shard->coordinator->key_lock_pool);
         lock->key = blob_copy(&shard->blobs, key);
         list_init(&lock->queue);
+        list_init(&lock->remote_reads);
         map_insert(&shard->coordinator->key_locks, &lock->node, hash64(key, 0));
     }
     ENSURE(lock->holder == 0);
@@ -36,7 +37,7 @@ void key_lock_acquire(struct shard *shard, struct request *request) {
 }
 
 void key_lock_free(struct shard *shard, struct key_lock *lock) {
-    ENSURE(lock->holder == 0 && list_empty(&lock->queue));
+    ENSURE(lock->holder == 0 && list_empty(&lock->queue) && list_empty(&lock->remote_reads));
     map_remove(&shard->coordinator->key_locks, &lock->node);
     blob_give(&shard->blobs, &lock->key);
     pool_give(&shard->coordinator->key_lock_pool, lock);
@@ -51,9 +52,8 @@ bool key_lock_lets_reads_pass(const struct request *holder) {
     return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
 }
 
-/* A transaction writes nothing until it commits, so a read need not wait for it. The read may even be that
- * transaction's own. A client that is about to block must wait, or it could miss the transaction's push. */
-static bool passes_transactions(const struct operation *operation) {
+/* A client that is about to block must wait, or it could miss the transaction's push. */
+bool key_lock_may_pass_transaction(const struct operation *operation) {
     return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS);
 }
 
@@ -64,8 +64,12 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     if (holder == NULL) {
         return lock;
     }
+    if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
+        !MUTANT(READ_PASSES_COMMIT)) {
+        return lock; /* commit_waits.h */
+    }
     bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
-                      ? passes_transactions(operation) || MUTANT(HOLD_ENDS_EARLY)
+                      ? key_lock_may_pass_transaction(operation) || MUTANT(HOLD_ENDS_EARLY)
                       : operation_is_read(operation) && key_lock_holder_is_idle(holder);
     return passes ? NULL : lock;
 }
@@ -97,7 +101,7 @@ void key_lock_take_passing_reads(struct key_lock *lock, struct list *ret_reads) 
     list_init(ret_reads);
     for (struct request *queued = key_lock_next_queued(lock, NULL); queued != NULL; queued = next) {
         next = key_lock_next_queued(lock, queued);
-        if (passes_transactions(&queued->operation)) {
+        if (key_lock_may_pass_transaction(&queued->operation)) {
             list_remove(&queued->waiting);
             list_push_back(ret_reads, &queued->waiting);
         }

@@ -13,6 +13,7 @@ struct key_lock {
     uint64_t holder;      /* a request's id; 0 between two holders */
     bool is_handing_over; /* a loop further up the stack is starting the queued requests */
     struct list queue;
+    struct list remote_reads; /* commit_waits.h */
 };
 
 /* These return NULL if the key is not locked. */
@@ -31,7 +32,9 @@ bool key_lock_admits_transaction(const struct shard *shard, const struct key_loc
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous);
 /* Whether the holder is a transaction or a long write. */
 bool key_lock_lets_reads_pass(const struct request *holder);
-/* Moves the queued reads that need not wait for such a holder to the list. */
+/* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */
+bool key_lock_may_pass_transaction(const struct operation *operation);
+/* Moves those of the queued operations to the list. */
 void key_lock_take_passing_reads(struct key_lock *lock, struct list *ret_reads);
 /* Whether the request holds its key but is waiting to begin its real work. */
 bool key_lock_holder_is_idle(const struct request *request);

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/batch.h"
+#include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
@@ -14,6 +15,7 @@
 #include "queues/held_replies.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
+#include "queues/woken_clients.h"
 #include "regions/shipping.h"
 
 /* At most this many bytes of large values are being written at once, or a single larger value. Disks and connections
@@ -82,8 +84,14 @@ static void postpone(struct shard *shard, struct request *request, enum request_
 
 void request_enter(struct shard *shard, struct request *request) {
     struct coordinator *coordinator = shard->coordinator;
+    if (request->was_queued) {
+        timers_cancel(&shard->timers, &request->hedge.timer);
+    }
     bool is_large = !operation_is_read(&request->operation) && request->operation.value.size >= LARGE_VALUE_BYTES;
-    if (is_large && (!list_empty(&coordinator->throttled) || !has_room_for_large(coordinator, request))) {
+    struct list *behind_woken = woken_clients_queue(shard, &request->operation);
+    if (behind_woken != NULL) {
+        list_push_back(behind_woken, &request->waiting);
+    } else if (is_large && (!list_empty(&coordinator->throttled) || !has_room_for_large(coordinator, request))) {
         postpone(shard, request, REQUEST_THROTTLED, &coordinator->throttled);
     } else if (is_large) {
         count_as_large(coordinator, request);
@@ -100,6 +108,9 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
     if (lock != NULL) {
         request->was_queued = true;
         list_push_back(&lock->queue, &request->waiting);
+        if (key_lock_may_pass_transaction(&request->operation)) {
+            timers_schedule(&shard->timers, &request->hedge.timer, commit_wait_end(shard));
+        }
     } else {
         request_enter(shard, request);
     }
@@ -112,6 +123,7 @@ static void release_key(struct shard *shard, struct view key) {
     struct list_node *node;
     ENSURE(lock != NULL);
     lock->holder = 0;
+    commit_waits_end(shard, lock);
     if (lock->is_handing_over) {
         return;
     }
@@ -182,6 +194,15 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
     key_lock_take_passing_reads(key_lock_find(shard, key), &reads);
     while ((node = list_take_first(&reads)) != NULL) {
         request_enter(shard, CONTAINER_OF(node, struct request, waiting));
+    }
+}
+
+/* Behind any other holder the read goes on waiting, and passes if a transaction takes the lock next. */
+void request_end_commit_wait(struct shard *shard, struct request *request) {
+    const struct request *holder = key_lock_holder(shard, request->operation.key);
+    if (holder != NULL && key_lock_lets_reads_pass(holder)) {
+        list_remove(&request->waiting);
+        request_enter(shard, request);
     }
 }
 
@@ -301,8 +322,13 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     bool was_writing = request_is_writing(request);
     bool was_large = request->large_bytes > 0;
     uint32_t arrivals = is_success(result->outcome) ? request->write.arrivals : 0;
+    /* Blocked clients go before the requests in the key's queue, which start when the lock is released. */
+    const bool wakes_first = request->holds_key;
+    if (arrivals > 0 && wakes_first) {
+        waits_wake(shard, request->operation.key, arrivals);
+    }
     struct view key = release(shard, request);
-    if (arrivals > 0) {
+    if (arrivals > 0 && !wakes_first) {
         waits_wake(shard, key, arrivals);
     }
     if (was_writing) {

@@ -18,6 +18,8 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
 void request_start_deferred(struct shard *shard);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */
 void request_start_passing_reads(struct shard *shard, struct view key);
+/* A read in the queue of its key has waited as long as commit_waits.h allows. */
+void request_end_commit_wait(struct shard *shard, struct request *request);
 /* Answers an OPERATION_INSPECT with this node's copy of the key, after waiting for the disk if necessary. */
 void request_inspect(struct shard *shard, struct request *request);
 /* Whether the client's own node coordinates. No other node has then been promised a time by which the request ends. */

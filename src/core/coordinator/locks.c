@@ -10,6 +10,7 @@
 #include "coordinator/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
+#include "queues/waits.h"
 #include "replica/absences.h"
 #include "replica/cache_index.h"
 #include "links/progress.h"
@@ -137,6 +138,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     struct origin origin = request->origin;
     const uint8_t obstacle = (uint8_t)obstacle_of(shard, request);
     struct result result = {.outcome = OUTCOME_DONE,
+                            .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
                             .absent_since = absences_since(shard, request->operation.key),
                             .sole_holders = request->read.sole_holder,
                             .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),

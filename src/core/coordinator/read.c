@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/batch.h"
 #include "apply/field_read.h"
+#include "coordinator/commit_waits.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
@@ -11,8 +12,10 @@
 #include "links/progress.h"
 #include "queues/held_replies.h"
 #include "queues/waits.h"
+#include "queues/woken_clients.h"
 #include "regions/shipping_types.h"
 #include "replica/absences.h"
+#include "replica/change_times.h"
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "types/type_call.h"
@@ -44,8 +47,15 @@ static bool ask(struct shard *shard, struct request *request, struct participant
     return true;
 }
 
-/* The fastest reachable replica that was not asked yet, or NULL. Equally fast ones take turns. */
-static struct participant *fastest_idle_replica(const struct shard *shard, struct request *request) {
+static bool must_hear_from(const struct shard *shard, const struct request *request,
+                           const struct participant *participant) {
+    return operation_is_read(&request->operation) &&
+           commit_waits_need(shard, request->ring, request->partition, participant->member);
+}
+
+/* The key's coordinator, or else the fastest reachable replica that was not asked yet, or NULL. Equally fast ones take
+ * turns. */
+static struct participant *best_idle_replica(const struct shard *shard, struct request *request) {
     struct quorum *quorum = &request->quorum;
     struct participant *best = NULL;
     uint64_t best_latency = UINT64_MAX;
@@ -53,6 +63,9 @@ static struct participant *fastest_idle_replica(const struct shard *shard, struc
         struct participant *replica = &quorum->participants[(request->id + offset) % quorum->replica_count];
         if (replica->state != PARTICIPANT_IDLE || !participant_is_reachable(shard, request, replica)) {
             continue;
+        }
+        if (must_hear_from(shard, request, replica)) {
+            return replica;
         }
         uint64_t latency = read_latency_class(&shard->peers[replica->member.value]);
         if (latency < best_latency) {
@@ -92,7 +105,7 @@ static void ask_again_after_fetch(struct shard *shard, struct request *request) 
 
 static bool ask_one_more(struct shard *shard, struct request *request) {
     struct participant *replica;
-    while ((replica = fastest_idle_replica(shard, request)) != NULL) {
+    while ((replica = best_idle_replica(shard, request)) != NULL) {
         replica->is_fetching = request->read.own == OWN_COPY_ABSENT && !is_fetching(request);
         if (ask(shard, request, replica)) {
             return true;
@@ -126,7 +139,9 @@ static void schedule_hedge(struct shard *shard, struct request *request) {
     uint64_t slowest = HEDGE_DELAY_MS_MIN * NS_PER_MS;
     for (uint32_t i = 0; i < quorum->count; i++) {
         if (quorum->participants[i].state == PARTICIPANT_ASKED && i != quorum->self) {
-            uint64_t latency = peer_of(shard, quorum->participants[i].member)->latency_p95_ns;
+            uint64_t latency = must_hear_from(shard, request, &quorum->participants[i])
+                                   ? commit_wait_end(shard).ns - shard_now(shard).ns
+                                   : peer_of(shard, quorum->participants[i].member)->latency_p95_ns;
             slowest = latency > slowest ? latency : slowest;
         }
     }
@@ -194,22 +209,26 @@ static void note_sole_holder(const struct shard *shard, struct request *request)
  * One that has no time to sleep is leaving, and passes its turn on to the next blocked client. */
 static void finish_wait(struct shard *shard, struct request *request, const struct result *result) {
     const struct operation *operation = &request->operation;
+    const struct view key = arena_copy(&shard->scratch, operation->key);
+    const int64_t waiter = operation->wait_for_item.waiter;
     bool has_items = !view_equal(result->object, VIEW(":0\r\n")) && result->reason != REASON_WRONG_TYPE;
     if (operation->wait_for_item.timeout_ms > 0 && !has_items) {
         waits_begin(shard, operation, &request->origin);
         request_leave(shard, request);
+        woken_clients_remove(shard, key, waiter);
         return;
     }
     if (operation->wait_for_item.timeout_ms > 0) {
         request_finish(shard, request, result);
         return;
     }
-    struct view key = arena_copy(&shard->scratch, operation->key);
-    held_replies_mover_done(shard, key, operation->wait_for_item.waiter, &request->origin);
+    waits_leave(shard, key, waiter);
+    held_replies_mover_done(shard, key, waiter, &request->origin);
     request_finish(shard, request, result);
     if (has_items) {
         waits_wake(shard, key, 1);
     }
+    woken_clients_remove(shard, key, waiter);
 }
 
 static void answer_read(struct shard *shard, struct request *request, const struct copy *copy) {
@@ -229,6 +248,7 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     if (request->operation.event == KEY_EVENT_KEYMISS) {
         request_events_keep_miss(shard, request, copy->record.object_bytes);
     }
+    result.unchanged_us = change_times_age_us(shard->change_times, request->operation.key, shard_now(shard));
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
     if (runs_command && result.outcome == OUTCOME_DONE && operation_is(&request->operation, TRAIT_SLEEPS)) {
         finish_wait(shard, request, &result);

@@ -114,10 +114,12 @@ static bool is_better(const struct shard *shard, const struct tally *tally, stru
     return node_id_compare(ring_member(shard->ring, a)->id, ring_member(shard->ring, b)->id) < 0;
 }
 
-/* Without a candidate, the last choice remains, and is not usable. */
-static struct entry_node choose(const struct shard *shard, const struct tally *tally) {
+/* Without a candidate, the last choice remains, and is not usable. A usable one changes only at a tick: if each vote
+ * could change it, the votes that are on their way could keep the nodes swapping their choices for ever. */
+static struct entry_node choose(const struct shard *shard, const struct tally *tally, bool is_tick) {
     struct entry_node result = shard->entry_election->result;
-    const size_t members = tally->awaits_vote ? 0 : ring_member_count(shard->ring);
+    const bool stays = !is_tick && result.is_chosen && tally->of[result.member.value].fitness != FITNESS_NONE;
+    const size_t members = tally->awaits_vote || stays ? 0 : ring_member_count(shard->ring);
     for (struct member_index member = {0}; member.value < members; member.value++) {
         if (tally->of[member.value].fitness != FITNESS_NONE &&
             (!result.is_chosen || is_better(shard, tally, member, result.member))) {
@@ -172,14 +174,14 @@ static void take_choice(struct shard *shard, struct view body) {
 
 /* ---- events ---- */
 
-void entry_node_update(struct shard *shard) {
+static void update(struct shard *shard, bool is_tick) {
     struct entry_election *election = shard->entry_election;
     if (!shard_is_first(shard)) {
         return;
     }
     struct entry_vote vote = {.fitness = own_fitness(shard)};
     const struct tally tally = count_votes(shard, vote.fitness);
-    const struct entry_node result = choose(shard, &tally);
+    const struct entry_node result = choose(shard, &tally, is_tick);
     bool has_changed =
         result.is_usable != election->result.is_usable || !member_index_equal(result.member, election->result.member);
     election->result = result;
@@ -198,6 +200,10 @@ void entry_node_update(struct shard *shard) {
     }
 }
 
+void entry_node_update(struct shard *shard) {
+    update(shard, false);
+}
+
 void entry_node_tick(struct shard *shard, bool is_ready) {
     enum fitness *own = &shard->entry_election->of_shards[shard->options.shard_index];
     const struct entry_vote report = {.fitness = is_ready ? FITNESS_READY : FITNESS_CATCHING_UP};
@@ -205,7 +211,7 @@ void entry_node_tick(struct shard *shard, bool is_ready) {
         message_encode_entry_vote(mail_output(shard, 0), &report);
     }
     *own = report.fitness;
-    entry_node_update(shard);
+    update(shard, true);
 }
 
 static void take_vote(struct shard *shard, const struct source *source, const struct entry_vote *vote) {

@@ -1,5 +1,6 @@
 #include "queues/waits.h"
 
+#include "queues/woken_clients.h"
 #include "types/type_call.h"
 #include "shared/shard_state.h"
 
@@ -18,13 +19,23 @@ struct crowd {
     uint64_t question; /* its hash */
 };
 
+enum wait_state {
+    WAIT_ASLEEP,
+    WAIT_RENEWING, /* its time is over, and it keeps the client's place until that asks again */
+    WAIT_OWED,     /* likewise, and an element has arrived that the client will find */
+};
+
 struct wait {
+    enum wait_state state;
     struct list_node link;
     struct crowd *crowd;
     struct alarm alarm;
     struct origin origin;
     int64_t waiter;
+    struct instant since; /* when its client first blocked */
     bool is_for_move;
+    bool goes_first;  /* woken_clients.h */
+    bool keeps_place; /* while it is renewed */
 };
 
 static alarm_handler on_alarm;
@@ -78,21 +89,51 @@ static void forget_if_empty(struct shard *shard, struct crowd *crowd) {
     }
 }
 
-/* Answers the blocked client: 0 if its time is over, 1 if the key may have an element, and 2 if the client must also
- * report when its move is done (held_replies.h). */
-static void end(struct shard *shard, struct wait *wait, bool is_woken) {
-    struct origin origin = wait->origin;
+static void free_wait(struct shard *shard, struct wait *wait) {
     struct crowd *crowd = wait->crowd;
-    struct result result = {.outcome = OUTCOME_DONE, .object = is_woken ? VIEW(":1\r\n") : VIEW(":0\r\n")};
-    if (is_woken && held_replies_mover_woken(shard, blob_view(&crowd->key), wait->waiter, &origin)) {
-        result.object = VIEW(":2\r\n");
-    }
     crowd->mover_count -= wait->is_for_move ? 1 : 0;
     list_remove(&wait->link);
     timers_cancel(&shard->timers, &wait->alarm.timer);
     pool_give(&shard->waits->wait_pool, wait);
     forget_if_empty(shard, crowd);
-    origin_answer(shard, &origin, &result);
+}
+
+static void answer(struct shard *shard, struct origin origin, enum wait_reply with) {
+    const uint8_t reply[] = {':', (uint8_t)('0' + with), '\r', '\n'};
+    origin_answer(shard, &origin, &(struct result){.outcome = OUTCOME_DONE, .object = view_of(reply, sizeof(reply))});
+}
+
+static void end(struct shard *shard, struct wait *wait, enum wait_reply with) {
+    const struct origin origin = wait->origin;
+    const bool is_asleep = wait->state == WAIT_ASLEEP;
+    free_wait(shard, wait);
+    if (is_asleep) {
+        answer(shard, origin, with);
+    }
+}
+
+static void wake(struct shard *shard, struct wait *wait) {
+    const struct view key = blob_view(&wait->crowd->key);
+    if (wait->state == WAIT_RENEWING) {
+        wait->state = WAIT_OWED;
+        return;
+    }
+    if (wait->goes_first) {
+        woken_clients_add(shard, key, wait->waiter);
+    }
+    end(shard, wait,
+        held_replies_mover_woken(shard, key, wait->waiter, &wait->origin) ? WAIT_WOKEN_FOR_MOVE
+        : wait->goes_first                                                ? WAIT_WOKEN_FIRST
+                                                                          : WAIT_WOKEN);
+}
+
+/* The first client that can be woken, or NULL. */
+static struct wait *first_in_line(const struct crowd *crowd) {
+    struct list_node *node = list_first(&crowd->waits);
+    while (node != NULL && CONTAINER_OF(node, struct wait, link)->state == WAIT_OWED) {
+        node = list_next(&crowd->waits, node);
+    }
+    return node != NULL ? CONTAINER_OF(node, struct wait, link) : NULL;
 }
 
 /* Whoever waits anew is done with what he asked before. */
@@ -105,6 +146,24 @@ static struct wait *find_earlier(const struct crowd *crowd, const struct wait *t
         }
     }
     return NULL;
+}
+
+/* A client that asks again keeps its place before those that blocked after it. */
+static void take_place(const struct shard *shard, struct wait *wait, uint32_t waited_ms) {
+    struct list *waits = &wait->crowd->waits;
+    struct list_node *before = NULL;
+    const uint64_t waited_ns = waited_ms * NS_PER_MS;
+    wait->since.ns = waited_ns < shard_now(shard).ns ? shard_now(shard).ns - waited_ns : 0;
+    for (struct list_node *node = list_first(waits);
+         node != NULL && CONTAINER_OF(node, struct wait, link)->since.ns <= wait->since.ns;
+         node = list_next(waits, node)) {
+        before = node;
+    }
+    if (before != NULL) {
+        list_insert_after(before, &wait->link);
+    } else {
+        list_push_front(waits, &wait->link);
+    }
 }
 
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
@@ -129,13 +188,15 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     wait->waiter = operation->wait_for_item.waiter;
     wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
     crowd->mover_count += wait->is_for_move ? 1 : 0;
+    wait->goes_first = operation->wait_for_item.waited_ms != 0 && shard->options.ordering != ORDERING_PER_KEY;
+    wait->keeps_place = wait->goes_first && view_equal(type_arguments_name(operation->value), VIEW("gramme.ready"));
     wait->alarm.ring = on_alarm;
-    list_push_back(&crowd->waits, &wait->link);
+    take_place(shard, wait, operation->wait_for_item.waited_ms);
     timers_schedule(&shard->timers, &wait->alarm.timer,
                     instant_after_ms(shard_now(shard), operation->wait_for_item.timeout_ms));
     struct wait *earlier = find_earlier(crowd, wait);
     if (earlier != NULL) {
-        end(shard, earlier, false);
+        end(shard, earlier, WAIT_OVER);
     }
 }
 
@@ -144,9 +205,10 @@ static void wake_all_owed(struct shard *shard) {
     struct list_node *node;
     while ((node = list_first(&shard->waits->woken)) != NULL) {
         struct crowd *crowd = CONTAINER_OF(node, struct crowd, woken);
-        if (crowd->owed > 0 && !list_empty(&crowd->waits)) {
+        struct wait *first = crowd->owed > 0 ? first_in_line(crowd) : NULL;
+        if (first != NULL) {
             crowd->owed--;
-            end(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link), true);
+            wake(shard, first);
         } else {
             crowd->owed = 0;
             list_remove(node);
@@ -175,10 +237,35 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     }
 }
 
+void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
+    for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
+        for (struct list_node *node = list_first(&crowd->waits); node != NULL; node = list_next(&crowd->waits, node)) {
+            struct wait *wait = CONTAINER_OF(node, struct wait, link);
+            if (wait->waiter == waiter && wait->state != WAIT_ASLEEP) {
+                free_wait(shard, wait);
+                return;
+            }
+        }
+    }
+}
+
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct wait *wait = CONTAINER_OF(alarm, struct wait, alarm);
-    if (wait->is_for_move) {
-        held_replies_mover_retries(shard, blob_view(&wait->crowd->key), wait->waiter, &wait->origin);
+    const struct view key = arena_copy(&shard->scratch, blob_view(&wait->crowd->key));
+    const enum wait_state state = wait->state;
+    if (state == WAIT_ASLEEP && wait->is_for_move) {
+        held_replies_mover_retries(shard, key, wait->waiter, &wait->origin);
     }
-    end(shard, wait, false);
+    if (state == WAIT_ASLEEP && wait->keeps_place) {
+        wait->state = WAIT_RENEWING;
+        wait->crowd->mover_count -= wait->is_for_move ? 1 : 0;
+        wait->is_for_move = false;
+        timers_schedule(&shard->timers, &wait->alarm.timer, instant_after_ms(shard_now(shard), WOKEN_MS_MAX));
+        answer(shard, wait->origin, WAIT_OVER_IN_PLACE);
+        return;
+    }
+    end(shard, wait, WAIT_OVER);
+    if (state == WAIT_OWED) {
+        waits_wake(shard, key, 1);
+    }
 }

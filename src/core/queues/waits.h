@@ -1,7 +1,8 @@
-/* Those who wait until a collection holds something: BLPOP and its like, whose nodes ask the first owner in reach of
- * each key. That owner takes the pushes too, and wakes so many as there are new elements, the one first that has waited
- * longest. To be woken is no promise: who was faster may have taken it. Whoever is woken and waits no more has the next
- * one woken. A wait ends by itself after its time, and its client's node asks again, so a lost one costs a moment and
+/* Clients that are blocked until a collection has an element, as in BLPOP. A client's node asks the coordinator of each
+ * key, which also takes the pushes. That wakes one client for each new element, the longest waiting first. A client
+ * that is woken but waits no more passes its turn on.
+ *
+ * A wait ends by itself after its time, and the client's node asks again. A lost one therefore costs a moment, and
  * never an element. */
 #ifndef GRAMME_CORE_QUEUES_WAITS_H
 #define GRAMME_CORE_QUEUES_WAITS_H
@@ -27,6 +28,8 @@ void waits_init(struct shard *shard);
 void waits_release(struct shard *shard);
 /* An OPERATION_WAIT_FOR_ITEM. */
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* The client will not ask again, so it needs its place no more. */
+void waits_leave(struct shard *shard, struct view key, int64_t waiter);
 /* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */
 bool waits_has_mover(const struct shard *shard, struct view key);
 bool waits_has_any(const struct shard *shard, struct view key);

@@ -4,6 +4,7 @@
 #include "links/progress.h"
 #include "replica/absences.h"
 #include "replica/cache_index.h"
+#include "replica/change_times.h"
 #include "replica/collection_parts.h"
 #include "replica/collection_work.h"
 #include "replica/due.h"
@@ -373,6 +374,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         shard->up.storing(shard, partition, key, copy, object);
     }
     absences_on_store(shard, key, object);
+    change_times_note(shard->change_times, key, shard_now(shard));
     trees_expect(shard, partition, key);
     buffer_clear(&shard->record);
     if (family == STORAGE_HINTS) {

@@ -640,6 +640,10 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     }
 }
 
+static void compare_again(struct shard *shard, const struct source *source, struct view body) {
+    replica_compare(shard, source, body, NULL);
+}
+
 /* Adds the key's verdict to `compared`. A key on disk is parked as a COMPARE of its own, so that it delays no other. */
 static void compare_key(struct shard *shard, const struct source *source, const struct compared_key *key,
                         struct message_compared *compared) {
@@ -654,7 +658,7 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     if (!load_step_is_full(shard) && !prepare_answer(shard, &read, &answer)) {
         buffer_clear(&shard->encoded);
         message_add_compare(&shard->encoded, compared->batch, key, 1);
-        replica_park_message(shard, read.key, replica_on_compare, source, buffer_view(&shard->encoded));
+        replica_park_message(shard, read.key, compare_again, source, buffer_view(&shard->encoded));
         return;
     }
     bool is_same = answer.status == ANSWER_SAME ||
@@ -662,7 +666,8 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     compared->verdicts[compared->count++] = (struct compare_verdict){key->index, is_same && answer.informed};
 }
 
-void replica_on_compare(struct shard *shard, const struct source *source, struct view body) {
+void replica_compare(struct shard *shard, const struct source *source, struct view body,
+                     bool (*is_unsettled)(const struct shard *shard, struct view key)) {
     struct message_compare compare;
     if (!message_decode_compare(body, &compare)) {
         shard->replica->refusals++;
@@ -673,7 +678,11 @@ void replica_on_compare(struct shard *shard, const struct source *source, struct
         for (; ahead < compare.count && ahead <= i + REPLICA_PREFETCHED_KEYS; ahead++) {
             replica_prefetch(shard, compare.keys[ahead].partition, compare.keys[ahead].key);
         }
-        compare_key(shard, source, &compare.keys[i], &compared);
+        if (is_unsettled != NULL && is_unsettled(shard, compare.keys[i].key)) {
+            compared.verdicts[compared.count++] = (struct compare_verdict){compare.keys[i].index, false};
+        } else {
+            compare_key(shard, source, &compare.keys[i], &compared);
+        }
     }
     struct buffer *output = compared.count > 0 ? source_output(shard, source, 0) : NULL;
     if (output != NULL) {

@@ -10,7 +10,9 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
 /* Takes one decoded write, which is borrowed until this returns. */
 void replica_put(struct shard *shard, const struct source *source, const struct message_put *put);
 void replica_on_read(struct shard *shard, const struct source *source, struct view body);
-void replica_on_compare(struct shard *shard, const struct source *source, struct view body);
+/* Confirms no key for which `is_unsettled` returns true. That function may be NULL. */
+void replica_compare(struct shard *shard, const struct source *source, struct view body,
+                     bool (*is_unsettled)(const struct shard *shard, struct view key));
 
 /* Lets the store fetch a record into the CPU's cache. A loop over keys calls this REPLICA_PREFETCHED_KEYS ahead. */
 enum { REPLICA_PREFETCHED_KEYS = 4 };

@@ -1,9 +1,11 @@
 #include "routing/read_batch.h"
 
 #include "base/mutant.h"
+#include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "replica/change_times.h"
 #include "routing/router.h"
 #include "coordinator/router_choice.h"
 #include "links/progress.h"
@@ -114,6 +116,7 @@ static void answer(struct shard *shard, struct read_batch *batch, struct batched
     struct coordinator *coordinator = shard->coordinator;
     uint64_t took_ns = shard_now(shard).ns - batch->begun.ns;
     struct result result = {.outcome = OUTCOME_DONE, .object = blob_view(&read->object)};
+    result.unchanged_us = change_times_age_us(shard->change_times, blob_view(&read->key), shard_now(shard));
     if (took_ns / NS_PER_US >= shard->slow_us) {
         result.detail = describe_timing(shard, batch, read);
     }
@@ -146,7 +149,8 @@ static void end_batch(struct shard *shard, struct read_batch *batch) {
 
 /* ---- asking ---- */
 
-/* Adds the fastest reachable replica to `asked`, and returns it; or returns the empty set. Equally fast replicas have
+/* Adds the key's coordinator or else the fastest reachable replica to `asked`, and returns it; or returns the empty
+ * set. Equally fast replicas have
  * one order for the whole batch, so that it needs few messages, and another order in the next batch. */
 static replica_set choose_replica(const struct shard *shard, const struct read_batch *batch,
                                   struct batched_read *read) {
@@ -159,7 +163,9 @@ static replica_set choose_replica(const struct shard *shard, const struct read_b
             continue;
         }
         uint32_t tie_break = batch->shuffle * (replicas[i].value + 1U);
-        uint64_t rank = read_latency_class(&shard->peers[replicas[i].value]) << 32 | tie_break;
+        uint64_t rank = commit_waits_need(shard, shard->ring, read->partition, replicas[i])
+                            ? 0
+                            : (1 + read_latency_class(&shard->peers[replicas[i].value])) << 32 | tie_break;
         if (rank < best_rank && peer_is_reachable(shard, replicas[i], read->partition)) {
             best_rank = rank;
             best = (replica_set)(1U << i);
@@ -322,6 +328,9 @@ static void start_batch(struct shard *shard, struct read_batch *batch) {
         return;
     }
     struct instant overdue = send_questions(shard, batch, &questions);
+    if (commit_waits_are_on(shard) && overdue.ns < commit_wait_end(shard).ns) {
+        overdue = commit_wait_end(shard);
+    }
     timers_schedule(&shard->timers, &batch->alarm.timer, overdue.ns < batch->ends_at.ns ? overdue : batch->ends_at);
 }
 

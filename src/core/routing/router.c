@@ -19,6 +19,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
         if (origin->source.lane != NULL && origin->source.lane->peer->version < PROTOCOL_WITH_REASONS) {
             message.result.reason = REASON_NONE;
             message.result.absent_since = 0;
+            message.result.unchanged_us = 0;
         }
         message_encode_result(output, &message);
         if (origin->source.lane == NULL) {
@@ -159,7 +160,8 @@ static void route_to_region(struct shard *shard, const struct operation *operati
 /* Whether the operation is only valid within the node or the shard that it was submitted to. */
 static bool has_come_too_far(const struct shard *shard, const struct operation *operation,
                              const struct origin *origin) {
-    if (operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT) {
+    if (operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT ||
+        operation->kind == OPERATION_PUBLISH) {
         return origin->source.lane != NULL;
     }
     return operation_is(operation, TRAIT_RECIPE) || operation->kind == OPERATION_INSTALL ||

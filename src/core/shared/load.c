@@ -44,6 +44,7 @@ static bool brings_values(const struct operation *operation) {
 /* These need no storage. */
 static bool is_for_threads(const struct operation *operation) {
     return operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT ||
+           operation->kind == OPERATION_PUBLISH ||
            (operation->kind == OPERATION_LIST && operation->value.size > 0 &&
             (operation->value.data[0] == LISTING_THREADS || operation->value.data[0] == SHARE_THREADS));
 }

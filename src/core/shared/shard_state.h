@@ -165,6 +165,7 @@ struct shard {
     struct due *due;
     struct horizons *horizons;
     struct absences *absences;
+    struct change_times *change_times;
     struct cache_index *cache_index;
     struct eviction *eviction;
     struct informed *informed;
@@ -184,6 +185,7 @@ struct shard {
     struct coordinator *coordinator;
     struct waits *waits;
     struct held_replies *held_replies;
+    struct woken_clients *woken_clients;
     struct item_leases *item_leases;
     struct runners *runners;
     struct atomic_batches *atomic_batches;

@@ -380,7 +380,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = changes[i].request;
         blob_give(&shard->blobs, &request->reply.object); /* replay() has copied what the draft needs of it */
-        request->write.arrivals = UINT32_MAX;
+        request->write.arrivals = changes[i].staged_tree != 0 ? UINT32_MAX : changes[i].draft.arrivals;
         keys[i] = changes[i].part.key;
         may_tear = may_tear || changes[i].staged_tree != 0;
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});

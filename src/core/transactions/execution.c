@@ -1,6 +1,7 @@
 #include "transactions/execution.h"
 
 #include "coordinator/no_ops.h"
+#include "queues/woken_clients.h"
 #include "replica/collection_parts.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
@@ -158,6 +159,26 @@ static void record_change(struct execution_run *run, struct execution_key *key, 
     }
 }
 
+/* Only the removal of a whole stream counts, because scripts trim a stream with every entry that they add. */
+static void check_blocked(struct execution *execution, const struct execution_key *key,
+                          const struct operation *operation, bool has_added) {
+    const struct collection_part *part = key->copy.object.collection;
+    const bool keeps_stream = operation->kind == OPERATION_UPDATE && part != NULL && part->kind == VALUE_ENTRY;
+    execution->run.may_serve_blocked |= has_added;
+    if (key->blocked == BLOCKED_SERVED && key->copy.is_changed && !keeps_stream &&
+        operation_may_overtake_woken(operation)) {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW("ERR blocked clients must be served first"));
+    }
+}
+
+void execution_serve_blocked(struct execution *execution) {
+    for (struct execution_key *key = execution->run.may_serve_blocked ? execution->run.first_key : NULL; key != NULL;
+         key = key->next) {
+        key->blocked = key->blocked == BLOCKED_WAITING && key->copy.arrivals > 0 ? BLOCKED_SERVED : key->blocked;
+    }
+    execution->run.may_serve_blocked = false;
+}
+
 /* Each operation has random numbers of its own, so that those that changed something can be done again alone. */
 static struct result apply_to_copy(struct execution *execution, struct execution_key *key,
                                    const struct operation *operation, uint64_t seed) {
@@ -167,12 +188,16 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     struct apply_env env = execution_env(execution, key, &rng);
     env.events = execution->events.flags != 0 ? &events : NULL;
     const struct dot dot = key->copy.stamp.dot;
+    const uint32_t arrivals = key->copy.arrivals;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
     key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation_is_read(operation) ? ACCESS_READ : 0;
     if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {
         run_events_add(&execution->events, operation->event, &events, key->key);
+    }
+    if (key->blocked != BLOCKED_NOBODY) {
+        check_blocked(execution, key, operation, key->copy.arrivals > arrivals);
     }
     if (key->copy.is_changed) {
         record_change(&execution->run, key, operation, seed);
@@ -238,6 +263,22 @@ static struct result ask_thread(struct execution *execution, const struct operat
     return result;
 }
 
+/* The question leaves out the payloads, so that it is asked only once for each channel. */
+static struct result publish(struct execution *execution, const struct operation *operation) {
+    struct buffer channels = {0};
+    struct message_publish message;
+    for (struct reader reader = reader_of(operation->value); published_read(&reader, &message);) {
+        message.payload = (struct view){0};
+        published_add(&channels, &message);
+    }
+    buffer_append_view(&execution->published, operation->value);
+    const struct result result = ask_thread(execution, &(struct operation){.kind = OPERATION_PUBLISH,
+                                                                           .publish.mode = PUBLISH_COUNTED,
+                                                                           .value = buffer_view(&channels)});
+    buffer_release(&channels);
+    return result;
+}
+
 /* ---- what a program calls ---- */
 
 struct result execution_apply(struct execution *execution, const struct operation *operation) {
@@ -249,6 +290,9 @@ struct result execution_apply(struct execution *execution, const struct operatio
     if (operation->kind == OPERATION_LIST) {
         return ask(execution, operation->value);
     }
+    if (operation->kind == OPERATION_PUBLISH) {
+        return publish(execution, operation);
+    }
     if (operation->kind == OPERATION_THREAD) {
         return ask_thread(execution, operation);
     }
@@ -258,23 +302,6 @@ struct result execution_apply(struct execution *execution, const struct operatio
 
 void execution_expect(struct execution *execution, const struct view *keys, size_t count) {
     (void)execution_find_keys(execution, keys, count);
-}
-
-void execution_publish(struct execution *execution, bool is_sharded, struct view channel, struct view payload) {
-    write_u8(&execution->published, is_sharded ? 1 : 0);
-    write_sized(&execution->published, channel);
-    write_sized(&execution->published, payload);
-}
-
-void publish_committed(struct shard *shard, struct view published) {
-    struct reader reader = reader_of(published);
-    while (reader_left(&reader) > 0) {
-        bool is_sharded = read_u8(&reader) != 0;
-        struct view channel = read_sized(&reader);
-        struct view payload = read_sized(&reader);
-        NOTIFY_LISTENERS(shard, on_published, is_sharded, channel, payload)
-        core_publish(shard, is_sharded, channel, payload);
-    }
 }
 
 void execution_allow_transfer(struct execution *execution) {

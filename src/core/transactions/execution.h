@@ -13,6 +13,9 @@
 #include "transactions/run_events.h"
 #include "transactions/workspace.h"
 
+/* The clients that are blocked on a key. Redis would have served them by now if they are SERVED. */
+enum blocked_clients { BLOCKED_NOBODY, BLOCKED_WAITING, BLOCKED_SERVED };
+
 /* A locked key that the run uses. */
 struct execution_key {
     struct view key; /* its stored name */
@@ -22,6 +25,7 @@ struct execution_key {
     uint64_t absent_since;  /* at the lock holder (replica/absences.h) */
     struct buffer *changes; /* gets the operations that change the copy (wire/group_message.h); may be NULL */
     bool has_no_op;         /* coordinator/no_ops.h */
+    enum blocked_clients blocked;
     /* Set by execution_add_key(): */
     struct draft before;
     size_t changed_bytes; /* of the copy's values, once the run has changed it */
@@ -72,6 +76,7 @@ struct execution_run {
     size_t changed_bytes;          /* of the values of all copies that it has changed */
     size_t logged_bytes;           /* of the operations that changed them */
     size_t operations;             /* on keys */
+    bool may_serve_blocked;        /* a key has got elements for them since execution_serve_blocked() */
     const struct program *program; /* NULL until it has started, and for a transaction without one */
     void *state;
     enum execution_steps steps;
@@ -86,7 +91,7 @@ struct execution {
     struct arena memory; /* for the run and its host, until execution_forget() */
     struct execution_run run;
     struct buffer reply;
-    struct buffer published; /* for publish_committed() */
+    struct buffer published; /* a series of messages (wire/publish_message.h) */
     struct buffer refusal;   /* the text of an error */
     struct run_events events;
 };
@@ -126,7 +131,5 @@ struct result execution_abandoned(void);
 /* A question to the cluster is the value of an OPERATION_LIST, or else an operation without a deadline that this
  * decodes. */
 bool execution_question_decode(struct view bytes, struct operation *ret_question);
-/* Sends the messages of a run whose writes have been committed. */
-void publish_committed(struct shard *shard, struct view published);
 
 #endif

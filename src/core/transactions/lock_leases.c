@@ -129,10 +129,13 @@ static void renew_if_due(struct shard *shard, struct transaction *transaction) {
 
 /* ---- extending ---- */
 
-/* If the forwarding node cannot be told, it may have answered its client already, so no commit may begin later. */
+/* If the forwarding node cannot be told, it may have answered its client already, so no commit may begin later. A
+ * commit that has lost its locks, and the unlocking after it, lead to another attempt. */
 static bool may_extend(const struct transaction *transaction) {
-    return transaction->phase != PHASE_LOCKING || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
-                                                   source_is_heard(&transaction->origin.source));
+    const bool may_begin_commit = transaction->phase == PHASE_LOCKING || transaction->phase == PHASE_RESTARTING ||
+                                  (transaction->phase == PHASE_COMMITTING && transaction->must_restart);
+    return !may_begin_commit || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
+                                 source_is_heard(&transaction->origin.source));
 }
 
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units) {

@@ -89,7 +89,10 @@ void core_visit_long_runs(struct shard *shard, const struct program *program,
         struct runner *runner = CONTAINER_OF(node, struct runner, link);
         if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS) {
             const char *error = visit(context, runner->execution.run.state, runner->ran_ns / NS_PER_MS);
-            runner->error = runner->error != NULL ? runner->error : error;
+            if (runner->error == NULL && error != NULL) {
+                runner->error = error;
+                runner->reason = REASON_KILLED;
+            }
         }
     }
 }

@@ -5,6 +5,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "queues/item_leases.h"
+#include "queues/waits.h"
 #include "replica/absences.h"
 #include "transactions/runners.h"
 #include "transactions/transactions.h"
@@ -118,6 +119,7 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
     struct lone_host host = {.shard = shard, .key = {.key = request->operation.key, .copy = *draft}};
     struct execution_key *key = &host.key;
     key->absent_since = absences_since(shard, key->key);
+    key->blocked = waits_has_any(shard, key->key) ? BLOCKED_WAITING : BLOCKED_NOBODY;
     key->reserved_count = item_leases_of(shard, key->key, &key->reserved);
     enum execution_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;
@@ -146,12 +148,11 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
         }
         return is_follower;
     }
-    /* The batch checks this too, but only after the messages would have been published. */
+    /* The batch checks this only for its leader. */
     if (!commit_fits(shard, request, copy, &key->copy.object)) {
         *ret_result = commit_growth_refusal(shard, request);
         return true;
     }
-    publish_committed(shard, buffer_view(&execution->published));
     request_keep(shard, &request->events.records, buffer_view(&execution->events.records));
     *draft = key->copy;
     request->write.has_no_op = key->has_no_op;

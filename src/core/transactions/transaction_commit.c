@@ -212,7 +212,7 @@ static bool may_transfer(const struct transaction *transaction) {
     return transaction->operation.transaction.in_steps;
 }
 
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction) {
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes) {
     struct transaction_commit *commit = &transaction->commit;
     abandon_record(shard, commit);
     commit->obstacle = OBSTACLE_NONE;
@@ -220,7 +220,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     enum commit_size size = size_of(transaction);
     bool may_need_record =
         size == WRITES_SEVERAL_BATCHES ||
-        (size == WRITES_ONE_BATCH && (may_transfer(transaction) || transaction_converts(transaction)));
+        (size == WRITES_ONE_BATCH && (publishes || may_transfer(transaction) || transaction_converts(transaction)));
     if (may_need_record) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
     }
@@ -270,6 +270,23 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     clock_observe(&shard->clock, shard_wall(shard), last);
     flush_sum_carried(shard, last);
     return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after, arena);
+}
+
+/* ---- messages ---- */
+
+/* The answer comes to a question, of which there is one for each channel. */
+static void send_messages(struct shard *shard, struct transaction *transaction) {
+    struct blob messages = transaction->published;
+    const struct operation operation = {.kind = OPERATION_PUBLISH,
+                                        .publish.mode = PUBLISH_SEQUENCED,
+                                        .deadline_ms = shard->options.deadline_ms,
+                                        .value = blob_view(&messages)};
+    const struct origin origin =
+        origin_of(shard->transactions->of_keys, key_of(list_first(&transaction->questions))->id);
+    transaction->published = (struct blob){0};
+    transaction->awaited++;
+    router_route(shard, &operation, &origin);
+    blob_give(&shard->blobs, &messages);
 }
 
 /* ---- without a record ---- */
@@ -410,7 +427,9 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
     if (MUTANT(REDO_RESTARTS) && transaction->must_restart) {
         return COMMIT_LOST_LOCKS;
     }
-    if (commit->stage == STAGE_STORING && transaction->transfer != NULL) {
+    if (transaction->published.size > 0) {
+        send_messages(shard, transaction);
+    } else if (commit->stage == STAGE_STORING && transaction->transfer != NULL) {
         transaction->must_restart = !has_window_left;
         commit->stage = STAGE_INSTALLING;
         if (has_window_left) {
@@ -435,7 +454,7 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
 
 /* A transfer's destination has no delta, so the record depends on a dot of its staged tree. */
 static bool keeps_record(struct shard *shard, struct transaction *transaction) {
-    if (!transaction_commit_has_record(transaction) || !may_transfer(transaction)) {
+    if (!transaction_commit_has_record(transaction) || !may_transfer(transaction) || transaction->published.size > 0) {
         return transaction_commit_has_record(transaction);
     }
     struct dot dot = transaction->transfer != NULL ? transfer_staged_dot(transaction->transfer) : (struct dot){0, 0};
@@ -485,6 +504,8 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
         const struct origin origin = await_record(shard, transaction, STAGE_STORING);
         commit->next = list_first(&transaction->keys);
         redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
+    } else if (transaction->published.size > 0) {
+        send_messages(shard, transaction); /* it has no record, so it writes nothing */
     } else {
         (void)send_next_round(shard, transaction);
     }

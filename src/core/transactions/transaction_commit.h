@@ -8,6 +8,9 @@
  *                      v      |       +--> MERGING              the deltas of the batches that have failed
  *                  INSTALLING +                                 the destination of a transfer
  *
+ * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
+ * That must be after it is decided, so one that writes and publishes always has a record.
+ *
  * The transaction calls, in this order:
  *
  *     transaction_commit_reset()         whenever it begins to lock its keys
@@ -34,7 +37,7 @@ enum commit_state {
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
 void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
                                   const struct result *result);
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction);
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes);
 /* `before` is the object as it was read. Returns false if a tree node is not in memory, which is noted in the draft's
  * `trees` as for a command. The call can then be repeated. The run may be suspended while it loads nodes, so the
  * arena must outlast the step. */

@@ -44,6 +44,7 @@ struct transaction_key {
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
     uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
+    bool has_blocked;                /* clients, when it was locked */
     bool awaits_regions;             /* no_op_keys.h */
     bool is_question;                /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */
 };
@@ -100,6 +101,7 @@ struct transaction {
     size_t read_bytes;           /* of the locked keys and of the cluster's answers */
     uint32_t awaited;            /* answers */
     uint32_t attempt;            /* 1 until the first restart */
+    uint32_t failed_attempts;    /* that have lost a lock, and did not merely give way */
     struct transaction_run *run; /* or NULL */
     struct lock_leases leases;
     struct list_node ready;      /* in transactions.ready, while it waits for its next time slice */

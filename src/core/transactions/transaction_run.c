@@ -80,6 +80,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                 .reserved = held.reserved,
                 .reserved_count = held.reserved_count,
                 .absent_since = locked->absent_since,
+                .blocked = locked->has_blocked ? BLOCKED_WAITING : BLOCKED_NOBODY,
                 .changes = &locked->changes},
         .run = run,
         .locked = locked,
@@ -158,7 +159,7 @@ static bool prepare_key(struct transaction_run *run, struct used_key *used) {
 }
 
 static bool prepare_commit(struct transaction_run *run) {
-    transaction_commit_plan(run->shard, run->transaction);
+    transaction_commit_plan(run->shard, run->transaction, buffer_size(&run->runner->execution.published) > 0);
     for (struct execution_key *key = run->runner->execution.run.first_key; key != NULL; key = key->next) {
         if (buffer_size(key->changes) > 0 && !prepare_key(run, used_key_of(key))) {
             return false;

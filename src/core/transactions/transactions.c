@@ -22,7 +22,7 @@
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
 
-enum { REST_MS = 5, TRANSFERS_MAX = 3 };
+enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3 };
 
 /* Locks that are requested at once. More would crowd out other clients' requests at the coordinators. */
 enum { LOCK_WINDOW = 256 };
@@ -201,7 +201,6 @@ static void publish_events(struct shard *shard, const struct transaction *transa
 
 static void end_done(struct shard *shard, struct transaction *transaction) {
     publish_events(shard, transaction);
-    publish_committed(shard, blob_view(&transaction->published));
     end_with(shard, transaction, OUTCOME_DONE, (struct view){0});
 }
 
@@ -293,12 +292,18 @@ static void lock_again(struct shard *shard, struct transaction *transaction) {
     transaction->unasked = list_first(&transaction->keys);
     transaction->waits_alone = busy != NULL;
     transaction->busy = NULL;
+    transaction->failed_attempts += transaction->must_restart ? 1 : 0;
     transaction->must_restart = false;
     transaction->failure = OUTCOME_DONE;
     begin_attempt(shard, transaction);
     if (busy != NULL) {
         ask(shard, busy, true);
     }
+}
+
+static bool has_failed_too_often(const struct shard *shard, const struct transaction *transaction) {
+    return transaction_left_ms(shard, transaction) == 0 ||
+           (transaction->operation.transaction.is_impatient && transaction->failed_attempts >= REPEATED_FAILURES);
 }
 
 static void go_on_restarting(struct shard *shard, struct transaction *transaction) {
@@ -308,7 +313,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
     if (transaction->must_rest || transaction->leases.awaited > 0 || commit_pause_holds_back(shard, transaction)) {
         transaction->must_rest = false;
         sleep_for(shard, transaction, REST_MS);
-    } else if (transaction->must_restart && transaction_left_ms(shard, transaction) == 0) {
+    } else if (transaction->must_restart && has_failed_too_often(shard, transaction)) {
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
     } else {
         lock_again(shard, transaction);
@@ -372,7 +377,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.logged_bytes == 0) {
+    if (execution->run.logged_bytes == 0 && transaction->published.size == 0) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);
@@ -417,6 +422,8 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
         end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
     } else if (transaction->failure != OUTCOME_DONE) {
         begin_ending(shard, transaction);
+    } else if (is_late && transaction->failed_attempts >= REPEATED_FAILURES) {
+        end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0}); /* that is what has taken its time */
     } else if (is_late) {
         end_with(shard, transaction, OUTCOME_REFUSED, VIEW(LOCK_TIMEOUT_ERROR));
     }
@@ -552,6 +559,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         key->holder = held.holder;
         transaction_commit_note_lock(key, &held, result);
         key->absent_since = result->absent_since;
+        key->has_blocked = result->reason == REASON_HAS_BLOCKED;
         key->state = KEY_HELD;
         transaction->waits_alone = false;
         note_holder(key);
@@ -578,6 +586,9 @@ static void take_nodes(struct shard *shard, struct transaction_key *key, const s
 }
 
 static void take_told(struct shard *shard, struct transaction_key *question, const struct result *result) {
+    if (question->state != KEY_ASKED) {
+        return; /* it has stood for the transaction's messages, whose failure cannot undo the commit */
+    }
     question->state = KEY_FREE;
     if (result->outcome == OUTCOME_DONE) {
         transaction_key_keep_read(shard, question, result->object);

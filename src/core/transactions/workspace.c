@@ -12,6 +12,7 @@ void draft_move(struct draft *copy, struct arena *to) {
     *copy = (struct draft){.stamp = copy->stamp,
                            .rule = copy->rule,
                            .trees = copy->trees,
+                           .arrivals = copy->arrivals,
                            .is_changed = copy->is_changed,
                            .has_changed_values = copy->has_changed_values};
     ENSURE(object_decode(arena_copy(to, buffer_view(&bytes)), to, &copy->object));

@@ -7,6 +7,7 @@
 #include "front/postponed.h"
 #include "front/reservations.h"
 #include "front/shared_settings.h"
+#include "front/state.h"
 #include "front/tracking/port.h"
 #include "ring/page.h"
 #include "script/function_table.h"
@@ -96,8 +97,10 @@ static void on_key_events(void *self, struct view records, uint32_t channels) {
     }
 }
 
-static void on_published(void *self, bool is_sharded, struct view channel, struct view payload) {
-    (void)front_deliver(front_of(self), is_sharded, channel, payload);
+static uint32_t on_published(void *self, const struct message_publish *message, bool only_counts) {
+    struct front *front = front_of(self);
+    return only_counts ? subscriptions_count(&front->subscriptions, message->is_sharded, message->channel)
+                       : front_deliver(front, message->is_sharded, message->channel, message->payload);
 }
 
 static void on_note(void *self, uint32_t from_shard, struct view note) {

@@ -20,10 +20,6 @@ static void expect(void *self, struct view key) {
     core_prefetch(core_of(self), key);
 }
 
-static void publish(void *self, bool is_sharded, struct view channel, struct view payload) {
-    core_publish(core_of(self), is_sharded, channel, payload);
-}
-
 static void show(void *self, uint32_t thread, struct view line) {
     core_send_note(core_of(self), thread, line);
 }
@@ -76,7 +72,6 @@ struct front_port binding_port(struct binding *binding, const struct front_drive
         .driver = *driver,
         .submit = submit,
         .expect = core_facts(binding->core).prefetches ? expect : NULL,
-        .publish = publish,
         .show = show,
         .kill_scripts = redis_program_kill,
         .long_function = redis_program_long_function,

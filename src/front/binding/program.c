@@ -1,6 +1,8 @@
 #include "front/binding/program.h"
 
 #include "front/notifications.h"
+#include "front/push_series.h"
+#include "front/scripted.h"
 #include "front/state.h"
 #include "script/script.h"
 #include "wire/limit_errors.h"
@@ -60,11 +62,6 @@ static bool all_speak(void *self, uint16_t protocol) {
     (void)self;
     (void)protocol;
     return true;
-}
-
-static void publish(void *self, bool is_sharded, struct view channel, struct view payload) {
-    const struct program_state *state = self;
-    execution_publish(state->run.call->execution, is_sharded, channel, payload);
 }
 
 /* front_call() takes the session's output at once. */
@@ -295,6 +292,28 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     return true;
 }
 
+/* Joined pushes would raise only one keyspace event. */
+static bool run_pipelined(struct running *running, struct batch_entry *entry, struct reader *later,
+                          struct buffer *reply) {
+    struct front *front = running->state->front;
+    struct arena *memory = running->state->run.call->memory;
+    const struct push_series series =
+        front->notify_flags == 0 ? push_series_join(entry, later, memory) : (struct push_series){0};
+    const size_t start = buffer_size(reply);
+    if (!run_entry(running, entry, reply)) {
+        return false;
+    }
+    if (series.count > 0) {
+        const struct command *push = command_named(front, entry->arguments, entry->count);
+        for (size_t i = 0; i < series.count; i++) {
+            latency_count(front, push, buffer_view(reply).data[start] == '-');
+        }
+        push_series_split(&series, reply, start, memory);
+    }
+    execution_serve_blocked(running->execution);
+    return true;
+}
+
 /* Returns false if the entries are malformed, or the run has ended. */
 static bool count_entries(const struct running *running, size_t *ret_count) {
     enum { ENTRIES_PER_YIELD = 64 };
@@ -308,11 +327,12 @@ static bool count_entries(const struct running *running, size_t *ret_count) {
     return reader_finished(&reader);
 }
 
-/* Appends the replies as EXEC has them, or the reply of a lone command. If a batch that may fall back is refused, the
+/* Appends the replies of the commands, for EXEC as an array. If a batch that may fall back is refused, the
  * client's session runs it command by command, so it is refused early. */
 static void run_batch(struct running *running, struct buffer *reply) {
     const struct program_call *call = running->state->run.call;
-    const bool may_fall_back = call->operation->transaction.may_fall_back;
+    const enum script_kind kind = running->message->kind;
+    const bool may_fall_back = call->operation->transaction.may_fall_back || kind == SCRIPT_PIPELINE;
     struct reader reader = reader_of(running->message->text);
     struct batch_entry entry;
     size_t count;
@@ -320,14 +340,14 @@ static void run_batch(struct running *running, struct buffer *reply) {
         resp_write_error(reply, VIEW("ERR internal error: the transaction's commands are malformed"));
         return;
     }
-    if (running->message->kind == SCRIPT_BATCH) {
+    if (kind == SCRIPT_BATCH) {
         resp_write_array(reply, count);
-    } else {
+    } else if (kind == SCRIPT_COMMAND) {
         execution_allow_transfer(running->execution);
     }
     while (execution_goes_on(running->execution) && batch_read(&reader, call->memory, &entry)) {
         const size_t before = buffer_size(reply);
-        if (!run_entry(running, &entry, reply)) {
+        if (!(kind == SCRIPT_PIPELINE ? run_pipelined(running, &entry, &reader, reply) : run_entry(running, &entry, reply))) {
             return;
         }
         if (may_fall_back && entry.kind == BATCH_COMMAND && has_met_limit(running)) {
@@ -348,7 +368,7 @@ static void finish_run(struct program_state *state, const struct program_call *c
         (void)execution_refuse(call->execution, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
     }
     const bool has_finished = execution_goes_on(call->execution);
-    if (has_finished && call->message->kind == SCRIPT_BATCH) {
+    if (has_finished && (call->message->kind == SCRIPT_BATCH || call->message->kind == SCRIPT_PIPELINE)) {
         front_take_errors(of_clients, state->front);
     } else {
         front_drop_errors(state->front);
@@ -374,7 +394,7 @@ static void run_program(void *self, const struct program_call *call) {
     } else {
         run_batch(&running, call->reply);
     }
-    if (state->run.has_lua && message->kind != SCRIPT_BATCH) {
+    if (is_lua(message)) {
         execution_depend_on_named_keys(call->execution); /* clients cache a script's reply under those */
     }
     finish_run(state, call);
@@ -397,12 +417,8 @@ static void *new_state(void *self) {
         .secrets = of_clients->secrets,
         .answers_for_cluster = true,
     };
-    const struct front_port port = {.self = state,
-                                    .submit = submit,
-                                    .expect = expect,
-                                    .driver.session_wake = session_wake,
-                                    .all_speak = all_speak,
-                                    .publish = publish};
+    const struct front_port port = {
+        .self = state, .submit = submit, .expect = expect, .driver.session_wake = session_wake, .all_speak = all_speak};
     const struct client_ends no_ends = {.address = "", .local_address = "", .descriptor = -1};
     state->binding = binding;
     state->front = front_new(options, port);
@@ -432,7 +448,8 @@ static size_t running_bytes(const void *self) {
 void redis_program_init(struct binding *binding) {
     pool_init(&binding->program_states, sizeof(struct program_state), 4);
     binding->program = (struct program){
-        .numbers = 1U << SCRIPT_IN_LUA | 1U << SCRIPT_BATCH | 1U << SCRIPT_COMMAND | 1U << SCRIPT_FUNCTION,
+        .numbers = 1U << SCRIPT_IN_LUA | 1U << SCRIPT_BATCH | 1U << SCRIPT_COMMAND | 1U << SCRIPT_FUNCTION |
+                   1U << SCRIPT_PIPELINE,
         .self = binding,
         .run = run_program,
         .new_state = new_state,

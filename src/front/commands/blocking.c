@@ -23,9 +23,8 @@ bool blocking_read(struct call *call, size_t argument, enum value_type kind, str
         call_error(call, VIEW("ERR timeout is not a float or out of range"));
         return false;
     }
-    /* What is more than Redis can count in milliseconds turns negative there. */
     long double time_ms = seconds * 1000;
-    if (time_ms < 0 || time_ms >= (long double)INT64_MAX) {
+    if (time_ms < 0) {
         call_error(call, VIEW("ERR timeout is negative"));
         return false;
     }
@@ -114,21 +113,29 @@ static void go_on(struct front *front, struct pending *pending, const struct ans
     session_told(front, session, had_output);
 }
 
+static bool is_reply(const struct result *result, enum wait_reply reply) {
+    const uint8_t text[] = {':', (uint8_t)('0' + reply), '\r', '\n'};
+    return view_equal(result->object, view_of(text, sizeof(text)));
+}
+
 /* Of a question that belongs to no session: whose it is stands in its `session_id`, the turn in `option`. Once it is
  * answered, `option` is 1 if somebody else should hear the answer. */
 static void gather_told(struct answer *answer) {
     struct front *front = answer->front;
     struct pending *pending = find_blocked(front, answer->pending->session_id);
     struct blocking *blocking = pending == NULL ? NULL : blocking_of(pending);
-    bool is_there = !view_equal(answer->result->object, VIEW(":0\r\n"));
+    const bool has_place = is_reply(answer->result, WAIT_OVER_IN_PLACE);
+    bool is_there = !is_reply(answer->result, WAIT_OVER) && !has_place;
     bool went_on = blocking == NULL || blocking->turn != answer->pending->option;
     bool is_unwanted = went_on || blocking_check_abandoned(front, pending);
-    answer->pending->option = is_unwanted && is_there && answer->result->outcome == OUTCOME_DONE ? 1 : 0;
+    answer->pending->option = is_unwanted && (is_there || has_place) && answer->result->outcome == OUTCOME_DONE ? 1 : 0;
     if (went_on) {
         return;
     }
     blocking->left--;
-    blocking->must_report = blocking->must_report || view_equal(answer->result->object, VIEW(":2\r\n"));
+    blocking->must_report = blocking->must_report || is_reply(answer->result, WAIT_WOKEN_FOR_MOVE);
+    blocking->has_place = blocking->has_place || has_place;
+    blocking->woken_by |= is_reply(answer->result, WAIT_WOKEN_FIRST) ? key_bit(blob_view(&answer->pending->key)) : 0;
     blocking->has_failed = blocking->has_failed || answer->result->outcome != OUTCOME_DONE;
     if (blocking->is_asking) {
         blocking->was_woken = blocking->was_woken || is_there || blocking->left == 0;
@@ -191,13 +198,14 @@ static const struct pending_kind report_kind = {.finish = finish_told, .outlives
 
 void blocking_report_done(struct answer *answer, struct view key) {
     const struct blocking *blocking = blocking_of(answer->pending);
-    if (!blocking->must_report && !blocking->is_abandoned) {
+    const bool passes_turn_on = blocking->must_report || blocking->is_abandoned || blocking->has_place;
+    if (!passes_turn_on && (blocking->woken_by & key_bit(key)) == 0) {
         return;
     }
     const struct operation report = {
         .kind = OPERATION_WAIT_FOR_ITEM,
         .key = key,
-        .value = question(answer, blocking),
+        .value = passes_turn_on ? question(answer, blocking) : (struct view){0},
         .wait_for_item.waiter = (int64_t)answer->pending->session_id,
     };
     pending_submit(answer->front, pending_begin_apart(answer->front, &report_kind), 0, &report);
@@ -237,6 +245,10 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
     }
     uint32_t time_ms = turn_ms(front, blocking);
     uint32_t for_move = blocking->is_move ? OPERATION_FOR_MOVE : 0;
+    blocking->since = blocking->turn == 0 ? front->now : blocking->since;
+    const uint64_t waited_ms = (front->now.ns - blocking->since.ns) / NS_PER_MS + 1;
+    blocking->woken_by = 0;
+    blocking->has_place = false;
     blocking->turn++;
     blocking->must_report = blocking->must_report || for_move != 0;
     blocking->left = count;
@@ -255,7 +267,9 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
                            .flags = for_move,
                            .key = keys[i],
                            .value = questions[i],
-                           .wait_for_item = {.timeout_ms = time_ms, .waiter = (int64_t)pending->session_id},
+                           .wait_for_item = {.timeout_ms = time_ms,
+                                             .waited_ms = waited_ms < UINT32_MAX ? (uint32_t)waited_ms : UINT32_MAX,
+                                             .waiter = (int64_t)pending->session_id},
                        });
     }
     blocking->is_asking = false;

@@ -23,6 +23,7 @@ enum { BLOCKING_TURN_MS = 2000 };
 struct blocking {
     bool may_wait;
     bool must_report;       /* a key's coordinator may hold the reply to a push until this command is done */
+    bool has_place;         /* a key's coordinator keeps its place in line until it asks again */
     bool is_move;           /* BLMOVE or BRPOPLPUSH */
     bool is_over;           /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;        /* ... with an error */
@@ -35,7 +36,9 @@ struct blocking {
     uint32_t left;          /* answers of this turn to come */
     uint32_t vain_turns;    /* in a row, that failed while no time passed */
     enum value_type kind;
-    uint64_t own_keys; /* the session's `filled_keys` when it began */
+    uint64_t own_keys;    /* the session's `filled_keys` when it began */
+    uint64_t woken_by;    /* the key_bit() of each key whose other writes wait until this command is done */
+    struct instant since; /* when it first slept */
     struct instant asked;
     struct instant until; /* ns 0: for ever */
 };
@@ -72,7 +75,11 @@ bool blocking_skips_reply(struct answer *answer);
 
 /* Flags to add to each operation of the command. */
 static inline uint32_t blocking_step_flags(const struct blocking *blocking) {
-    return blocking->must_report ? OPERATION_FOR_MOVE : 0;
+    return blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
+}
+
+static inline bool blocking_owes_report(const struct blocking *blocking) {
+    return blocking->must_report || blocking->is_abandoned || blocking->has_place || blocking->woken_by != 0;
 }
 
 /* From the last next(), for each key: tells the key's coordinator that the command is done, if it asked to be told

@@ -256,8 +256,8 @@ void run_client_getredir(struct call *call);
 void run_client_caching(struct call *call);
 
 /* scripts.c */
-/* Whether the script may publish while this thread has listeners. It must then run here to count them. */
-bool script_counts_listeners(const struct call *call);
+/* False if the call names a script whose text this thread does not have. */
+bool script_is_at_hand(const struct call *call);
 void run_eval(struct call *call);
 void run_eval_ro(struct call *call);
 void run_evalsha(struct call *call);

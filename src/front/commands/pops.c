@@ -188,7 +188,7 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
             return false;
         }
     }
-    for (uint32_t i = 0; (pops->blocking.must_report || pops->blocking.is_abandoned) && i < pops->count; i++) {
+    for (uint32_t i = 0; blocking_owes_report(&pops->blocking) && i < pops->count; i++) {
         blocking_report_done(answer, arena_copy(answer->arena, key_at(answer, i).key));
     }
     return false;

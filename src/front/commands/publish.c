@@ -116,20 +116,24 @@ void run_sunsubscribe(struct call *call) {
 
 /* ---- publishing ---- */
 
+static void finish_publish(struct answer *answer) {
+    struct reader count = reader_of(answer->result->object);
+    if (answer_is_good(answer)) {
+        resp_write_integer(answer->reply, read_u32(&count));
+    }
+}
+
 static void publish(struct call *call, bool is_sharded) {
-    struct view channel = call->arguments[1];
-    struct view payload = call->arguments[2];
-    if (!call_key_fits(call, channel) || !call_value_fits(call, payload)) {
+    static const struct pending_kind kind = {.finish = finish_publish};
+    const struct message_publish message = {is_sharded, call->arguments[1], call->arguments[2]};
+    if (!call_key_fits(call, message.channel) || !call_value_fits(call, message.payload)) {
         return;
     }
-    /* A script or a transaction only counts the listeners. They get the message when it has committed. */
-    const struct subscriptions *of_clients = call->front->client_subscriptions;
-    uint32_t count = of_clients != NULL ? subscriptions_count(of_clients, is_sharded, channel)
-                                        : subscriptions_deliver(call->front, is_sharded, channel, payload);
-    if (call->front->port.publish != NULL) {
-        call->front->port.publish(call->front->port.self, is_sharded, channel, payload);
-    }
-    resp_write_integer(call->reply, count);
+    struct buffer series = {0};
+    published_add(&series, &message);
+    pending_submit(call->front, pending_begin(call->front, call->session, &kind, 1), 0,
+                   &(struct operation){.kind = OPERATION_PUBLISH, .value = buffer_view(&series)});
+    buffer_release(&series);
 }
 
 void run_publish(struct call *call) {

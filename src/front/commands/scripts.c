@@ -119,18 +119,8 @@ static bool declares(const struct call *call, struct view text, enum script_flag
     return is_valid && (flags.bits & flag) != 0;
 }
 
-/* Some libraries pass the name of the command as an argument. */
-bool script_counts_listeners(const struct call *call) {
-    struct front *front = call->front;
-    if (!subscriptions_exist(&front->subscriptions)) {
-        return false;
-    }
-    const struct function_entry *function = calls_function(call) ? function_of(call) : NULL;
-    bool may_publish = function != NULL ? function->mentions_publish : script_mentions_publish(text_of(call));
-    for (size_t i = 3; i < call->count && !may_publish; i++) {
-        may_publish = call_is(call, i, VIEW("publish")) || call_is(call, i, VIEW("spublish"));
-    }
-    return may_publish;
+bool script_is_at_hand(const struct call *call) {
+    return text_of(call).data != NULL || !calls_by_name(call);
 }
 
 /* A script without keys runs where those of the empty key do. */
@@ -145,7 +135,6 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
                                      : database_stored(message.database, (struct view){0}, call->turn->arena),
         .uses_other_keys = message.key_count != 1, /* a script without declared keys may compute their names */
         .spans_slots = keys_span_slots(message.keys, message.key_count),
-        .must_run_locally = script_counts_listeners(call),
         .allows_oom = declares(call, text, SCRIPT_ALLOW_OOM),
     };
     message.keys = plain_keys(call, message.key_count);

@@ -150,6 +150,7 @@ static bool ask_next_key(struct answer *answer, struct reads *reads, struct oper
     const struct read_key *key = &reads->keys[reads->next];
     *ret_operation = (struct operation){
         .kind = has_group(reads) && !is_checking ? OPERATION_UPDATE : OPERATION_QUERY,
+        .flags = blocking_step_flags(&reads->blocking),
         .key = arena_copy(answer->arena, key->key),
         .value = is_checking ? check_command(answer, key, reads->blocking.turn > 0)
                              : read_command(answer, key, reads->options.limit),
@@ -173,7 +174,7 @@ static bool wait_for_entries(struct answer *answer, const struct reads *reads) {
     return blocking_begin_with(answer, names, questions, count);
 }
 
-static bool next_read(struct answer *answer, struct operation *ret_operation) {
+static bool next_step(struct answer *answer, struct operation *ret_operation) {
     struct reads *reads = reads_of(answer->pending);
     if (reads->found == 0 && blocking_check_abandoned(answer->front, answer->pending)) {
         return false;
@@ -190,6 +191,18 @@ static bool next_read(struct answer *answer, struct operation *ret_operation) {
         if (wait_for_entries(answer, reads)) {
             return false;
         }
+    }
+    return false;
+}
+
+static bool next_read(struct answer *answer, struct operation *ret_operation) {
+    const struct reads *reads = reads_of(answer->pending);
+    if (next_step(answer, ret_operation)) {
+        return true;
+    }
+    const bool is_done = !answer->pending->is_asleep;
+    for (size_t i = 0; is_done && blocking_owes_report(&reads->blocking) && i < reads->options.key_count; i++) {
+        blocking_report_done(answer, arena_copy(answer->arena, reads->keys[i].key));
     }
     return false;
 }
@@ -233,7 +246,7 @@ static const struct pending_kind read_kind = {
 static bool parse(struct call *call, struct stream_read *ret) {
     struct type_call parsing = {.arguments = call->arguments, .count = call->count, .reply = call->reply};
     /* ACL rules and the database apply to the keys that the command's row finds, so only those may be read. */
-    if (stream_read_parse(&parsing, call->session->is_script, ret) &&
+    if (stream_read_parse(&parsing, ret) &&
         ret->first_key != command_next_key(call->command, call->arguments, call->count, 0)) {
         type_syntax_error(&parsing);
     }

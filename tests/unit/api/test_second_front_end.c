@@ -44,7 +44,11 @@ static void swap(void *state, const struct program_call *call) {
         const struct operation read = {.kind = OPERATION_READ, .key = keys[i]};
         values[i] = value_in(execution_apply(call->execution, &read).object, call->wall, call->memory);
     }
-    execution_publish(call->execution, false, VIEW("swaps"), keys[0]);
+    struct buffer series = {0};
+    published_add(&series, &(struct message_publish){.channel = VIEW("swaps"), .payload = keys[0]});
+    (void)execution_apply(call->execution,
+                          &(struct operation){.kind = OPERATION_PUBLISH, .value = buffer_view(&series)});
+    buffer_release(&series);
     for (int i = 0; i < 2; i++) {
         const struct operation write = put_of(keys[1 - i], values[i]);
         if (values[i].size == 0) {
@@ -65,10 +69,12 @@ static void complete(void *self, uint64_t token, const struct result *result) {
     world->last.detail = arena_copy(&world->arena, result->detail);
 }
 
-static void on_published(void *self, bool is_sharded, struct view channel, struct view payload) {
+static uint32_t on_published(void *self, const struct message_publish *message, bool only_counts) {
     struct world *world = self;
-    assert_true(!is_sharded && view_equal(channel, VIEW("swaps")) && payload.size > 0);
-    world->messages++;
+    assert_true(!message->is_sharded && view_equal(message->channel, VIEW("swaps")));
+    assert_true(only_counts || message->payload.size > 0);
+    world->messages += only_counts ? 0 : 1;
+    return 1;
 }
 
 static void on_key_events(void *self, struct view records, uint32_t channels) {

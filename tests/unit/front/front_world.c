@@ -261,7 +261,7 @@ static void do_list(struct world *world, const struct operation *operation, stru
 static struct view do_transaction(struct world *world, const struct operation *operation) {
     struct script_message message;
     assert_true(script_message_decode(operation->value, &world->arena, &message));
-    if (world->fakes_transactions || (message.kind != SCRIPT_BATCH && message.kind != SCRIPT_COMMAND)) {
+    if (world->fakes_transactions || message.kind == SCRIPT_IN_LUA || message.kind == SCRIPT_FUNCTION) {
         return view_of_string(world->script_reply);
     }
     if (message.watched_count > 0 && world->has_watched_change) {
@@ -292,9 +292,17 @@ static struct view do_transaction(struct world *world, const struct operation *o
     return arena_copy(&world->arena, buffer_view(&world->scratch));
 }
 
+static struct view do_publish(struct world *world, const struct operation *operation) {
+    struct message_publish message;
+    assert_true(message_decode_publish(operation->value, &message));
+    const uint32_t count = htole32(front_deliver(world->front, message.is_sharded, message.channel, message.payload));
+    world->published++;
+    return arena_copy(&world->arena, view_of(&count, sizeof(count)));
+}
+
 static void operate(struct world *world, struct front *front, const struct operation *operation, uint64_t token) {
-    bool has_key =
-        operation->kind != OPERATION_LIST && operation->kind != OPERATION_TABLE && operation->kind != OPERATION_THREAD;
+    bool has_key = operation->kind != OPERATION_LIST && operation->kind != OPERATION_TABLE &&
+                   operation->kind != OPERATION_THREAD && operation->kind != OPERATION_PUBLISH;
     struct world_entry none = {.object = {0}};
     struct world_entry *entry = has_key ? entry_of(world, operation->key) : &none;
     struct result result = {.outcome = OUTCOME_DONE};
@@ -311,6 +319,8 @@ static void operate(struct world *world, struct front *front, const struct opera
         do_users(world, operation, &result);
     } else if (operation->kind == OPERATION_THREAD) {
         result.object = ask_thread(world, world->front, operation->value);
+    } else if (operation->kind == OPERATION_PUBLISH) {
+        result.object = do_publish(world, operation);
     } else if (operation_is(operation, TRAIT_RECIPE)) {
         result.object = view_of_string(world->script_reply);
     } else if (operation->kind == OPERATION_PROGRAM) {
@@ -351,7 +361,7 @@ static void port_submit(void *self, const struct operation *operation, uint64_t 
     }
     world->submitted++;
     world->last = *operation;
-    if (!world->holds) {
+    if (!world->holds || operation->kind == OPERATION_PUBLISH) {
         operate(world, world->front, operation, token);
         return;
     }
@@ -440,19 +450,6 @@ static void port_keyspaces(void *self, int protocol, struct buffer *reply) {
     buffer_append_view(reply, VIEW("*1\r\n:7\r\n"));
 }
 
-static void port_publish(void *self, bool is_sharded, struct view channel, struct view payload) {
-    struct world *world = self;
-    (void)is_sharded;
-    (void)channel;
-    (void)payload;
-    world->published++;
-}
-
-static void port_publish_inside(void *self, bool is_sharded, struct view channel, struct view payload) {
-    struct world *world = self;
-    (void)front_deliver(world->front, is_sharded, channel, payload);
-}
-
 static void port_show(void *self, uint32_t thread, struct view line) {
     struct world *world = self;
     world->shown_to = thread;
@@ -526,7 +523,6 @@ int world_setup(void **state) {
         .least_write_quorum = port_least_write_quorum,
         .keyspaces = port_keyspaces,
         .placement = port_placement,
-        .publish = port_publish,
         .show = port_show,
     };
     struct front_options options = {
@@ -545,7 +541,6 @@ int world_setup(void **state) {
     world->front = front_new(options, port);
     world->session = world_open(world);
     port.submit = port_submit_inside;
-    port.publish = port_publish_inside;
     world->inner = front_new(options, port);
     front_describe_node_as(world->inner, world->front);
     world->inner_session = front_open(world->inner, NULL, &(struct client_ends){"", "", -1}, world->now);

@@ -38,7 +38,7 @@ static void test_errors_of_pops(void **state) {
     ask(world, "LMPOP 1 q LEFT COUNT 1 COUNT 1", "-ERR syntax error\r\n");
     ask(world, "BLMPOP x 1 q LEFT COUNT 0", FEW);
     ask(world, "BLMPOP x 1 q LEFT COUNT 1", NO_TIMEOUT);
-    ask(world, "BLPOP q 1e400", NEGATIVE);
+    ask(world, "BLPOP q 1e400", "-ERR timeout is out of range\r\n");
     ask(world, "BLPOP q -1", NEGATIVE);
     ask(world, "BLPOP q 9223372036854775", OUT_OF_TIME);
     ask(world, "RPUSH q v", ":1\r\n");

@@ -6,6 +6,7 @@
 #include "base/rng.h"
 #include "front/session.h"
 #include "front/state.h"
+#include "wire/message.h"
 
 #include <stdio.h>
 
@@ -209,8 +210,8 @@ static void run_round(struct client *client, struct client *model, struct rng *r
     buffer_release(&request);
 }
 
-static void test_replies_come_as_if_each_command_were_done_at_once(void **state) {
-    (void)state;
+/* The model's commands overlap and form no runs, because its nodes have protocol 10. */
+static void compare_with_model(uint16_t protocol) {
     struct client client;
     struct client model;
     struct rng rng;
@@ -219,6 +220,7 @@ static void test_replies_come_as_if_each_command_were_done_at_once(void **state)
     print_message("seed 0x6d69787475726573\n");
     client_init(&client);
     client_init(&model);
+    client.world->protocol = protocol;
     for (int round = 0; round < ROUNDS; round++) {
         run_round(&client, &model, &rng, &number);
     }
@@ -226,9 +228,20 @@ static void test_replies_come_as_if_each_command_were_done_at_once(void **state)
     client_release(&model);
 }
 
+static void test_replies_come_as_if_each_command_were_done_at_once(void **state) {
+    (void)state;
+    compare_with_model(PROTOCOL_VERSION_LEAST);
+}
+
+static void test_runs_change_no_reply(void **state) {
+    (void)state;
+    compare_with_model(PROTOCOL_VERSION);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_replies_come_as_if_each_command_were_done_at_once),
+        cmocka_unit_test(test_runs_change_no_reply),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,7 +107,7 @@ static void test_in_resp3_it_may_do_more(void **state) {
     (void)world_take(world);
     ask(world, "SUBSCRIBE a", ">3\r\n" WORD_SUBSCRIBE A ":1\r\n");
     ask(world, "SET k v", "+OK\r\n");
-    ask(world, "PUBLISH a x", ">3\r\n$7\r\nmessage\r\n" A X ":1\r\n"); /* the message goes before the answer */
+    ask(world, "PUBLISH a x", ":1\r\n>3\r\n$7\r\nmessage\r\n" A X); /* in the order of Redis 7.4 */
     ask(world, "PING", "+PONG\r\n");
 }
 

@@ -1,6 +1,7 @@
 /* MSET, DEL and pipelines in MULTI once all members are upgraded: what is submitted, and what clients are told. */
 #include "front_world.h"
 
+#include "front/state.h"
 #include "ring/database.h"
 #include "wire/limit_errors.h"
 #include "wire/message.h"
@@ -128,6 +129,7 @@ static void a_slow_transaction_stops_holding_others_back(void **state) {
 
 static void only_commands_on_the_same_keys_wait_behind_an_mset(void **state) {
     struct world *world = *state;
+    world->front->options.ordering = ORDERING_PER_KEY;
     world_send(world, "MSET a 1 b 1\r\nGET b\r\nGET c\r\nMSET d 1 e 1\r\n");
     assert_int_equal(world->held_count, 3);
     succeed(world, "+OK\r\n");

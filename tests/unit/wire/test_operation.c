@@ -25,7 +25,7 @@ static const struct example {
     {{.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true}, {1, BIT(20), 1, 0, 0}},
     {{.kind = OPERATION_READ_WHOLE, .may_postpone = true, .read_whole = {9}}, {1, BIT(19) | BIT(22), 9, 0, 0}},
     {{.kind = OPERATION_QUERY, .flags = OPERATION_DELEGATED}, {1, BIT(14) | BIT(28), 0, 0, 0}},
-    {{.kind = OPERATION_WAIT_FOR_ITEM, .flags = OPERATION_FOR_MOVE, .wait_for_item = {50, 7}},
+    {{.kind = OPERATION_WAIT_FOR_ITEM, .flags = OPERATION_FOR_MOVE, .wait_for_item = {50, 0, 7}},
      {1, BIT(14) | BIT(15) | BIT(23), 50, 7, 0}},
     {{.kind = OPERATION_COMBINE}, {1, BIT(30), 0, 0, 0}},
     {{.kind = OPERATION_PUT, .flags = OPERATION_PLAIN | OPERATION_IF_ABSENT, .expires_at_ms = 5},
@@ -39,9 +39,9 @@ static const struct example {
     {{.kind = OPERATION_EDIT}, {2, BIT(12), 0, 0, 0}},
     {{.kind = OPERATION_UPDATE, .update.arrival_ms = 8}, {2, BIT(14), 0, 8, 0}},
     {{.kind = OPERATION_UPDATE, .update.backdated_to = 8}, {2, BIT(5) | BIT(14), 0, 8, 0}},
-    {{.kind = OPERATION_STORE, .transaction = {true, true, false}}, {2, BIT(18) | BIT(29) | BIT(30), 0, 0, 0}},
+    {{.kind = OPERATION_STORE, .transaction = {true, true, false, false}}, {2, BIT(18) | BIT(29) | BIT(30), 0, 0, 0}},
     {{.kind = OPERATION_PROGRAM, .flags = OPERATION_ALLOWS_OOM}, {2, BIT(16) | BIT(25), 0, 0, 0}},
-    {{.kind = OPERATION_PROGRAM, .transaction = {true, false, true}}, {2, BIT(16) | BIT(18) | BIT(24), 0, 0, 0}},
+    {{.kind = OPERATION_PROGRAM, .transaction = {true, false, true, true}}, {2, BIT(16) | BIT(18) | BIT(24), 1, 0, 0}},
     {{.kind = OPERATION_LOCK, .flags = OPERATION_MAY_SKIP_READ, .lock = {6, 300, true}},
      {2, BIT(17) | BIT(21), 1, 6, 300}},
     {{.kind = OPERATION_CONVERT, .transaction.on_keys = true}, {2, BIT(18) | BIT(26), 0, 0, 0}},
@@ -63,6 +63,7 @@ static const struct example {
     {{.kind = OPERATION_WAIT}, {15, BIT(15), 0, 0, 0}},
     {{.kind = OPERATION_LIST}, {.kind = 9}},
     {{.kind = OPERATION_THREAD, .thread = {3}}, {10, 0, 3, 0, 0}},
+    {{.kind = OPERATION_PUBLISH, .publish = {PUBLISH_COUNTED}}, {16, 0, 2, 0, 0}},
 };
 
 enum { EXAMPLE_COUNT = sizeof(examples) / sizeof(examples[0]) };

@@ -1,0 +1,85 @@
+#include "front/rereads.h"
+
+#include "front/batches.h"
+#include "front/replies.h"
+#include "front/runs.h"
+
+void rereads_keep(struct front *front, struct pending *pending, enum read_place place) {
+    const struct view *arguments = front->latency.typed;
+    const size_t count = front->latency.typed_count;
+    pending->read = place;
+    if (place == READ_FIRST || pending->is_muted) {
+        return;
+    }
+    size_t size = VARINT_BYTES_MOST;
+    for (size_t i = 0; i < count; i++) {
+        size += VARINT_BYTES_MOST + arguments[i].size;
+    }
+    pending->arguments = blob_take(&front->blobs, size);
+    uint8_t *to = varint_store(pending->arguments.data, count);
+    for (size_t i = 0; i < count; i++) {
+        to = varint_store(to, arguments[i].size);
+        if (arguments[i].size > 0) {
+            memcpy(to, arguments[i].data, arguments[i].size);
+            to += arguments[i].size;
+        }
+    }
+}
+
+static void replace_reply(struct front *front, struct pending *read, struct view reply) {
+    read->session->held_bytes += reply.size - read->reply.size;
+    blob_give(&front->blobs, &read->reply);
+    read->reply = blob_copy(&front->blobs, reply);
+}
+
+/* No command has begun since the transaction did, so it has a reply for each read that still has its arguments. */
+static void finish_rereads(struct answer *answer) {
+    struct front *front = answer->front;
+    const bool has_run = answer->result->outcome == OUTCOME_DONE;
+    struct view replies = answer->result->object;
+    front->statistics.unisolated_reads += has_run ? 0 : 1;
+    for (struct pending *read = answer->pending->next; read != NULL; read = read->next) {
+        if (read->arguments.data != NULL && has_run) {
+            replace_reply(front, read, replies_take(&replies, 1));
+        }
+        blob_give(&front->blobs, &read->arguments);
+    }
+}
+
+static const struct pending_kind rereads_kind = {.finish = finish_rereads, .is_alone = true};
+
+/* A later SELECT has not waited for the reads, so the session may be in another database by now. */
+static struct survey survey_reads(struct front *front, struct session *session, const struct turn *turn) {
+    const uint8_t selected = session->database;
+    struct survey survey = survey_begin(session->order.database);
+    session->database = session->order.database;
+    for (struct pending *read = session->head; read != NULL; read = read->next) {
+        read->read = READ_UNORDERED;
+        read->is_recent = false;
+        if (read->arguments.data != NULL) {
+            struct reader reader = reader_of(blob_view(&read->arguments));
+            struct view *arguments;
+            struct call call = {.front = front, .session = session, .command = read->command, .turn = turn};
+            call.count = batch_read_queued(&reader, turn->arena, &arguments);
+            call.arguments = arguments;
+            survey_add(&survey, &call);
+        }
+    }
+    session->database = selected;
+    return survey;
+}
+
+void rereads_begin(struct front *front, struct session *session, const struct turn *turn) {
+    struct pending *first = session->head;
+    if (first->read != READ_OF_SEVERAL_KEYS) {
+        blob_give(&front->blobs, &first->arguments);
+    }
+    struct survey survey = survey_reads(front, session, turn);
+    if (survey.command_count > 0) {
+        struct pending *pending = pending_begin_ahead(front, session, &rereads_kind);
+        pending->protocol = first->protocol;
+        front->statistics.rereads += survey.command_count;
+        run_submit(front, pending, &survey, turn);
+    }
+    buffer_release(&survey.entries);
+}
