@@ -7,7 +7,8 @@
 #include "front/scripted.h"
 
 enum {
-    SCRIPT_WEIGHT = 8, /* a script counts as so many commands */
+    SCRIPT_WEIGHT = 8,                 /* a script counts as so many commands */
+    TEXT_BYTES_PER_WEIGHT = 16 * 1024, /* the run has the text of each EVALSHA, which the input does not show */
     /* A transaction on several keys takes about as long as two commands, one after the other. */
     SERIES_WITHOUT_RUN_MAX = 2,
     /* Commands that overlap in series of this length are cheaper without locks, in spite of the round trips. */
@@ -87,7 +88,8 @@ static void add_candidate(struct candidates *candidates, const struct call *call
     }
     candidates->calls = arena_grow(call->turn->arena, candidates->calls, candidates->count, sizeof(*call));
     candidates->calls[candidates->count++] = *call;
-    candidates->weight += command_runs_script(call->command) ? SCRIPT_WEIGHT : 1;
+    candidates->weight +=
+        command_runs_script(call->command) ? SCRIPT_WEIGHT + script_text_bytes(call) / TEXT_BYTES_PER_WEIGHT : 1;
     candidates->end = end;
 }
 

@@ -258,6 +258,7 @@ void run_client_caching(struct call *call);
 /* scripts.c */
 /* False if the call names a script whose text this thread does not have. */
 bool script_is_at_hand(const struct call *call);
+size_t script_text_bytes(const struct call *call);
 void run_eval(struct call *call);
 void run_eval_ro(struct call *call);
 void run_evalsha(struct call *call);

@@ -123,6 +123,10 @@ bool script_is_at_hand(const struct call *call) {
     return text_of(call).data != NULL || !calls_by_name(call);
 }
 
+size_t script_text_bytes(const struct call *call) {
+    return text_of(call).size;
+}
+
 /* A script without keys runs where those of the empty key do. */
 static void eval(struct call *call, struct view text, bool is_read_only) {
     struct script_message message;
@@ -216,7 +220,7 @@ void script_add_to_batch(struct call *call, struct buffer *batch) {
         char name[SCRIPT_NAME_BYTES];
         buffer_init(&encoded);
         script_message_encode(&encoded, &message);
-        if (!calls_function(call)) {
+        if (!calls_function(call) && !calls_by_name(call)) {
             texts_add(&call->front->texts, &call->front->blobs, text, name);
         }
         batch_add_bytes(batch, BATCH_SCRIPT, buffer_view(&encoded));
