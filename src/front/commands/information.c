@@ -110,9 +110,9 @@ static void refuse_setting(struct call *call, struct view name) {
         call_error(call, VIEW("ERR CONFIG SET failed - " NOTIFY_SETTING
                               " applies to the whole cluster; change it in a separate command"));
     } else if (known.is_known) {
-        CALL_ERROR_OF(
-            call, VIEW("ERR CONFIG SET failed (possibly related to argument '"), name,
-            VIEW("') - this setting cannot be changed at run time; edit the configuration file and restart the node"));
+        CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed (possibly related to argument '"), name,
+                      VIEW("') - this setting cannot be changed at run time; if 'gramme settings' lists it, edit the "
+                           "configuration file and restart the node"));
     } else {
         CALL_ERROR_OF(call, VIEW("ERR Unknown option or number of arguments for CONFIG SET - '"), name, VIEW("'"));
     }

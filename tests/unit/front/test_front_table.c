@@ -191,7 +191,7 @@ static void test_config(void **state) {
     ask(world, "CONFIG SET a b", "-ERR Unknown option or number of arguments for CONFIG SET - 'a'\r\n");
     ask(world, "CONFIG SET port 1",
         "-ERR CONFIG SET failed (possibly related to argument 'port') - this setting cannot be changed at run time; "
-        "edit the configuration file and restart the node\r\n");
+        "if 'gramme settings' lists it, edit the configuration file and restart the node\r\n");
     ask(world, "CONFIG SET slowlog-max-len -1",
         "-ERR CONFIG SET failed (possibly related to argument 'slowlog-max-len') - argument must be an integer within "
         "the setting's range\r\n");
