@@ -21,7 +21,7 @@ def read_reply(file: BinaryIO) -> Any:
     if line.startswith(b"$") and int(line[1:]) >= 0:
         return file.read(int(line[1:]) + 2)[:-2].decode()
     if not line or line.startswith(b"-"):
-        raise RuntimeError(f"a command on the stream failed: {line!r}")
+        raise RuntimeError(f"a command failed: {line!r}")
     return line
 
 

@@ -174,7 +174,10 @@ class Gramme(System):
 
     def start(self, folder):
         super().start(folder)
-        self._run([self.binary, "dev", "--nodes", str(len(self.ports)), "--data", os.path.join(folder, "data"),
+        self.run_nodes()
+
+    def run_nodes(self) -> None:
+        self._run([self.binary, "dev", "--nodes", str(len(self.ports)), "--data", os.path.join(self.folder, "data"),
                    "--base-port", str(self.ports[0]), *self.arguments])
 
     def is_ready(self):
