@@ -57,6 +57,7 @@ static void print_workload(const struct run_options *options) {
            options->has_frequent_flushes ? " --many-flushes" : "");
     printf("%s%s", options->has_client_caches ? " --client-caches" : "", options->is_cache ? " --cache" : "");
     printf("%s%s", options->is_combined ? " --combined" : "", options->has_functions ? " --functions" : "");
+    printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->checks_events ? " --events" : "");
     name_list_print(&serial_workload_names, options->serial_workloads);

@@ -28,6 +28,8 @@ static const char *const usage_text =
     "  --read-one       use R=1 and W=3 (1/8)\n"
     "  --one-replica    use N=1 (1/8)\n"
     "  --strict-quorums count only replicas for R and W (1/2)\n"
+    "  --strict-ordering\n"
+    "                   use the setting 'ordering strict' (1/2 with --serial, else 0)\n"
     "  --time T         simulated time with faults, such as 90s, 10m or 1h; default 1m\n"
     "  --faults A,B     enable only these fault classes; the summary of --seeds lists their names\n"
     "  --many-faults    inject faults eight times as often\n"
@@ -156,6 +158,7 @@ enum option_code {
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
     OPTION_STRICT_QUORUMS,
+    OPTION_STRICT_ORDERING,
     OPTION_MANY_FAULTS,
     OPTION_MANY_FLUSHES,
     OPTION_BASIC,
@@ -219,6 +222,7 @@ static const struct option long_options[] = {
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
     {"strict-quorums", no_argument, NULL, OPTION_STRICT_QUORUMS},
+    {"strict-ordering", no_argument, NULL, OPTION_STRICT_ORDERING},
     {"many-faults", no_argument, NULL, OPTION_MANY_FAULTS},
     {"many-flushes", no_argument, NULL, OPTION_MANY_FLUSHES},
     {"basic", no_argument, NULL, OPTION_BASIC},
@@ -332,6 +336,9 @@ static bool take_workload_option(struct run_options *run, int option) {
         return true;
     case OPTION_STRICT_QUORUMS:
         run->has_strict_quorums = true;
+        return true;
+    case OPTION_STRICT_ORDERING:
+        run->ordering = ORDERING_STRICT;
         return true;
     case OPTION_MANY_FAULTS:
         run->has_frequent_faults = true;

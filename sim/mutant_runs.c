@@ -78,10 +78,10 @@ static const struct mutant_run {
     [MUTANT_CHANGE_OF_ANOTHER] = {4, OLD_ELEMENTS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_KEY_UNHELD] = {3, TRANSACTIONS, NO_FAULTS, 5, STRICT},
     [MUTANT_HOLD_ENDS_EARLY] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
-    [MUTANT_READ_PASSES_COMMIT] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_READS_UNCHECKED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_PIPELINE_OVERLAPS] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_MESSAGES_UNSEQUENCED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
+    [MUTANT_POP_SHARES_KEY] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_GROUP_IN_PIECES] = {2, TRANSACTIONS, 0, 0, 0},
     [MUTANT_HOLD_OUTLIVES_ITSELF] = {41, TRANSACTIONS, FAULT_BIT(STOP) | FAULT_BIT(SLOW), 3, 0},
     [MUTANT_RIDERS_TOLD_EARLY] = {11, ELEMENTS, FAULT_BIT(SLOW) | FAULT_BIT(LOSS), 3, MANY_FAULTS},
@@ -182,6 +182,7 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_BACKUP_IGNORES_LAG] = "tests/scenarios/backup/other_region.scenario",
     [MUTANT_RESTORE_IS_NEWEST] = "tests/scenarios/backup/restore_gives_way.scenario",
     [MUTANT_REGION_RECOVERS_ALONE] = "tests/scenarios/lost_data/disks_in_turn.scenario",
+    [MUTANT_READ_PASSES_COMMIT] = "tests/scenarios/order/read_waits_for_a_commit.scenario",
     [MUTANT_SET_ANYWHERE] = "tests/scenarios/write_order/set_waits_for_a_lock.scenario",
     [MUTANT_LATEST_TTL_WINS] = "tests/scenarios/ttl/longest_ttl_wins.scenario",
     [MUTANT_VOID_EXPIRY_RESETS] = "tests/scenarios/ttl/counter_windows.scenario",
@@ -228,7 +229,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;
-    run.serial_workloads = workload == SERIAL_ORDER ? (1U << SERIAL_WORKLOADS) - 1 - (1U << SERIAL_BLOCKING) : 0;
+    run.serial_workloads = workload == SERIAL_ORDER ? (1U << SERIAL_WORKLOADS) - 1 : 0;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

@@ -28,6 +28,7 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     struct cluster_options cluster = {
         .node_count = options->node_count != 0 ? options->node_count : (uint32_t)rng_between(&run->rng, 3, 7),
         .spare_count = 3,
+        .ordering = options->ordering,
         .shard_count = options->shard_count != 0 ? options->shard_count : (uint32_t)rng_between(&run->rng, 1, 3),
         .replica_count = plan->replica_count,
         .partition_count = rng_chance(&run->rng, 500000) ? 16 : 64,

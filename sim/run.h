@@ -50,6 +50,7 @@ struct run_options {
     bool has_regions;          /* sim/regions/region_run.h */
     uint32_t region_faults;    /* sim/regions/region_plan.h; 0: drawn */
     bool has_strict_quorums;
+    enum ordering ordering;
     bool has_frequent_faults;
     bool has_frequent_flushes;
     bool has_upgrade;   /* sim/upgrades.h */

@@ -196,6 +196,7 @@ static struct cluster_options draw_cluster(struct feature_run *run) {
     const struct run_plan *plan = &run->plan;
     struct rng *rng = &run->rng;
     struct cluster_options cluster = {.spare_count = 3,
+                                      .ordering = options->ordering,
                                       .replica_count = plan->replica_count,
                                       .partition_count = 16,
                                       .deadline_ms = 350,

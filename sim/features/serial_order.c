@@ -13,7 +13,8 @@
 enum { HALF = 500000, LISTENERS = 2, SENDS = 7, PIPELINE_MAX = 5, STATES_MAX = 4000000 };
 enum { MESSAGES_MAX = MODEL_CONNECTIONS * CONNECTION_CALLS_MAX * CALL_STEPS_MAX };
 enum {
-    ARRIVAL_MS = 100,     /* far above the delays of the network and the disks */
+    ARRIVAL_MS = 100, /* far above the delays of the network and the disks */
+    SLOW_LINK_MS_MAX = 15,
     SETTLE_MS = 50,       /* for the last messages, and for the subscriptions before a round */
     ROUND_MS_MAX = 60000, /* even if every call is a blocking pop that times out */
 };
@@ -221,7 +222,7 @@ static void finish_call(struct connection_state *connection) {
     call->deadline_ns = world->now.ns;
     serial->run->result->ok++;
     if (connection->answered < serial->history.call_counts[connection->index]) {
-        call[1].arrived_by_ns = instant_after_ms(world->now, ARRIVAL_MS).ns;
+        call[1].arrived_by_ns = world->now.ns;
     } else if (connection->sends_left > 0) {
         think(connection);
     } else if (is_idle(serial)) {
@@ -256,7 +257,7 @@ static void send_calls(struct connection_state *connection) {
     for (uint32_t at = connection->answered; at < serial->history.call_counts[connection->index]; at++) {
         struct serial_call *call = &serial->history.calls[connection->index][at];
         call->sent_ns = now.ns;
-        call->arrived_by_ns = instant_after_ms(now, ARRIVAL_MS).ns;
+        call->arrived_by_ns = now.ns;                                       /* see allow_for_arrival() */
         call->times_out_ns = instant_after_ms(now, SERIAL_BLOCK_MS - 1).ns; /* a server counts whole milliseconds */
         request_write(&serial->source, &connection->requests[at], call, '\n', &text);
     }
@@ -305,8 +306,28 @@ static void trace_history(struct serial_run *serial, const struct serial_result 
     buffer_release(&text);
 }
 
+/* No reply shows when a blocking pop joins the queue. It may wait for its key twice before that, to try it and to
+ * block, and the round's slowest other call shows how long such a wait can be. */
+static void allow_for_arrival(struct serial_history *history) {
+    uint64_t slowest_ns = 0;
+    for (uint32_t i = 0; i < MODEL_CONNECTIONS; i++) {
+        for (uint32_t at = 0; at < history->call_counts[i]; at++) {
+            const struct serial_call *call = &history->calls[i][at];
+            if (call->kind != CALL_BLOCKING_POP && call->deadline_ns > call->arrived_by_ns + slowest_ns) {
+                slowest_ns = call->deadline_ns - call->arrived_by_ns;
+            }
+        }
+    }
+    for (uint32_t i = 0; i < MODEL_CONNECTIONS; i++) {
+        for (uint32_t at = 0; at < history->call_counts[i]; at++) {
+            history->calls[i][at].arrived_by_ns += ARRIVAL_MS * NS_PER_MS + 2 * slowest_ns;
+        }
+    }
+}
+
 static void check_round(struct serial_run *serial) {
     const uint32_t miscounted = place_messages(serial);
+    allow_for_arrival(&serial->history);
     const struct serial_result result = serial_search(&serial->history, STATES_MAX);
     if (result.verdict == SERIAL_SEARCH_TOO_LONG) {
         fail(serial, "the search needs more than %d states", STATES_MAX);
@@ -322,8 +343,18 @@ static void check_round(struct serial_run *serial) {
     }
 }
 
+/* With equal delays, the reads of one command could hardly fall on both sides of a commit. */
+static void draw_slow_link(struct feature_run *run) {
+    struct network *network = &run->cluster.network;
+    const uint64_t from = rng_below(&run->rng, run->cluster_options.node_count);
+    const uint64_t to = rng_below(&run->rng, run->cluster_options.node_count);
+    memset(network->slow_ns, 0, sizeof(network->slow_ns));
+    network->slow_ns[from][to] = from != to ? rng_below(&run->rng, SLOW_LINK_MS_MAX * NS_PER_MS) : 0;
+}
+
 static void begin_round(struct serial_run *serial) {
     struct world *world = &serial->run->world;
+    draw_slow_link(serial->run);
     requests_begin_round(&serial->source);
     memset(serial->history.call_counts, 0, sizeof(serial->history.call_counts));
     for (uint32_t i = 0; i < LISTENERS && uses(serial, SERIAL_PUBSUB); i++) {
@@ -401,9 +432,16 @@ static void configure(struct feature_run *run, void *state) {
         run->cluster_options.shard_count = (uint32_t)rng_between(&run->rng, 1, SIM_SHARDS_MOST);
     }
     run->cluster_options.deadline_ms = 1000; /* the default */
-    run->cluster_options.ordering = rng_chance(&run->rng, HALF) ? ORDERING_STRICT : ORDERING_BULK;
+    run->cluster_options.ordering = rng_chance(&run->rng, HALF) ? ORDERING_STRICT : run->options->ordering;
     serial->run = run;
     serial->source = (struct request_source){.rng = &run->rng, .workloads = run->options->serial_workloads};
+    /* The checker has no excuses, so the clients send only what the settings promise to keep in order. */
+    if (run->cluster_options.ordering != ORDERING_STRICT) {
+        serial->source.workloads &= ~(1U << SERIAL_BLOCKING);
+    }
+    if (run->plan.reads_one) {
+        serial->source.workloads &= ~(1U << SERIAL_READS | 1U << SERIAL_MULTI_KEY);
+    }
     serial->next_phase.happen = on_next_phase;
     serial->overdue.happen = on_overdue;
 }

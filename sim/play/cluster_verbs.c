@@ -40,6 +40,7 @@ static struct cluster_options take_cluster_options(struct player *player, struct
     options.outbox_bytes = take_option(player, line, "outbox-bytes", 1000000);
     options.memory_limit = take_option(player, line, "memory-limit", 0);
     options.buffer_bytes = take_option(player, line, "cache-bytes", 1000000);
+    options.ordering = take_option(player, line, "strict-ordering", 0) != 0 ? ORDERING_STRICT : ORDERING_BULK;
     options.slow_reads = take_option(player, line, "cold-reads", 0) != 0;
     options.notify_flags = take_option(player, line, "events", 0) != 0 ? NOTIFY_ALL | NOTIFY_KEYEVENT : 0;
     options.expiry_queue_bytes = take_option(player, line, "expiry-queue-bytes", 0);

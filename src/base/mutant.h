@@ -28,6 +28,7 @@
     X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
     X(MESSAGES_UNSEQUENCED, "messages-unsequenced", "each node sends its messages to the others itself")               \
+    X(POP_SHARES_KEY, "pop-shares-key", "other commands come between a push and its blocked client")                   \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \

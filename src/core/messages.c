@@ -1,6 +1,5 @@
 /* Which module takes each kind of message. */
 #include "coordinator/coordinator.h"
-#include "coordinator/commit_waits.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/read_batch.h"
@@ -128,9 +127,9 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},
-    [MESSAGE_READ] = {.of_one = commit_waits_on_read},
+    [MESSAGE_READ] = {.of_one = coordinator_on_read},
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
-    [MESSAGE_COMPARE] = {.of_one = commit_waits_on_compare},
+    [MESSAGE_COMPARE] = {.of_one = coordinator_on_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
     [MESSAGE_OPERATION] = {.of_one = router_on_operation},
     [MESSAGE_RESULT] = {.of_one = router_on_result},

@@ -144,18 +144,24 @@ static void note_filled_key(const struct pending *pending, const struct operatio
 }
 
 /* WATCH may have seen a write that only the key's coordinator has so far. If the client then read the older value from
- * other replicas, EXEC would notice no change, and would overwrite that write. */
-static bool is_read_under_watch(const struct pending *pending, const struct operation *operation) {
+ * other replicas, EXEC would notice no change, and would overwrite that write. And with `ordering strict`, a read must
+ * wait for the blocked clients of a collection, which only the coordinator knows (queues/woken_clients.h). */
+static bool must_read_at_coordinator(const struct front *front, const struct pending *pending,
+                                     const struct operation *operation) {
     /* A read of one field allows no flag. */
     const bool reads_field = operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size > 0;
-    return operation_is_read(operation) && pending->session != NULL && pending->session->watched_count > 0 &&
-           operation->kind != OPERATION_COMBINE && !reads_field;
+    if (!operation_is_read(operation) || operation->kind == OPERATION_COMBINE || reads_field) {
+        return false;
+    }
+    return (pending->session != NULL && pending->session->watched_count > 0) ||
+           (front->options.ordering == ORDERING_STRICT && pending->command != NULL &&
+            pending->command->group != GROUP_STRING);
 }
 
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
                                      const struct operation *operation) {
     struct operation submitted = *operation;
-    submitted.flags |= is_read_under_watch(pending, operation) ? OPERATION_AT_FIRST : 0U;
+    submitted.flags |= must_read_at_coordinator(front, pending, operation) ? OPERATION_AT_FIRST : 0U;
     submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
     submitted.deadline_ms = is_brief ? operation->deadline_ms : pending_usual_deadline_ms(front, operation);

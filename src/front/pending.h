@@ -31,6 +31,7 @@ struct pending_kind {
     bool has_values;   /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
     bool is_alone;     /* begins when all before it of the session are over, and those behind wait for it */
     bool only_removes; /* its writes add nothing to a collection */
+    bool is_optional;  /* it fails instead of waiting for memory, which the replies behind it may be holding */
     bool outlives_session; /* a chain that leaves nothing half done because its client went away */
 };
 

@@ -174,7 +174,8 @@ static enum verdict judge(struct front *front, const struct flight *flight, cons
     if (has_room(front, pending, postponed->kind, postponed->bytes)) {
         return is_unwanted(front, pending, postponed->kind) ? VERDICT_FAIL : VERDICT_REPEAT;
     }
-    return is_first_in_line(pending) && reservations_are_stalled(front) ? VERDICT_FAIL : VERDICT_WAIT;
+    const bool is_hopeless = is_first_in_line(pending) && reservations_are_stalled(front);
+    return is_hopeless || pending->kind->is_optional ? VERDICT_FAIL : VERDICT_WAIT;
 }
 
 void postponed_poll(struct front *front, struct wall_time wall, struct arena *arena) {

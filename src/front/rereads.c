@@ -1,5 +1,6 @@
 #include "front/rereads.h"
 
+#include "base/mutant.h"
 #include "front/batches.h"
 #include "front/replies.h"
 #include "front/runs.h"
@@ -7,7 +8,7 @@
 void rereads_keep(struct front *front, struct pending *pending, enum read_place place) {
     const struct view *arguments = front->latency.typed;
     const size_t count = front->latency.typed_count;
-    pending->read = place;
+    pending->read = MUTANT(READS_UNCHECKED) ? READ_UNORDERED : place;
     if (place == READ_FIRST || pending->is_muted) {
         return;
     }
@@ -46,7 +47,7 @@ static void finish_rereads(struct answer *answer) {
     }
 }
 
-static const struct pending_kind rereads_kind = {.finish = finish_rereads, .is_alone = true};
+static const struct pending_kind rereads_kind = {.finish = finish_rereads, .is_alone = true, .is_optional = true};
 
 /* A later SELECT has not waited for the reads, so the session may be in another database by now. */
 static struct survey survey_reads(struct front *front, struct session *session, const struct turn *turn) {

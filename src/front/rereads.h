@@ -10,7 +10,6 @@
 #ifndef GRAMME_FRONT_REREADS_H
 #define GRAMME_FRONT_REREADS_H
 
-#include "base/mutant.h"
 #include "front/pending.h"
 
 /* The pending command is that of the call which is being dispatched. */
@@ -20,7 +19,7 @@ static inline void rereads_note_result(const struct front *front, struct pending
                                        const struct result *result) {
     if (result->unchanged_us != 0 &&
         result->unchanged_us * NS_PER_US <= front->now.ns - pending->begun.ns + NS_PER_US) {
-        pending->is_recent = pending->read != READ_UNORDERED && !MUTANT(READS_UNCHECKED);
+        pending->is_recent = pending->read != READ_UNORDERED;
     }
 }
 

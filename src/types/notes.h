@@ -13,14 +13,10 @@
 #define COST_WHOLE_SORTED "O(N log N)"
 
 /* The command behaves as in Redis, apart from what the reference says about all commands or about its group. */
-#define NOTE_NONE   ""
+#define NOTE_NONE           ""
 
-#define NOTE_ATOMIC "Runs as a transaction of one command, even if the keys are on different nodes."
-#define NOTE_READS_SEPARATELY                                                                                          \
-    "Each key is read separately, so the result is not a snapshot of all of them. Use `MULTI` if you need one."
-#define NOTE_COMBINES                                                                                                  \
-    "The result is not a snapshot: a member that is added or removed meanwhile may or may not count. Use `MULTI` if "  \
-    "you need one."
+#define NOTE_ATOMIC         "Runs as a transaction of one command, even if the keys are on different nodes."
+#define NOTE_READS_TOGETHER "The result is a snapshot of all keys while nothing fails."
 #define NOTE_REMOVES_SEEN                                                                                              \
     "Removes only what the coordinator has read. An element that is written concurrently elsewhere survives."
 #define NOTE_SCAN "As in Redis, `COUNT` is ignored if `OBJECT ENCODING` reports a listpack or an intset."

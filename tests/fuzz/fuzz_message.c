@@ -22,6 +22,7 @@
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
 #include "wire/message.h"
+#include "wire/publish_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
 #include "wire/script_message.h"
@@ -517,6 +518,20 @@ static void check_events(uint8_t kind, struct view body) {
     buffer_release(&again);
 }
 
+static void check_publication(uint8_t kind, struct view body) {
+    struct message_publication publication;
+    struct message_publish message;
+    if (kind == MESSAGE_SUBSCRIBERS) {
+        (void)message_decode_subscribers(body, &(struct message_subscribers){0});
+    } else if (kind == MESSAGE_PUBLISH) {
+        ENSURE(!message_decode_publish(body, &message) || message.channel.size + message.payload.size < body.size);
+    } else if (message_decode_publication(body, &publication)) {
+        for (struct reader series = reader_of(publication.series); published_read(&series, &message);) {
+            ENSURE(message.channel.size + message.payload.size < publication.series.size);
+        }
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     if (size == 0) {
         return 0;
@@ -558,6 +573,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_tracking(body);
     } else if (kind == MESSAGE_EVENTS || kind == MESSAGE_EXPIRY_PROGRESS) {
         check_events(kind, body);
+    } else if (kind == MESSAGE_PUBLISH || (kind >= MESSAGE_TO_SEQUENCE && kind <= MESSAGE_SUBSCRIBERS)) {
+        check_publication(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {

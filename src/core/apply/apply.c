@@ -699,7 +699,7 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
     if (env->events != NULL) {
         *env->events = operation_events(&draft->object, &kept, result.outcome, &effect, env->now);
     }
-    result.object = arena_copy(env->arena, result.object);
+    result.object = result.object.data == env->encoded.data ? result.object : arena_copy(env->arena, result.object);
     buffer_release(&reply);
     if (effect.kind == EFFECT_VALUE) {
         effect.value.bytes = arena_copy(env->arena, effect.value.bytes);

@@ -390,7 +390,7 @@ static bool must_yield_to_blocked(const struct shard *shard, const struct batch 
     const struct operation *operation = &follower->operation;
     return woken_clients_queue(shard, operation) != NULL ||
            (batch->draft.arrivals > 0 && waits_has_any(shard, operation->key) &&
-            operation_may_overtake_woken(operation));
+            woken_clients_precede(shard, operation));
 }
 
 static void apply_followers(struct shard *shard, struct batch *batch) {

@@ -2,6 +2,7 @@
 
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
+#include "coordinator/commit_waits.h"
 #include "coordinator/handover.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
@@ -16,6 +17,7 @@
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
 #include "links/progress.h"
+#include "queues/waits.h"
 #include "queues/woken_clients.h"
 
 /* A write is slow once it has taken this fraction of its deadline. */
@@ -159,6 +161,14 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
     }
 }
 
+void coordinator_on_read(struct shard *shard, const struct source *source, struct view body) {
+    commit_waits_on_read(shard, source, body);
+}
+
+void coordinator_on_compare(struct shard *shard, const struct source *source, struct view body) {
+    commit_waits_on_compare(shard, source, body);
+}
+
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body) {
     read_on_answer(shard, source, body);
 }
@@ -215,8 +225,10 @@ void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, boo
     }
 }
 
-static void on_woken_served(struct shard *shard, struct list *requests) {
+/* A silent client may have left its item in the list. */
+static void on_woken_served(struct shard *shard, struct view key, uint32_t silent, struct list *requests) {
     struct list_node *node;
+    waits_wake(shard, key, silent);
     while ((node = list_take_first(requests)) != NULL) {
         struct request *request = CONTAINER_OF(node, struct request, waiting);
         struct key_lock *lock = key_lock_blocking(shard, &request->operation);

@@ -41,6 +41,9 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer);
+/* Another replica's READ or COMPARE, which may have to wait for a commit. */
+void coordinator_on_read(struct shard *shard, const struct source *source, struct view body);
+void coordinator_on_compare(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body);

@@ -33,12 +33,22 @@ static bool skips_key_lock(const struct shard *shard, const struct request *requ
            (MUTANT(HOLD_ENDS_EARLY) && key_lock_holder(shard, request->operation.key) != NULL);
 }
 
+/* A read that overlaps with a push could see the item before a blocked client has taken it. A wait that finds an item
+ * gives its client the key, so no other pop may begin meanwhile. */
+static bool must_exclude_writes(const struct shard *shard, const struct operation *read) {
+    return woken_clients_are_alone(shard) && (operation_is(read, TRAIT_SLEEPS) || waits_has_any(shard, read->key)) &&
+           key_lock_holder(shard, read->key) == NULL;
+}
+
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
     if (shard->up.intercept_start(shard, request)) {
         return;
     }
     if (operation_is_read(&request->operation)) {
+        if (must_exclude_writes(shard, &request->operation)) {
+            key_lock_acquire(shard, request);
+        }
         read_begin(shard, request);
         return;
     }
@@ -90,6 +100,7 @@ void request_enter(struct shard *shard, struct request *request) {
     bool is_large = !operation_is_read(&request->operation) && request->operation.value.size >= LARGE_VALUE_BYTES;
     struct list *behind_woken = woken_clients_queue(shard, &request->operation);
     if (behind_woken != NULL) {
+        request->has_yielded = true;
         list_push_back(behind_woken, &request->waiting);
     } else if (is_large && (!list_empty(&coordinator->throttled) || !has_room_for_large(coordinator, request))) {
         postpone(shard, request, REQUEST_THROTTLED, &coordinator->throttled);

@@ -20,8 +20,10 @@ void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, 
         placement->write_quorum = least(write_quorum, placement->replica_count);
         placement->primary_write_quorum = least(primary_write_quorum, placement->write_quorum);
     }
-    /* A blocked client has just read at R and will do so again when it wakes. Only writes to this replica wake it. */
-    uint8_t read_quorum = operation_is(operation, TRAIT_SLEEPS) ? 1 : operation->read_quorum;
+    /* A client that blocks has just read at R. One that asks again may not have, and only writes to this replica wake
+     * it, so it must look for those that this replica has missed. */
+    const bool asks_again = operation->kind == OPERATION_WAIT_FOR_ITEM && operation->wait_for_item.waited_ms > 1;
+    uint8_t read_quorum = operation_is(operation, TRAIT_SLEEPS) && !asks_again ? 1 : operation->read_quorum;
     quorum->read_quorum = least(read_quorum != 0 ? read_quorum : keyspace->read_quorum, read_replicas);
     /* Like a plain SET, a transaction of SETs must hear of every acknowledged write, which takes N-W+1 replicas. */
     if ((operation->flags & OPERATION_MAY_SKIP_READ) != 0) {

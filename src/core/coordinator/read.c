@@ -219,7 +219,12 @@ static void finish_wait(struct shard *shard, struct request *request, const stru
         return;
     }
     if (operation->wait_for_item.timeout_ms > 0) {
-        request_finish(shard, request, result);
+        const uint8_t first[] = {':', '0' + WAIT_WOKEN_FIRST, '\r', '\n'};
+        const struct result woken = {.outcome = OUTCOME_DONE, .object = view_of(first, sizeof(first))};
+        if (waits_go_first(shard, operation) && !woken_clients_include(shard, key, waiter)) {
+            woken_clients_add(shard, key, waiter); /* later pops could otherwise overtake it again and again */
+        }
+        request_finish(shard, request, waits_go_first(shard, operation) ? &woken : result);
         return;
     }
     waits_leave(shard, key, waiter);
@@ -453,7 +458,6 @@ static void read_own_copy(struct shard *shard, struct request *request) {
     enum storage_status status = load_encoded(shard, request, &object);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
-        schedule_hedge(shard, request);
         return;
     }
     if (status == STORAGE_ERROR) {
@@ -478,6 +482,16 @@ static void read_own_copy(struct shard *shard, struct request *request) {
     advance(shard, request);
 }
 
+/* The hedging delay depends on who has been asked, so it starts again when the disk has answered. */
+static void read_own_copy_and_ask(struct shard *shard, struct request *request) {
+    const uint64_t id = request->id;
+    read_own_copy(shard, request);
+    request = request_find(shard, id);
+    if (request != NULL && request->state == REQUEST_READING) {
+        schedule_hedge(shard, request);
+    }
+}
+
 void read_begin(struct shard *shard, struct request *request) {
     struct request_read *read = &request->read;
     read_earn_hedge_credit(shard->coordinator);
@@ -491,17 +505,12 @@ void read_begin(struct shard *shard, struct request *request) {
     read->is_overdue = false;
     participants_begin_read(shard, request);
     quorum_self(&request->quorum)->state = PARTICIPANT_ASKED;
-    uint64_t id = request->id;
-    read_own_copy(shard, request);
-    request = request_find(shard, id);
-    if (request != NULL && request->state == REQUEST_READING && !request->hedge.timer.position) {
-        schedule_hedge(shard, request);
-    }
+    read_own_copy_and_ask(shard, request);
 }
 
 void read_continue(struct shard *shard, struct request *request) {
     if (request->read.own == OWN_COPY_LOADING) {
-        read_own_copy(shard, request);
+        read_own_copy_and_ask(shard, request);
     } else {
         advance(shard, request);
     }

@@ -178,6 +178,7 @@ struct request {
     uint32_t losses;              /* the replica's count of losses when the request or its read began */
     bool holds_key;
     bool was_queued;
+    bool has_yielded;   /* to woken clients, and lost its place in the queue (queues/woken_clients.h) */
     size_t large_bytes; /* its share of coordinator.large_bytes */
 
     struct request_read read;

@@ -1,5 +1,6 @@
 #include "queues/item_leases.h"
 
+#include "queues/woken_clients.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
@@ -65,6 +66,9 @@ void item_leases_grant(struct shard *shard, struct view key, struct view item) {
     lease->item = blob_copy(&shard->blobs, item);
     lease->until = instant_after_ms(shard_now(shard), ITEM_LEASE_MS);
     map_insert(&shard->item_leases->granted, &lease->node, hash64(key, 0));
+    if (woken_clients_are_alone(shard)) {
+        woken_clients_add(shard, key, WAITER_OF_LEASE);
+    }
 }
 
 void item_leases_end(struct shard *shard, struct view key, struct view item) {
@@ -73,6 +77,7 @@ void item_leases_end(struct shard *shard, struct view key, struct view item) {
         struct lease *lease = CONTAINER_OF(node, struct lease, node);
         next = map_next(node);
         if (view_equal(blob_view(&lease->key), key) && view_equal(blob_view(&lease->item), item)) {
+            woken_clients_remove(shard, key, WAITER_OF_LEASE);
             free_lease(shard, lease);
         }
     }

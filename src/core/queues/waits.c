@@ -13,8 +13,8 @@ struct crowd {
     struct map_node node;
     struct blob key;
     struct list waits;
-    struct list_node woken; /* in waits.woken, ... */
-    uint32_t owed;          /* until so many have been */
+    struct list_node woken; /* in waits.woken while its clients are being woken */
+    uint32_t owed;          /* so many of them are still to be woken */
     uint32_t mover_count;
     uint64_t question; /* its hash */
 };
@@ -22,7 +22,6 @@ struct crowd {
 enum wait_state {
     WAIT_ASLEEP,
     WAIT_RENEWING, /* its time is over, and it keeps the client's place until that asks again */
-    WAIT_OWED,     /* likewise, and an element has arrived that the client will find */
 };
 
 struct wait {
@@ -112,28 +111,20 @@ static void end(struct shard *shard, struct wait *wait, enum wait_reply with) {
     }
 }
 
+/* A client that is renewing its wait learns that it was woken when it asks again. */
 static void wake(struct shard *shard, struct wait *wait) {
     const struct view key = blob_view(&wait->crowd->key);
-    if (wait->state == WAIT_RENEWING) {
-        wait->state = WAIT_OWED;
-        return;
-    }
     if (wait->goes_first) {
         woken_clients_add(shard, key, wait->waiter);
     }
-    end(shard, wait,
-        held_replies_mover_woken(shard, key, wait->waiter, &wait->origin) ? WAIT_WOKEN_FOR_MOVE
-        : wait->goes_first                                                ? WAIT_WOKEN_FIRST
-                                                                          : WAIT_WOKEN);
+    const bool holds_reply =
+        wait->state == WAIT_ASLEEP && held_replies_mover_woken(shard, key, wait->waiter, &wait->origin);
+    end(shard, wait, holds_reply ? WAIT_WOKEN_FOR_MOVE : wait->goes_first ? WAIT_WOKEN_FIRST : WAIT_WOKEN);
 }
 
-/* The first client that can be woken, or NULL. */
-static struct wait *first_in_line(const struct crowd *crowd) {
-    struct list_node *node = list_first(&crowd->waits);
-    while (node != NULL && CONTAINER_OF(node, struct wait, link)->state == WAIT_OWED) {
-        node = list_next(&crowd->waits, node);
-    }
-    return node != NULL ? CONTAINER_OF(node, struct wait, link) : NULL;
+static bool must_await_turn(const struct shard *shard, const struct crowd *crowd) {
+    return woken_clients_are_alone(shard) && crowd->question != QUESTION_OF_READERS &&
+           woken_clients_exist(shard, blob_view(&crowd->key));
 }
 
 /* Whoever waits anew is done with what he asked before. */
@@ -166,6 +157,10 @@ static void take_place(const struct shard *shard, struct wait *wait, uint32_t wa
     }
 }
 
+bool waits_go_first(const struct shard *shard, const struct operation *operation) {
+    return operation->wait_for_item.waited_ms != 0 && shard->options.ordering != ORDERING_PER_KEY;
+}
+
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct view key = operation->key;
     held_replies_mover_done(shard, key, operation->wait_for_item.waiter, origin);
@@ -188,7 +183,7 @@ void waits_begin(struct shard *shard, const struct operation *operation, const s
     wait->waiter = operation->wait_for_item.waiter;
     wait->is_for_move = (operation->flags & OPERATION_FOR_MOVE) != 0;
     crowd->mover_count += wait->is_for_move ? 1 : 0;
-    wait->goes_first = operation->wait_for_item.waited_ms != 0 && shard->options.ordering != ORDERING_PER_KEY;
+    wait->goes_first = waits_go_first(shard, operation);
     wait->keeps_place = wait->goes_first && view_equal(type_arguments_name(operation->value), VIEW("gramme.ready"));
     wait->alarm.ring = on_alarm;
     take_place(shard, wait, operation->wait_for_item.waited_ms);
@@ -205,12 +200,10 @@ static void wake_all_owed(struct shard *shard) {
     struct list_node *node;
     while ((node = list_first(&shard->waits->woken)) != NULL) {
         struct crowd *crowd = CONTAINER_OF(node, struct crowd, woken);
-        struct wait *first = crowd->owed > 0 ? first_in_line(crowd) : NULL;
-        if (first != NULL) {
+        if (crowd->owed > 0 && !list_empty(&crowd->waits) && !must_await_turn(shard, crowd)) {
             crowd->owed--;
-            wake(shard, first);
+            wake(shard, CONTAINER_OF(list_first(&crowd->waits), struct wait, link));
         } else {
-            crowd->owed = 0;
             list_remove(node);
             forget_if_empty(shard, crowd);
         }
@@ -222,7 +215,8 @@ static void wake_all_owed(struct shard *shard) {
 void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     bool is_under_way = !list_empty(&shard->waits->woken);
     for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
-        uint64_t wanted = crowd->question == QUESTION_OF_READERS ? UINT32_MAX : (uint64_t)crowd->owed + count;
+        const bool wakes_all = crowd->question == QUESTION_OF_READERS && count > 0;
+        const uint64_t wanted = wakes_all ? UINT32_MAX : (uint64_t)crowd->owed + count;
         crowd->owed = 0;
         for (const struct list_node *node = list_first(&crowd->waits); node != NULL && crowd->owed < wanted;
              node = list_next(&crowd->waits, node)) {
@@ -265,7 +259,4 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
         return;
     }
     end(shard, wait, WAIT_OVER);
-    if (state == WAIT_OWED) {
-        waits_wake(shard, key, 1);
-    }
 }

@@ -26,14 +26,16 @@ struct waits {
 
 void waits_init(struct shard *shard);
 void waits_release(struct shard *shard);
-/* An OPERATION_WAIT_FOR_ITEM. */
+/* These two take an OPERATION_WAIT_FOR_ITEM. The first says whether its client can count among woken_clients.h. */
+bool waits_go_first(const struct shard *shard, const struct operation *operation);
 void waits_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 /* The client will not ask again, so it needs its place no more. */
 void waits_leave(struct shard *shard, struct view key, int64_t waiter);
 /* Whether a client sleeps on the key in order to move an item (OPERATION_FOR_MOVE). */
 bool waits_has_mover(const struct shard *shard, struct view key);
 bool waits_has_any(const struct shard *shard, struct view key);
-/* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. */
+/* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. Clients that must
+ * await their turn (woken_clients.h) are woken by a later call, whose `count` may be 0. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
 
 #endif

@@ -1,12 +1,15 @@
 #include "queues/woken_clients.h"
 
+#include "base/mutant.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
 
 struct woken_key {
     struct map_node node;
+    struct blob name;
     struct list clients;
     struct list requests;
+    uint32_t silent;
 };
 
 struct woken_client {
@@ -29,30 +32,46 @@ void woken_clients_release(struct woken_clients *woken) {
     pool_release(&woken->client_pool);
 }
 
+bool woken_clients_are_alone(const struct shard *shard) {
+    return shard->options.ordering == ORDERING_STRICT && !MUTANT(POP_SHARES_KEY);
+}
+
 static struct woken_key *find_key(const struct shard *shard, struct view name) {
     const struct map *keys = &shard->woken_clients->keys;
     struct map_node *node = keys->size > 0 ? map_first(keys, hash64(name, 0)) : NULL;
+    while (node != NULL && !view_equal(blob_view(&CONTAINER_OF(node, struct woken_key, node)->name), name)) {
+        node = map_next(node);
+    }
     return node != NULL ? CONTAINER_OF(node, struct woken_key, node) : NULL;
 }
 
-static void remove_client(struct shard *shard, struct woken_client *client) {
+/* `key` may be NULL. */
+static struct woken_client *find_client(const struct woken_key *key, int64_t waiter) {
+    struct list_node *node = key != NULL ? list_first(&key->clients) : NULL;
+    while (node != NULL && CONTAINER_OF(node, struct woken_client, link)->waiter != waiter) {
+        node = list_next(&key->clients, node);
+    }
+    return node != NULL ? CONTAINER_OF(node, struct woken_client, link) : NULL;
+}
+
+static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct woken_clients *woken = shard->woken_clients;
+    struct woken_client *client = CONTAINER_OF(alarm, struct woken_client, alarm);
     struct woken_key *key = client->key;
+    key->silent += client->waiter != WAITER_DONE ? 1 : 0;
     list_remove(&client->link);
-    timers_cancel(&shard->timers, &client->alarm.timer);
     pool_give(&woken->client_pool, client);
     if (list_empty(&key->clients)) {
+        const struct view name = arena_copy(&shard->scratch, blob_view(&key->name));
+        const uint32_t silent = key->silent;
         struct list requests;
         list_init(&requests);
         list_append(&requests, &key->requests);
         map_remove(&woken->keys, &key->node);
+        blob_give(&shard->blobs, &key->name);
         pool_give(&woken->key_pool, key);
-        woken->on_served(shard, &requests);
+        woken->on_served(shard, name, silent, &requests);
     }
-}
-
-static void on_alarm(struct shard *shard, struct alarm *alarm) {
-    remove_client(shard, CONTAINER_OF(alarm, struct woken_client, alarm));
 }
 
 void woken_clients_add(struct shard *shard, struct view name, int64_t waiter) {
@@ -60,6 +79,7 @@ void woken_clients_add(struct shard *shard, struct view name, int64_t waiter) {
     struct woken_key *key = find_key(shard, name);
     if (key == NULL) {
         key = pool_take(&woken->key_pool);
+        *key = (struct woken_key){.name = blob_copy(&shard->blobs, name)};
         list_init(&key->clients);
         list_init(&key->requests);
         map_insert(&woken->keys, &key->node, hash64(name, 0));
@@ -73,31 +93,43 @@ void woken_clients_add(struct shard *shard, struct view name, int64_t waiter) {
 }
 
 void woken_clients_remove(struct shard *shard, struct view name, int64_t waiter) {
-    const struct woken_key *key = find_key(shard, name);
-    for (struct list_node *node = key != NULL ? list_first(&key->clients) : NULL; node != NULL;
-         node = list_next(&key->clients, node)) {
-        struct woken_client *client = CONTAINER_OF(node, struct woken_client, link);
-        if (client->waiter == waiter) {
-            remove_client(shard, client);
-            return;
-        }
+    struct woken_client *client = find_client(find_key(shard, name), waiter);
+    if (client != NULL) {
+        client->waiter = WAITER_DONE;
+        timers_schedule(&shard->timers, &client->alarm.timer, shard_now(shard));
     }
 }
 
-/* The steps of woken clients have FOR_MOVE. Plain SETs and delegated operations must keep their order. */
-static bool may_wait(const struct operation *operation) {
-    return operation_reads_first(operation) && (operation->flags & (OPERATION_FOR_MOVE | OPERATION_DELEGATED)) == 0;
+bool woken_clients_include(const struct shard *shard, struct view name, int64_t waiter) {
+    return find_client(find_key(shard, name), waiter) != NULL;
 }
 
-bool operation_may_overtake_woken(const struct operation *operation) {
+bool woken_clients_exist(const struct shard *shard, struct view name) {
+    return find_key(shard, name) != NULL;
+}
+
+/* The steps of woken clients have FOR_MOVE. Plain SETs and delegated operations must keep their order. */
+static bool may_wait(const struct shard *shard, const struct operation *operation) {
+    if ((operation->flags & (OPERATION_FOR_MOVE | OPERATION_DELEGATED)) != 0) {
+        return false;
+    }
+    if (!woken_clients_are_alone(shard) || !operation_is_read(operation)) {
+        return operation_reads_first(operation);
+    }
+    return operation->kind != OPERATION_WAIT_FOR_ITEM ||
+           !woken_clients_include(shard, operation->key, operation->wait_for_item.waiter);
+}
+
+bool woken_clients_precede(const struct shard *shard, const struct operation *operation) {
     const struct type_command *command =
         operation->kind == OPERATION_UPDATE ? type_command_find(type_arguments_name(operation->value)) : NULL;
-    return may_wait(operation) && (command == NULL || command->use == TYPE_WRITES);
+    return may_wait(shard, operation) &&
+           (command == NULL || command->use == TYPE_WRITES || woken_clients_are_alone(shard));
 }
 
 struct list *woken_clients_queue(const struct shard *shard, const struct operation *operation) {
     struct woken_key *key = find_key(shard, operation->key);
-    const bool waits =
-        key != NULL && (list_empty(&key->requests) ? operation_may_overtake_woken(operation) : may_wait(operation));
+    const bool waits = key != NULL && (list_empty(&key->requests) ? woken_clients_precede(shard, operation)
+                                                                  : may_wait(shard, operation));
     return waits ? &key->requests : NULL;
 }

@@ -3,7 +3,10 @@
  *
  * While a key has woken clients, its other writes therefore wait. Further additions go on, unless they would keep those
  * writes waiting for ever. A client stops counting as woken when it reports that it is done, when it sleeps again, or
- * after WOKEN_MS_MAX. */
+ * after WOKEN_MS_MAX.
+ *
+ * With `ordering strict`, a blocking pop has the key to itself, so that nobody sees an item that Redis would have given
+ * away. Reads and additions wait too, clients are woken one by one, and a leased item counts as a woken client. */
 #ifndef GRAMME_CORE_QUEUES_WOKEN_CLIENTS_H
 #define GRAMME_CORE_QUEUES_WOKEN_CLIENTS_H
 
@@ -13,12 +16,15 @@
 #include "shared/origin.h"
 
 enum { WOKEN_MS_MAX = 250 };
+/* These are no client's id. */
+enum { WAITER_DONE = -1, WAITER_OF_LEASE = -2 };
 
-/* Takes the requests that have waited, and empties the list. */
-typedef void woken_clients_handler(struct shard *shard, struct list *requests);
+/* The key has no woken client any more, and `silent` of them have not reported. Takes the requests that have waited,
+ * and empties the list. */
+typedef void woken_clients_handler(struct shard *shard, struct view name, uint32_t silent, struct list *requests);
 
 struct woken_clients {
-    struct map keys; /* by hash; keys with equal hashes count as one */
+    struct map keys; /* by hash */
     struct pool key_pool;
     struct pool client_pool;
     woken_clients_handler *on_served;
@@ -27,12 +33,16 @@ struct woken_clients {
 void woken_clients_init(struct woken_clients *woken, woken_clients_handler *on_served);
 void woken_clients_release(struct woken_clients *woken);
 
+bool woken_clients_are_alone(const struct shard *shard);
 /* `waiter` is that of the client's OPERATION_WAIT_FOR_ITEM. */
 void woken_clients_add(struct shard *shard, struct view name, int64_t waiter);
+/* The handler is called in a later step, so it never runs in the middle of waking clients. */
 void woken_clients_remove(struct shard *shard, struct view name, int64_t waiter);
+bool woken_clients_include(const struct shard *shard, struct view name, int64_t waiter);
+bool woken_clients_exist(const struct shard *shard, struct view name);
 /* The list in which the operation's request must wait, or NULL. */
 struct list *woken_clients_queue(const struct shard *shard, const struct operation *operation);
-/* Whether the operation could take away what a blocked client is about to get. */
-bool operation_may_overtake_woken(const struct operation *operation);
+/* Whether the operation must not come between a write and the blocked clients that it serves. */
+bool woken_clients_precede(const struct shard *shard, const struct operation *operation);
 
 #endif

@@ -95,6 +95,7 @@ void execution_add_key(struct execution *execution, struct execution_key *key) {
     key->before = key->copy;
     key->changed_bytes = 0;
     key->access = 0;
+    key->encoded = (struct view){0};
     key->next = NULL;
     *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
     run->last_key = key;
@@ -165,8 +166,8 @@ static void check_blocked(struct execution *execution, const struct execution_ke
     const struct collection_part *part = key->copy.object.collection;
     const bool keeps_stream = operation->kind == OPERATION_UPDATE && part != NULL && part->kind == VALUE_ENTRY;
     execution->run.may_serve_blocked |= has_added;
-    if (key->blocked == BLOCKED_SERVED && key->copy.is_changed && !keeps_stream &&
-        operation_may_overtake_woken(operation)) {
+    const bool matters = (key->copy.is_changed && !keeps_stream) || woken_clients_are_alone(execution->shard);
+    if (key->blocked == BLOCKED_SERVED && matters && woken_clients_precede(execution->shard, operation)) {
         (void)execution_refuse(execution, REASON_LIMIT, VIEW("ERR blocked clients must be served first"));
     }
 }
@@ -187,11 +188,14 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     struct key_events events = {0};
     struct apply_env env = execution_env(execution, key, &rng);
     env.events = execution->events.flags != 0 ? &events : NULL;
+    const bool reads_object = operation->kind == OPERATION_READ && operation->value.size == 0;
+    env.encoded = reads_object ? key->encoded : (struct view){0};
     const struct dot dot = key->copy.stamp.dot;
     const uint32_t arrivals = key->copy.arrivals;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
     struct result result = apply(&key->copy, operation, &env);
+    key->encoded = reads_object && result.outcome == OUTCOME_DONE ? result.object : (struct view){0};
     key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation_is_read(operation) ? ACCESS_READ : 0;
     if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {
         run_events_add(&execution->events, operation->event, &events, key->key);
@@ -315,6 +319,7 @@ struct arena *execution_arena(struct execution *execution) {
 
 static void collect_garbage(struct execution *execution) {
     for (struct execution_key *key = execution->run.first_key; key != NULL; key = key->next) {
+        key->encoded = (struct view){0};
         if (key->before.is_changed) { /* by a script that ran before, on the same copy */
             workspace_keep(&execution->workspace, &key->before);
         }

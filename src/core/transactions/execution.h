@@ -29,7 +29,8 @@ struct execution_key {
     /* Set by execution_add_key(): */
     struct draft before;
     size_t changed_bytes; /* of the copy's values, once the run has changed it */
-    uint8_t access;       /* of enum key_access_flag */
+    struct view encoded; /* the copy as a read has returned it, or empty. A command may name a large value many times */
+    uint8_t access;      /* of enum key_access_flag */
     struct execution_key *next;
 };
 

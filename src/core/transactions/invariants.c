@@ -30,8 +30,9 @@ static const char *lock_problem(const struct shard *shard, const struct request 
     for (const struct list_node *node = list_first(&lock->queue); node != NULL;
          node = next_item(&lock->queue, node, &count)) {
         const struct request *waiter = CONTAINER_OF(node, struct request, waiting);
-        /* Other requests may pass those that wait for a handover. */
-        const bool is_ordered = request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED);
+        /* Other requests may pass those that wait for a handover or for woken clients. */
+        const bool is_ordered =
+            request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) && !waiter->has_yielded;
         if (waiter->state != REQUEST_QUEUED || !timer_is_scheduled(&waiter->deadline.timer)) {
             return "a request in a lock's queue has a deadline, and has not started";
         }

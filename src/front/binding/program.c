@@ -292,13 +292,14 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
     return true;
 }
 
-/* Joined pushes would raise only one keyspace event. */
+/* Joined pushes would raise only one keyspace event, and leave no room for a blocked client between them. */
 static bool run_pipelined(struct running *running, struct batch_entry *entry, struct reader *later,
                           struct buffer *reply) {
     struct front *front = running->state->front;
     struct arena *memory = running->state->run.call->memory;
-    const struct push_series series =
-        front->notify_flags == 0 ? push_series_join(entry, later, memory) : (struct push_series){0};
+    const bool may_join =
+        front->notify_flags == 0 && running->state->binding->front->options.ordering != ORDERING_STRICT;
+    const struct push_series series = may_join ? push_series_join(entry, later, memory) : (struct push_series){0};
     const size_t start = buffer_size(reply);
     if (!run_entry(running, entry, reply)) {
         return false;
@@ -347,7 +348,8 @@ static void run_batch(struct running *running, struct buffer *reply) {
     }
     while (execution_goes_on(running->execution) && batch_read(&reader, call->memory, &entry)) {
         const size_t before = buffer_size(reply);
-        if (!(kind == SCRIPT_PIPELINE ? run_pipelined(running, &entry, &reader, reply) : run_entry(running, &entry, reply))) {
+        if (!(kind == SCRIPT_PIPELINE ? run_pipelined(running, &entry, &reader, reply)
+                                      : run_entry(running, &entry, reply))) {
             return;
         }
         if (may_fall_back && entry.kind == BATCH_COMMAND && has_met_limit(running)) {

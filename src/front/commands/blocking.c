@@ -46,6 +46,12 @@ bool blocking_skips_reply(struct answer *answer) {
     return blocking_of(answer->pending)->turn > 0 && answer->result->reason == REASON_WRONG_TYPE;
 }
 
+uint32_t blocking_step_flags(const struct answer *answer, bool has_lease) {
+    const struct blocking *blocking = blocking_of(answer->pending);
+    const bool has_key = has_lease && answer->front->options.ordering == ORDERING_STRICT;
+    return has_key || blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
+}
+
 /* ---- clients that have left ---- */
 
 enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending) {
@@ -141,6 +147,7 @@ static void gather_told(struct answer *answer) {
         blocking->was_woken = blocking->was_woken || is_there || blocking->left == 0;
     } else if (is_there || blocking->left == 0) {
         blocking->turn++;
+        blocking->is_renewing = !is_there && blocking->has_place && !blocking->has_failed;
         blocking->is_over = blocking->is_abandoned || (!is_there && is_late(front, blocking));
         go_on(front, pending, answer);
     }
@@ -249,6 +256,7 @@ bool blocking_begin_with(struct answer *answer, const struct view *keys, const s
     const uint64_t waited_ms = (front->now.ns - blocking->since.ns) / NS_PER_MS + 1;
     blocking->woken_by = 0;
     blocking->has_place = false;
+    blocking->is_renewing = false;
     blocking->turn++;
     blocking->must_report = blocking->must_report || for_move != 0;
     blocking->left = count;

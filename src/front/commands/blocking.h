@@ -24,6 +24,7 @@ struct blocking {
     bool may_wait;
     bool must_report;       /* a key's coordinator may hold the reply to a push until this command is done */
     bool has_place;         /* a key's coordinator keeps its place in line until it asks again */
+    bool is_renewing;       /* its waits have ended without news, so it need not try the keys before it asks again */
     bool is_move;           /* BLMOVE or BRPOPLPUSH */
     bool is_over;           /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;        /* ... with an error */
@@ -73,10 +74,8 @@ bool blocking_note_new_items(const struct answer *answer);
  * empty: as in Redis, the type matters only when the command arrives. */
 bool blocking_skips_reply(struct answer *answer);
 
-/* Flags to add to each operation of the command. */
-static inline uint32_t blocking_step_flags(const struct blocking *blocking) {
-    return blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
-}
+/* Flags to add to each operation of the command. They let it pass the requests that wait for this command. */
+uint32_t blocking_step_flags(const struct answer *answer, bool has_lease);
 
 static inline bool blocking_owes_report(const struct blocking *blocking) {
     return blocking->must_report || blocking->is_abandoned || blocking->has_place || blocking->woken_by != 0;

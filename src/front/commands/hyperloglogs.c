@@ -156,7 +156,7 @@ static const struct command rows[] = {
      LEAF},
     {"pfcount", run_pfcount, -2, COMMAND_READONLY | COMMAND_MAY_REPLICATE, GROUP_HYPERLOGLOG,
      ALL_KEYS(KEY_RW | KEY_ACCESS), NULL, "2.8.9", "Estimates the number of distinct elements across keys",
-     "O(N) for N keys", "The standard error is about 0.8%. " NOTE_READS_SEPARATELY, LEAF},
+     "O(N) for N keys", "The standard error is about 0.8%. " NOTE_READS_TOGETHER, LEAF},
     {"pfmerge", run_pfmerge, -2, COMMAND_JOINT | COMMAND_WRITE | COMMAND_DENYOOM, GROUP_HYPERLOGLOG,
      ALL_KEYS(KEY_RW | KEY_ACCESS | KEY_INSERT), NULL, "2.8.9", "Merges HyperLogLogs into the first key",
      "O(N) for N keys", NOTE_ATOMIC, SOURCES_BEHIND_FIRST(KEY_RO | KEY_ACCESS)},

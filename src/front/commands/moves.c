@@ -197,7 +197,7 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
         return false;
     }
     *ret_operation = next_step(answer, move);
-    ret_operation->flags |= blocking_step_flags(&move->blocking);
+    ret_operation->flags |= blocking_step_flags(answer, move->state != MOVE_OFFER);
     if (move->state == MOVE_OFFER) {
         blocking_set_arrival(answer, ret_operation);
     }

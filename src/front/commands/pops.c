@@ -168,15 +168,15 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
     if (pops->state == POP_TAKE || pops->state == POP_LEAVE) {
         *ret_operation = step_with_item(answer, pops);
         ret_operation->event = pops->take_event;
-        ret_operation->flags |= blocking_step_flags(&pops->blocking);
+        ret_operation->flags |= blocking_step_flags(answer, true);
         return true;
     }
     while (pops->state == POP_ASK && !pops->blocking.is_over && pending->tally.failed == 0) {
-        if (pops->next < pops->count) {
+        if (pops->next < pops->count && !pops->blocking.is_renewing) {
             struct pop_key key = key_at(answer, pops->next++);
             *ret_operation = operation_on(answer, key.key, key.command);
             blocking_set_arrival(answer, ret_operation);
-            ret_operation->flags |= blocking_step_flags(&pops->blocking);
+            ret_operation->flags |= blocking_step_flags(answer, false);
             return true;
         }
         struct view *names = ARENA_ARRAY(answer->arena, struct view, pops->count);

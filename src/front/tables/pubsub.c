@@ -6,7 +6,7 @@
 #define SUBSCRIBES    "Receives messages published on any node. Not allowed inside `MULTI`."
 #define PUBLISHES                                                                                                      \
     "Delivery is at most once: the message goes to subscribers on the nodes that are reachable now, and is not "       \
-    "stored. The reply counts only the subscribers served by the same thread of this node."
+    "stored. The reply counts the subscribers in this region."
 #define INSPECTS_CHANNELS                                                                                              \
     "Covers all reachable nodes with `answers-for cluster`. Covers only this node with `answers-for node`, and on "    \
     "the port for Redis Cluster clients."

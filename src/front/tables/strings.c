@@ -73,7 +73,7 @@ static const struct command string_rows[] = {
      "An alias of GETRANGE", COST_BYTES, READS_VALUE, LEAF},
     {"mget", run_mget, -2, READ_FLAGS, GROUP_STRING, ALL_KEYS(KEY_RO | KEY_ACCESS), "request_policy:multi_shard",
      "1.0.0", "Returns the values of several keys", COST_KEYS,
-     NOTE_READS_SEPARATELY " If one key cannot be read, the whole command fails.", LEAF},
+     NOTE_READS_TOGETHER " If one key cannot be read, the whole command fails.", LEAF},
     {"mset", run_mset, -3, COMMAND_WRITE | COMMAND_DENYOOM, GROUP_STRING, ALL_PAIRS(KEY_OW | KEY_UPDATE),
      "request_policy:multi_shard response_policy:all_succeeded", "1.0.1", "Sets several keys", COST_KEYS, NOTE_ATOMIC,
      LEAF},

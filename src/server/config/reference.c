@@ -175,10 +175,12 @@ static const struct description network[] = {
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
              "that your [Sentinel clients](../guide/sentinel.md) use, on all nodes."},
-    {"ordering", .text = "How far the commands of one connection may overlap. With `strict`, they take effect in their "
-                         "order. With `bulk` they do too, except that consecutive plain writes with the same command "
-                         "on different keys may overlap. With `per-key`, only commands on the same key keep their "
-                         "order, and reads do not wait for commits, which is fastest."},
+    {"ordering",
+     .text =
+         "How closely the [order of commands](../guarantees.md#like-one-redis-server) follows one Redis server. `bulk` "
+         "lets the writes of a bulk load overlap, and lets other commands pass a blocked client. `strict` allows "
+         "neither, and is slower. With `per-key`, only commands on the same key keep their order, and reads never "
+         "wait for a commit. Give all nodes the same value."},
     {"notify-keyspace-events",
      .text = "Which [keyspace notifications](../guide/notifications.md) are published. Give all nodes the same value. "
              "`CONFIG SET` changes it for the whole cluster, and from then on overrides the files."},
