@@ -115,9 +115,11 @@ def test_one_command_of_a_transaction_cannot_read_without_end():
         connection.command("SET", "text", "x" * 100_000)
         script = """redis.call('set', KEYS[2], 1)
                     local keys = {} for i = 1, 7000 do keys[i] = KEYS[1] end
-                    return redis.call('exists', unpack(keys))"""
-        assert "use fewer keys" in error_of(connection, "EVAL", script, 2, "text", "written")
+                    return redis.call(ARGV[1], unpack(keys))"""
+        connection.command("SADD", "set", "x" * 100_000)
+        assert "nothing was written" in error_of(connection, "EVAL", script, 2, "set", "written", "sinter")
         assert connection.command("EXISTS", "written") == 0
+        assert connection.command("EVAL", script, 2, "text", "written", "exists") == 7000  # it takes one copy
         connection.command("PFADD", "log", *range(1000))
         assert "use fewer keys" in error_of(connection, "PFMERGE", "merged", *["log"] * MANY)
         assert connection.command("EXISTS", "merged") == 0
@@ -126,10 +128,10 @@ def test_one_command_of_a_transaction_cannot_read_without_end():
 
 def test_a_reading_transaction_falls_back_when_one_command_reaches_a_limit():
     with capped_node() as (node, connection):
-        connection.command("SET", "wide", b"v" * (4 << 20))
-        for words in ["MULTI"], ["EXISTS", *["wide"] * 100], ["GET", "absent"]:
+        connection.command("PFADD", "log", "element")
+        for words in ["MULTI"], ["PFCOUNT", *["log"] * 30_000], ["GET", "absent"]:
             connection.command(*words)
-        assert connection.command("EXEC") == [100, None]
+        assert connection.command("EXEC") == [1, None]
         assert node.info()["gramme_transactions_unisolated"] == "1"
 
 
