@@ -167,6 +167,7 @@ struct rig {
     struct frame_reader mail_readers[RIG_SHARDS];
     bool mail_woken[RIG_SHARDS];
     bool is_away[RIG_MEMBERS];         /* its dials stay unanswered */
+    uint64_t peer_restarts;            /* added to the incarnation of each peer that connects */
     const char *moved_to[RIG_MEMBERS]; /* where the member is now; NULL: where the log says */
     bool is_silent[RIG_MEMBERS];       /* sends no pings by itself */
     uint16_t protocols[RIG_MEMBERS];   /* that the member says it speaks up to; 0: PROTOCOL_VERSION */

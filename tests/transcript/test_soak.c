@@ -346,11 +346,14 @@ static void forget_old_questions(struct rig *rig) {
     }
 }
 
-/* A redo record is retried until the peers take it and its deltas. */
+/* A redo record is retried until the peers take it and its deltas. They restart first, because a random frame may have
+ * said that they are shutting down. */
 static void finish_redo_records(struct soak *soak) {
     struct rig *rig = soak->rig;
+    rig->peer_restarts++;
     for (uint32_t i = 1; i < rig->options.members; i++) {
         rig->is_silent[i] = false;
+        peer_dies(rig, (char)('A' + i));
         peer_returns(rig, (char)('A' + i));
     }
     for (int round = 0; round < 1000 && !list_empty(&rig->shard->redos->all); round++) {

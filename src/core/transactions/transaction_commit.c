@@ -274,7 +274,7 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
 
 /* ---- messages ---- */
 
-/* The answer comes to a question, of which there is one for each channel. */
+/* The answer needs an entry of the transaction to come to. Each PUBLISH has left one, by asking for its subscribers. */
 static void send_messages(struct shard *shard, struct transaction *transaction) {
     struct blob messages = transaction->published;
     const struct operation operation = {.kind = OPERATION_PUBLISH,
