@@ -7,7 +7,7 @@ import sys
 
 import differential
 from differential import harness
-from redis_versions import acl_reply_of_7_0, has_other_keys
+from redis_versions import acl_reply_of_7_0, has_other_keys, leave_out, report
 from servers import RedisCluster
 
 SETTINGS = {"storage": "memory", "partitions": 16}
@@ -77,6 +77,16 @@ def may_differ(command):
     return command[0] in ("FLUSHALL", "FLUSHDB") or "" in command or has_no_sources
 
 
+def is_denied_for_reading(gramme, command):
+    """Redis lets a user who may only write run these, though they return values (docs/operations/security.md)."""
+    words = [word.upper() for word in command]
+    returns_values = words[0] in ("XCLAIM", "XAUTOCLAIM") or (words[0] == "ZADD" and "INCR" in words)
+    if not returns_values or not str(ask(gramme, "ACL", "DRYRUN", "joe", *command)).endswith("' key\""):
+        return False
+    may_read = "' key" not in str(ask(gramme, "ACL", "DRYRUN", "joe", "GET", command[1]))
+    return not may_read and leave_out("a write that returns values")
+
+
 def differences(redis, gramme, seed, categories):
     """Of one user, whose rules are changed again and again."""
     rules = Rules(seed, categories)
@@ -89,7 +99,9 @@ def differences(redis, gramme, seed, categories):
         told = both(redis, gramme, lambda server: ask(server, "ACL", "SETUSER", "joe", *change))
         told += both(redis, gramme, of_user)
         for command in rules.random.sample(commands, 8):
-            if not has_other_keys(command) and not str(ask(redis, "ACL", "DRYRUN", "joe", *command)).startswith("-"):
+            if has_other_keys(command) or is_denied_for_reading(gramme, command):
+                continue
+            if not str(ask(redis, "ACL", "DRYRUN", "joe", *command)).startswith("-"):
                 found = both(redis, gramme, lambda server: ask(server, "ACL", "DRYRUN", "joe", *command))
                 told += [f"    {command}\n{line}" for line in found]
         if told:
@@ -105,6 +117,7 @@ def test_generated_rules_give_the_same_rights():
             with redis.nodes[0].connect() as theirs, gramme.nodes[0].connect() as ours:
                 categories = [name.decode() for name in theirs.command("ACL", "CAT")]
                 told = [line for seed in range(60) for line in differences(theirs, ours, seed, categories)]
+            print(f"     {report()}")
             assert not told, "\n".join(told[:10])
         finally:
             redis.close()
