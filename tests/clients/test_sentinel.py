@@ -7,6 +7,7 @@ write, and `worked BEGAN ENDED`, with monotonic times, for a finished write or j
 import contextlib
 import json
 import os
+import re
 import subprocess
 import sys
 import time
@@ -18,6 +19,7 @@ from servers import Secure, USER, PASSWORD, harness
 from test_clients import INSTALLED, install_npm_clients
 
 RECOVERY_S = 3
+SIDEKIQ_7_FREEZE_S = 5  # docs/guide/sentinel.md says why no server could make it three
 APPLICATIONS = {
     "redis-py": [sys.executable, "redis_py_app.py"],
     "ioredis": ["node", "ioredis_app.js"],
@@ -76,6 +78,13 @@ def processor_waits(processes):
     return waits
 
 
+def allowed_s(name, fault):
+    if name != "sidekiq" or fault.__name__ != "pause":
+        return RECOVERY_S
+    major = int(re.search(r"Sidekiq (\d+)", subprocess.check_output(["sidekiq", "--version"], text=True))[1])
+    return SIDEKIQ_7_FREEZE_S if major >= 7 else RECOVERY_S
+
+
 def check_recovery(fault, survivors, applications):
     """On a busy machine, the longest time that a thread has waited for a processor does not count."""
     for application in applications:
@@ -87,7 +96,7 @@ def check_recovery(fault, survivors, applications):
     took = {application.name: application.first_success_after(moment) - moment for application in applications}
     waited = max((wait - before.get(path, 0) for path, wait in processor_waits(processes).items()), default=0)
     print(f"     {fault.__name__}:", ", ".join(f"{name} {seconds:.1f} s" for name, seconds in took.items()))
-    assert max(took.values()) <= RECOVERY_S + waited, (took, waited)
+    assert all(seconds <= allowed_s(name, fault) + waited for name, seconds in took.items()), (took, waited)
 
 
 def test_clients_survive_a_killed_and_a_frozen_node():

@@ -5,9 +5,12 @@ import os
 import time
 
 import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
 
 addresses = [("127.0.0.1", int(port)) for port in os.environ["SENTINEL_PORTS"].split()]
-client = redis.Sentinel(addresses, socket_timeout=0.3).master_for("mymaster")
+ask_once = {"socket_timeout": 0.3, "retry": Retry(NoBackoff(), 0)}
+client = redis.Sentinel(addresses, sentinel_kwargs=ask_once, socket_timeout=0.3).master_for("mymaster")
 for number in itertools.count():
     began = time.monotonic()
     try:
