@@ -69,7 +69,7 @@ struct tally {
 static struct tally count_votes(struct shard *shard, enum fitness own) {
     const size_t members = ring_member_count(shard->ring);
     struct tally tally = {.of = take_zeroed(&shard->scratch, members * sizeof(struct standing))};
-    for (struct member_index member = {0}; member.value < members; member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)members; member.value++) {
         const struct entry_voter *voter = &shard->entry_election->voters[member.value];
         const struct lane *lane = voter_lane(shard, member);
         if (lane == NULL || lane->link->silent) {
@@ -86,7 +86,7 @@ static struct tally count_votes(struct shard *shard, enum fitness own) {
     }
     tally.of[shard->self.value].is_heard = true;
     tally.of[shard->self.value].fitness = own;
-    for (struct member_index member = {0}; member.value < members; member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)members; member.value++) {
         struct standing *standing = &tally.of[member.value];
         if (!standing->is_heard && 2 * standing->votes > tally.voters && ring_is_awaited(shard->ring, member)) {
             standing->fitness = FITNESS_READY;
@@ -120,7 +120,7 @@ static struct entry_node choose(const struct shard *shard, const struct tally *t
     struct entry_node result = shard->entry_election->result;
     const bool stays = !is_tick && result.is_chosen && tally->of[result.member.value].fitness != FITNESS_NONE;
     const size_t members = tally->awaits_vote || stays ? 0 : ring_member_count(shard->ring);
-    for (struct member_index member = {0}; member.value < members; member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)members; member.value++) {
         if (tally->of[member.value].fitness != FITNESS_NONE &&
             (!result.is_chosen || is_better(shard, tally, member, result.member))) {
             result = (struct entry_node){.member = member, .is_chosen = true};
@@ -138,7 +138,7 @@ static void send_vote(struct shard *shard, const struct entry_vote *vote) {
     const bool is_new = vote->fitness != election->own.fitness || vote->is_confirmed != election->own.is_confirmed ||
                         !node_id_equal(vote->choice, election->own.choice);
     election->own = *vote;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         struct entry_voter *voter = &election->voters[member.value];
         const struct lane *lane = voter_lane(shard, member);
         if (lane == NULL || (!is_new && voter->has_own_vote && voter->sent_generation == lane->generation)) {

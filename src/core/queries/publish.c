@@ -106,7 +106,7 @@ static bool answers(const struct shard *shard, struct member_index member) {
 
 /* A node of release 0.3.0 gets its copy from the origin, once. */
 static void send_to_old_nodes(struct shard *shard, struct view series) {
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (is_neighbour(shard, member) && is_old(shard, member)) {
             send_unordered(shard, member, series);
         }
@@ -115,7 +115,7 @@ static void send_to_old_nodes(struct shard *shard, struct view series) {
 
 /* The publication may have ended when this returns. */
 static void broadcast(struct shard *shard, const struct message_publication *message) {
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         struct buffer *output = is_neighbour(shard, member) && !is_old(shard, member) ? output_to(shard, member) : NULL;
         if (output != NULL) {
             message_encode_publication(output, MESSAGE_PUBLICATION, message);
@@ -163,7 +163,7 @@ static void stop_awaiting(struct publication *publication, struct member_index m
 
 static void sequence(struct shard *shard, struct publication *publication) {
     publication->state = PUBLICATION_SEQUENCED;
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (answers(shard, member)) {
             publication->awaited[member.value / 64] |= UINT64_C(1) << member.value % 64;
             publication->awaited_count++;

@@ -25,7 +25,8 @@ struct node_counts {
 
 static struct node_counts count_nodes(const struct shard *core) {
     struct node_counts counts = {0};
-    for (struct member_index member = {0}; member.value < ring_member_count(core_cluster(core).ring); member.value++) {
+    const uint16_t members = (uint16_t)ring_member_count(core_cluster(core).ring);
+    for (struct member_index member = {0}; member.value < members; member.value++) {
         counts.all += is_in_region(core, member) ? 1 : 0;
         counts.usable += is_in_region(core, member) && core_member(core, member).is_entry_candidate ? 1 : 0;
     }
@@ -123,7 +124,8 @@ typedef void describer(const struct shard *core, struct member_index member, int
 static void list_all_but(struct call *call, struct member_index omitted, describer *describe_one) {
     const struct shard *core = call->front->port.core;
     resp_write_array(call->reply, count_nodes(core).all - (is_in_region(core, omitted) ? 1 : 0));
-    for (struct member_index member = {0}; member.value < ring_member_count(core_cluster(core).ring); member.value++) {
+    const uint16_t members = (uint16_t)ring_member_count(core_cluster(core).ring);
+    for (struct member_index member = {0}; member.value < members; member.value++) {
         if (is_in_region(core, member) && !member_index_equal(member, omitted)) {
             describe_one(core, member, call_protocol(call), call->reply);
         }
