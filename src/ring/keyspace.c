@@ -5,6 +5,7 @@
 #include "ring/database.h"
 #include "ring/page.h"
 
+const char *const consistency_names[] = {"eventual", "linearizable", NULL};
 const char *const conflict_names[] = {"siblings", "lww", NULL};
 const char *const durability_names[] = {"sync", "interval", "none", NULL};
 const char *const policy_names[] = {"noeviction",      "allkeys-lru",  "allkeys-lfu",
@@ -120,12 +121,74 @@ static bool has_region_options(const struct keyspace_table *table) {
     return has_any;
 }
 
+bool keyspace_table_has_leaders(const struct keyspace_table *table) {
+    bool has_any = false;
+    for (size_t i = 0; i < table->count; i++) {
+        has_any = has_any || keyspace_is_linearizable(&table->keyspaces[i]) || table->keyspaces[i].is_switching;
+    }
+    return has_any;
+}
+
+/* Each optional section of the encoding needs those before it. */
+static bool has_region_section(const struct keyspace_table *table) {
+    return has_region_options(table) || keyspace_table_has_leaders(table);
+}
+
 bool keyspace_table_is_extended(const struct keyspace_table *table) {
-    return keyspace_table_limits_memory(table) || has_region_options(table);
+    return keyspace_table_limits_memory(table) || has_region_section(table);
+}
+
+enum { SWITCHING_BIT = 1 << 7 };
+
+static void write_consistency(struct buffer *buffer, const struct keyspace *keyspace) {
+    write_u8(buffer, (uint8_t)((uint8_t)keyspace->consistency | (keyspace->is_switching ? SWITCHING_BIT : 0)));
+}
+
+static void read_consistency(struct reader *reader, struct keyspace *keyspace) {
+    const uint8_t byte = read_u8(reader);
+    keyspace->consistency = (enum consistency)(byte & ~SWITCHING_BIT);
+    keyspace->is_switching = (byte & SWITCHING_BIT) != 0;
+}
+
+const char *keyspace_consistency_problem(const struct keyspace *keyspace) {
+    if (!keyspace_is_linearizable(keyspace)) {
+        return NULL;
+    }
+    if (keyspace_is_cache(keyspace)) {
+        return "ERR a linearizable keyspace cannot evict keys, because each replica evicts on its own; use "
+               "maxmemory-policy noeviction, or consistency eventual";
+    }
+    if (keyspace->conflict != CONFLICT_SIBLINGS) {
+        return "ERR a linearizable keyspace has no concurrent writes to choose between; use conflict siblings, or "
+               "consistency eventual";
+    }
+    if (keyspace->durability != DURABILITY_SYNC) {
+        return "ERR a linearizable keyspace must not forget an acknowledged write; use durability sync, or consistency "
+               "eventual";
+    }
+    if (keyspace->regions.outage != HOME_OUTAGE_REFUSE) {
+        return "ERR only the home region can serve a linearizable keyspace; use home-unreachable refuse, or "
+               "consistency "
+               "eventual";
+    }
+    if (keyspace->regions.scope != WRITE_SCOPE_LOCAL) {
+        return "ERR a linearizable keyspace commits in its home region alone; use write-scope local and WAIT, or "
+               "consistency eventual";
+    }
+    return NULL;
+}
+
+void keyspace_make_linearizable(struct keyspace *keyspace) {
+    keyspace->consistency = CONSISTENCY_LINEARIZABLE;
+    keyspace->conflict = CONFLICT_SIBLINGS;
+    keyspace->durability = DURABILITY_SYNC;
+    keyspace->regions.outage = HOME_OUTAGE_REFUSE;
+    keyspace->regions.scope = WRITE_SCOPE_LOCAL;
 }
 
 static bool is_legal(const struct keyspace *keyspace) {
-    return keyspace->policy <= EVICT_VOLATILE_TTL && keyspace->read_quorum >= 1 &&
+    return keyspace->consistency <= CONSISTENCY_LINEARIZABLE && keyspace_consistency_problem(keyspace) == NULL &&
+           keyspace->policy <= EVICT_VOLATILE_TTL && keyspace->read_quorum >= 1 &&
            keyspace->read_quorum <= LIMIT_REPLICAS && keyspace->write_quorum >= 1 &&
            keyspace->write_quorum <= LIMIT_REPLICAS && keyspace->primary_read_quorum <= keyspace->read_quorum &&
            keyspace->primary_write_quorum <= keyspace->write_quorum &&
@@ -143,8 +206,11 @@ void keyspace_table_encode(struct buffer *buffer, const struct keyspace_table *t
     for (size_t i = 0; i < table->count && keyspace_table_is_extended(table); i++) {
         write_budget(buffer, &table->keyspaces[i]);
     }
-    for (size_t i = 0; i < table->count && has_region_options(table); i++) {
+    for (size_t i = 0; i < table->count && has_region_section(table); i++) {
         region_options_write(buffer, &table->keyspaces[i].regions);
+    }
+    for (size_t i = 0; i < table->count && keyspace_table_has_leaders(table); i++) {
+        write_consistency(buffer, &table->keyspaces[i]);
     }
 }
 
@@ -169,8 +235,13 @@ bool keyspace_table_decode(struct view bytes, struct keyspace_table *ret_table) 
     for (size_t i = 0; has_regions && i < table.count; i++) {
         table.keyspaces[i].regions = region_options_read(&reader);
     }
+    bool has_leaders = reader_left(&reader) > 0;
+    for (size_t i = 0; has_leaders && i < table.count; i++) {
+        read_consistency(&reader, &table.keyspaces[i]);
+        reader.failed = reader.failed || !is_legal(&table.keyspaces[i]);
+    }
     if (!reader_finished(&reader) || count == 0 || has_budgets != keyspace_table_is_extended(&table) ||
-        has_regions != has_region_options(&table)) {
+        has_regions != has_region_section(&table) || has_leaders != keyspace_table_has_leaders(&table)) {
         return false;
     }
     *ret_table = table;
@@ -187,19 +258,25 @@ struct keyspace_change keyspace_change_none(void) {
                                                  .conflict = (enum conflict_rule)KEYSPACE_UNCHANGED,
                                                  .durability = (enum durability)KEYSPACE_UNCHANGED,
                                                  .policy = (enum eviction_policy)KEYSPACE_UNCHANGED,
-                                                 .max_bytes = KEYSPACE_BYTES_UNCHANGED}};
+                                                 .max_bytes = KEYSPACE_BYTES_UNCHANGED,
+                                                 .consistency = (enum consistency)KEYSPACE_UNCHANGED}};
 }
 
 void keyspace_change_encode(struct buffer *buffer, const struct keyspace_change *change) {
+    const bool has_consistency = !change->removes && (uint8_t)change->keyspace.consistency != KEYSPACE_UNCHANGED;
+    const bool has_regions = !change->removes && (change->region_options != 0 || has_consistency);
     write_u8(buffer, change->removes ? 1 : 0);
     write_keyspace(buffer, &change->keyspace);
     if (!change->removes && ((uint8_t)change->keyspace.policy != KEYSPACE_UNCHANGED ||
-                             change->keyspace.max_bytes != KEYSPACE_BYTES_UNCHANGED || change->region_options != 0)) {
+                             change->keyspace.max_bytes != KEYSPACE_BYTES_UNCHANGED || has_regions)) {
         write_budget(buffer, &change->keyspace);
     }
-    if (!change->removes && change->region_options != 0) {
+    if (has_regions) {
         write_u8(buffer, change->region_options);
         region_options_write(buffer, &change->keyspace.regions);
+    }
+    if (has_consistency) {
+        write_u8(buffer, (uint8_t)change->keyspace.consistency);
     }
 }
 
@@ -216,6 +293,7 @@ bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_chang
         change.region_options = read_u8(&reader);
         change.keyspace.regions = region_options_read(&reader);
     }
+    change.keyspace.consistency = (enum consistency)(reader_left(&reader) > 0 ? read_u8(&reader) : KEYSPACE_UNCHANGED);
     if (!is_read || !reader_finished(&reader)) {
         return false;
     }
@@ -236,6 +314,19 @@ static void take_number(uint8_t *number, uint8_t said) {
     *number = said == KEYSPACE_UNCHANGED ? *number : said;
 }
 
+/* A change may repeat a quorum that the keyspace has, as a restore does. */
+static bool changes_quorum(const struct keyspace *keyspace, const struct keyspace *said) {
+    const uint8_t now[] = {keyspace->read_quorum, keyspace->write_quorum, keyspace->primary_read_quorum,
+                           keyspace->primary_write_quorum};
+    const uint8_t wanted[] = {said->read_quorum, said->write_quorum, said->primary_read_quorum,
+                              said->primary_write_quorum};
+    bool differs = false;
+    for (size_t i = 0; i < sizeof(now); i++) {
+        differs = differs || (wanted[i] != KEYSPACE_UNCHANGED && wanted[i] != now[i]);
+    }
+    return differs;
+}
+
 static const char *set(struct keyspace_table *table, const struct keyspace_change *change, uint32_t replicas) {
     const struct keyspace *said = &change->keyspace;
     struct keyspace *keyspace = find(table, keyspace_prefix(said));
@@ -250,6 +341,15 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
         keyspace->prefix_bytes = said->prefix_bytes;
         keyspace->policy = EVICT_NOTHING;
         keyspace->max_bytes = 0;
+        keyspace->is_switching = false;
+        if (keyspace_is_linearizable(said)) {
+            keyspace_make_linearizable(keyspace);
+        }
+    }
+    keyspace->consistency =
+        (uint8_t)said->consistency == KEYSPACE_UNCHANGED ? keyspace->consistency : said->consistency;
+    if (keyspace_is_linearizable(keyspace) && changes_quorum(keyspace, said)) {
+        return LINEARIZABLE_QUORUM_ERROR;
     }
     take_number(&keyspace->read_quorum, said->read_quorum);
     take_number(&keyspace->write_quorum, said->write_quorum);
@@ -268,6 +368,9 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
     if (keyspace->primary_read_quorum > keyspace->read_quorum ||
         keyspace->primary_write_quorum > keyspace->write_quorum) {
         return "ERR primary-read-quorum cannot exceed read-quorum, and primary-write-quorum cannot exceed write-quorum";
+    }
+    if (keyspace_consistency_problem(keyspace) != NULL) {
+        return keyspace_consistency_problem(keyspace);
     }
     return is_legal(keyspace)
                ? NULL
@@ -308,6 +411,9 @@ struct digest keyspace_table_digest(const struct keyspace_table *table) {
     }
     for (size_t i = 0; i < table->count && has_region_options(table); i++) {
         region_options_write(&text, &sorted[i]->regions);
+    }
+    for (size_t i = 0; i < table->count && keyspace_table_has_leaders(table); i++) {
+        write_consistency(&text, sorted[i]);
     }
     struct digest digest = hash128(buffer_view(&text));
     buffer_release(&text);

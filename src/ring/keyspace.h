@@ -18,6 +18,9 @@ enum durability {
 enum conflict_rule { CONFLICT_SIBLINGS, CONFLICT_LWW };
 
 /* The values are stored and sent. */
+enum consistency { CONSISTENCY_EVENTUAL, CONSISTENCY_LINEARIZABLE };
+
+/* The values are stored and sent. */
 enum eviction_policy {
     EVICT_NOTHING,
     EVICT_ALLKEYS_LRU,
@@ -35,6 +38,7 @@ static inline bool policy_is_volatile(enum eviction_policy policy) {
 }
 
 /* The words that settings, commands and replies use, by enum value. All lists end with NULL. */
+extern const char *const consistency_names[];
 extern const char *const conflict_names[];
 extern const char *const durability_names[];
 extern const char *const policy_names[];
@@ -53,7 +57,22 @@ struct keyspace {
     enum eviction_policy policy;
     uint64_t max_bytes; /* `maxmemory`: the budget of its keys on each node; 0: none */
     struct region_options regions;
+    enum consistency consistency; /* a linearizable keyspace uses majorities instead of the four quorums */
+    bool is_switching;            /* its keys answer BUSY, because its consistency or its home is about to change */
 };
+
+static inline bool keyspace_is_linearizable(const struct keyspace *keyspace) {
+    return keyspace->consistency == CONSISTENCY_LINEARIZABLE;
+}
+
+#define LINEARIZABLE_QUORUM_ERROR                                                                                      \
+    "ERR a linearizable keyspace always uses a majority of the replicas; leave its quorums as they are, or use "       \
+    "consistency eventual"
+
+/* NULL, or the whole error if the keyspace's other settings do not suit its consistency. */
+const char *keyspace_consistency_problem(const struct keyspace *keyspace);
+/* Resets the settings that a linearizable keyspace must not inherit from the default one. */
+void keyspace_make_linearizable(struct keyspace *keyspace);
 
 static inline bool keyspace_is_cache(const struct keyspace *keyspace) {
     return keyspace->policy != EVICT_NOTHING;
@@ -75,6 +94,8 @@ void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
 bool keyspace_table_limits_memory(const struct keyspace_table *table);
+/* Whether a keyspace is linearizable or switching. Release 0.3.0 cannot decode such a table. */
+bool keyspace_table_has_leaders(const struct keyspace_table *table);
 /* Whether releases before 0.3.0 cannot decode it. */
 bool keyspace_table_is_extended(const struct keyspace_table *table);
 struct view keyspace_prefix(const struct keyspace *keyspace);

@@ -109,6 +109,13 @@ static bool read_option(struct call *call, size_t argument, struct keyspace *key
         keyspace->conflict = (enum conflict_rule)choice;
         return is_read;
     }
+    if (call_is(call, argument, VIEW("consistency"))) {
+        const struct view names[] = {VIEW("eventual"), VIEW("linearizable")};
+        bool is_read =
+            read_choice(call, argument + 1, names, 2, "ERR consistency must be eventual or linearizable", &choice);
+        keyspace->consistency = (enum consistency)choice;
+        return is_read;
+    }
     if (call_is(call, argument, VIEW("durability"))) {
         bool is_read =
             read_choice(call, argument + 1, durabilities, 3, "ERR durability must be sync, interval or none", &choice);
