@@ -34,7 +34,7 @@ bool redo_is_piece(struct view leaf_key) {
     struct view key;
     uint64_t place;
     return object_place_read(leaf_key, &partition, &place, &key) && !storage_holds_keys(partition) &&
-           !storage_holds_nodes(partition);
+           !storage_holds_nodes(partition) && !storage_holds_votes(partition);
 }
 
 static bool open_piece(struct view leaf_key, struct view sealed, struct redo_piece *ret_piece) {

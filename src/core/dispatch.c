@@ -13,6 +13,7 @@
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/participant.h"
 #include "transactions/transactions.h"
 
 /* The answer has a buffer of its own, because a front end may submit an operation that uses the shard's. */
@@ -35,6 +36,8 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_TRANSFER_STEP] = node_reads_answer,
     [OPERATION_SETTLE] = atomic_batch_begin,
     [OPERATION_REDO] = redo_log_serve,
+    [OPERATION_COMMIT_STEP] = participant_take_step,
+    [OPERATION_ASK_LEADER] = participant_take_question,
     [OPERATION_FLUSH] = flush_begin,
     [OPERATION_KEYSPACES] = keyspaces_begin,
     [OPERATION_MEMBERS] = members_asked,

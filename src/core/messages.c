@@ -1,5 +1,6 @@
 /* Which module takes each kind of message. */
 #include "coordinator/coordinator.h"
+#include "consensus/leader.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
 #include "routing/read_batch.h"
@@ -124,6 +125,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_EVENTS] = {.of_one = notifications_receive},
     [MESSAGE_EXPIRY_PROGRESS] = {.of_one = expiry_announcer_on_progress},
     [MESSAGE_USED] = {.of_one = cache_usage_on_message},
+    [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
+    [MESSAGE_VOTE] = {.of_one = leaders_on_vote},
     [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},

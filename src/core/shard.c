@@ -1,7 +1,11 @@
 #include "core/shard.h"
 
+#include "consensus/acceptor.h"
+#include "consensus/vote_copies.h"
+#include "coordinator/agreement.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/intents.h"
 #include "queues/woken_clients.h"
 #include "replica/change_times.h"
 #include "routing/delegation.h"
@@ -39,6 +43,7 @@
 #include "expiry/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
+#include "transactions/participant.h"
 #include "transactions/redo.h"
 #include "upgrade/conversion.h"
 #include "queries/listing.h"
@@ -96,6 +101,8 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 }
 
 static void partition_lost(struct shard *shard, struct partition partition) {
+    leader_depose(shard, partition);
+    vote_copies_lost(shard, partition);
     exchange_on_lost(shard);
     watchers_reset(shard);
     moves_lost(shard, partition);
@@ -106,6 +113,25 @@ static void partition_lost(struct shard *shard, struct partition partition) {
     }
 }
 
+static void update_leaders(struct shard *shard) {
+    shard->has_leaders = keyspace_table_has_leaders(shard->options.keyspaces);
+    acceptors_update(shard);
+    vote_copies_adopt(shard);
+    leaders_check_fitness(shard);
+}
+
+static void keyspaces_changed(struct shard *shard) {
+    update_leaders(shard);
+    eviction_follow_table(shard);
+}
+
+static void compare_partition(struct shard *shard, struct partition partition) {
+    (void)shard;
+    (void)partition;
+}
+
+static const struct leader_host leader_host = {intents_inherit, agreement_end_term, compare_partition};
+
 /* Requests under way go on by the ring that they began with. */
 static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
@@ -114,6 +140,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     coordinator_adopt(shard, before);
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
+    update_leaders(shard);
     filling_adopt(shard);
     moves_adopt(shard);
     recovery_adopt(shard, before);
@@ -189,6 +216,11 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(advance);
     ALLOCATE(fence);
     ALLOCATE(reaper);
+    ALLOCATE(acceptors);
+    ALLOCATE(vote_copies);
+    ALLOCATE(leaders);
+    ALLOCATE(intents);
+    ALLOCATE(participants);
     ALLOCATE(router);
     ALLOCATE(coordinator);
     ALLOCATE(waits);
@@ -227,6 +259,7 @@ static struct shard_calls calls_up(void) {
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .serve = shard_dispatch,
+.route_again = router_route_again,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
                                 .poll_commits = commit_pause_poll,
@@ -240,7 +273,7 @@ static struct shard_calls calls_up(void) {
                                 .intercept_paged = old_formats_intercept,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
-                                .keyspaces_changed = eviction_follow_table,
+                                .keyspaces_changed = keyspaces_changed,
                                 .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }
@@ -259,6 +292,9 @@ static void requests_init(struct shard *shard) {
     transactions_init(shard);
     redo_log_init(shard);
     redos_init(shard);
+    leaders_init(shard, &leader_host);
+    intents_init(shard);
+    participants_init(shard);
 }
 
 static void stored_data_init(struct shard *shard) {
@@ -284,6 +320,7 @@ static void catch_up_init(struct shard *shard) {
     data_loss_init(shard);
     forced_removal_init(shard);
     recovery_init(shard);
+    update_leaders(shard);
     shipping_adopt(shard);
     readiness_update(shard);
 }
@@ -376,6 +413,9 @@ void shard_free(struct shard *shard) {
     item_leases_release(shard);
     atomic_batches_release(shard);
     bundle_release(shard);
+    participants_release(shard);
+    intents_release(shard);
+    leaders_release(shard);
     redos_release(shard);
     redo_log_release(shard);
     conversions_release(shard);
@@ -422,6 +462,7 @@ void shard_free(struct shard *shard) {
 void shard_leave(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     leaving_begin(shard);
+    leaders_check_fitness(shard);
     entry_node_update(shard);
 }
 

@@ -30,6 +30,10 @@ uint32_t shard_requests_under_way(const struct shard *shard);
 /* Timers that are due. Call at or after shard_next_deadline(); early is harmless. */
 void shard_tick(struct shard *shard, struct moment moment);
 struct instant shard_next_deadline(const struct shard *shard);
+/* Some work waits for the end of the turn, so that it covers all of the turn's input. It also has a timer, so a driver
+ * whose timers are exact need not call these. */
+bool shard_awaits_end_of_turn(const struct shard *shard);
+void shard_end_turn(struct shard *shard, struct moment moment);
 
 /* Begins a step in which a front end works. */
 void shard_begin_step(struct shard *shard, struct moment moment);

@@ -1,5 +1,8 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "coordinator/coordinator.h"
+#include "consensus/acceptor.h"
+#include "consensus/vote_copies.h"
+#include "coordinator/intents.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -50,6 +53,7 @@
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
+#include "transactions/participant.h"
 #include "transactions/redo.h"
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
@@ -67,13 +71,25 @@ static uint64_t oldest_label(const struct shard *shard) {
     return least(coordinator_oldest_label(shard), least(transactions_oldest_label(shard), redos_oldest_label(shard)));
 }
 
+static void tick_leaders(struct shard *shard) {
+    acceptors_tick(shard, participant_wake_leader);
+    const enum copies_news news = vote_copies_tick(shard);
+    if (news == COPIES_BEGUN) {
+        exchange_ask_anew(shard);
+    } else if (news == COPIES_COMPLETE) {
+        exchange_hurry(shard);
+    }
+    intents_tick(shard);
+    participants_tick(shard);
+}
+
 void shard_beat(struct shard *shard, struct alarm *alarm) {
     roster_beat(shard);
     council_beat(shard);
     forced_removal_tick(shard);
     stage_beat(shard);
     auto_join_tick(shard);
-    moves_beat(shard, coordinator_oldest_version(shard));
+    moves_beat(shard, least(coordinator_oldest_version(shard), leaders_oldest_version(shard)));
     data_loss_beat(shard);
     advance_beat(shard);
     records_beat(shard);
@@ -84,6 +100,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     trees_beat(shard);
     filling_beat(shard);
     recovery_beat(shard); /* first, so that peers hear of a loss before the next comparison */
+    tick_leaders(shard);
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
         shipping_tick(shard, coordinator_oldest_proposal(shard), advance_all_have_drained(shard));
@@ -131,6 +148,16 @@ void shard_tick(struct shard *shard, struct moment moment) {
         struct alarm *alarm = CONTAINER_OF(timer, struct alarm, timer);
         alarm->ring(shard, alarm);
     }
+}
+
+bool shard_awaits_end_of_turn(const struct shard *shard) {
+    return !list_empty(&shard->leaders->ready);
+}
+
+void shard_end_turn(struct shard *shard, struct moment moment) {
+    shard_step_begin(shard, moment);
+    leaders_run(shard);
+    tracking_end_step(shard);
 }
 
 struct instant shard_next_deadline(const struct shard *shard) {

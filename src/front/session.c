@@ -406,6 +406,8 @@ void front_complete(struct front *front, uint64_t token, const struct result *re
     if (flight == NULL) {
         return;
     }
+    /* This node's clock could hide a value that the key's leader still shows to other clients, or the reverse. */
+    answer.wall.ms = result->judged_at_ms != 0 ? result->judged_at_ms : wall.ms;
     struct session *session = flight->pending->session;
     bool had_output = session != NULL && buffer_size(&session->output) > 0;
     size_t unread = session == NULL ? 0 : session_unread(session);

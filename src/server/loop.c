@@ -419,6 +419,9 @@ static void loop_turn(struct loop *loop) {
     for (int round = 0; loop->has_work && round < TURN_ROUNDS_MOST; round++) {
         loop->has_work = false;
         (void)loop_drain_store(loop);
+        if (shard_awaits_end_of_turn(loop->shard)) {
+            shard_end_turn(loop->shard, loop_step(loop));
+        }
         loop_flush_early(loop);
         store_end_turn(loop->store);
         cache_budget_end_turn(&loop->allocations, loop->store, loop->node->config->memory_limit_bytes);
@@ -427,7 +430,7 @@ static void loop_turn(struct loop *loop) {
         loop_send_mail(loop);
         dials_start(loop);
         loop_flush(loop);
-        loop->has_work |= !list_empty(&loop->dirty) || loop->mail_wanted != 0;
+        loop->has_work |= !list_empty(&loop->dirty) || loop->mail_wanted != 0 || shard_awaits_end_of_turn(loop->shard);
     }
     if (loop->has_work) {
         loop_wake(loop);

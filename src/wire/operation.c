@@ -17,6 +17,8 @@ enum {
 
 /* In the byte of a result's outcome. */
 enum { HAS_AGE = 1 << 3, HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
+/* In the byte of a result's reason. */
+enum { HAS_JUDGED_AT = 1 << 7 };
 /* In the byte of an operation's kind. */
 enum { HAS_CLIENT = 1 << 7 };
 
@@ -37,6 +39,8 @@ enum wire_kind {
     WIRE_MERGE = 14,
     WIRE_WAIT = 15,
     WIRE_PUBLISH = 16, /* only between shards */
+    WIRE_COMMIT_STEP = 17,
+    WIRE_ASK_LEADER = 18,
 };
 
 /* The first six bits are those of `enum operation_flag`. */
@@ -103,6 +107,8 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
     [OPERATION_TRANSFER_STEP] = {TRAIT_INSPECTS, PLACE_TARGET, WIRE_INSPECT, WIRE_IN_STEPS},
     [OPERATION_SETTLE] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_SETTLE, 0},
     [OPERATION_REDO] = {0, PLACE_TARGET, WIRE_REDO, 0},
+    [OPERATION_COMMIT_STEP] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_COMMIT_STEP, 0},
+    [OPERATION_ASK_LEADER] = {0, PLACE_COORDINATOR, WIRE_ASK_LEADER, 0},
     [OPERATION_FLUSH] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_FLUSH, 0},
     [OPERATION_KEYSPACES] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_KEYSPACES, 0},
     [OPERATION_MEMBERS] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_MEMBERS, 0},
@@ -181,6 +187,8 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, operation->settle.is_decided, 0, at_ms};
     case OPERATION_REDO:
         return (struct wire_fields){flags, operation->redo.drops, 0, at_ms};
+    case OPERATION_ASK_LEADER:
+        return (struct wire_fields){flags, operation->ask_leader.partition, 0, at_ms};
     case OPERATION_TABLE:
         return (struct wire_fields){flags, operation->table.id, 0, at_ms};
     case OPERATION_THREAD:
@@ -331,6 +339,9 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
     case OPERATION_REDO:
         operation->redo.drops = fields->offset == 1;
         break;
+    case OPERATION_ASK_LEADER:
+        operation->ask_leader.partition = fields->offset;
+        break;
     case OPERATION_TABLE:
         operation->table.id = fields->offset;
         break;
@@ -405,17 +416,21 @@ uint64_t sole_holder_bit(struct node_id node) {
 
 void result_encode(struct buffer *buffer, const struct result *result) {
     const bool has_regions = result->regions != 0 || !key_filter_is_empty(result->no_ops) || result->sole_holders != 0;
+    const uint8_t reason = (uint8_t)((uint8_t)result->reason | (result->judged_at_ms != 0 ? HAS_JUDGED_AT : 0));
     write_u8(buffer,
              (uint8_t)((uint8_t)result->outcome | (has_regions ? HAS_REGIONS : 0) |
-                       (result->has_written ? HAS_WRITTEN : 0) | (result->reason != REASON_NONE ? HAS_REASON : 0) |
+                       (result->has_written ? HAS_WRITTEN : 0) | (reason != 0 ? HAS_REASON : 0) |
                        (result->absent_since != 0 ? HAS_ABSENCE : 0) | (result->unchanged_us != 0 ? HAS_AGE : 0)));
     if (has_regions) {
         write_u8(buffer, result->regions);
         key_filter_write(buffer, result->no_ops);
         write_varint(buffer, result->sole_holders);
     }
-    if (result->reason != REASON_NONE) {
-        write_u8(buffer, (uint8_t)result->reason);
+    if (reason != 0) {
+        write_u8(buffer, reason);
+    }
+    if (result->judged_at_ms != 0) {
+        write_u64(buffer, result->judged_at_ms);
     }
     if (result->absent_since != 0) {
         write_u64(buffer, result->absent_since);
@@ -440,10 +455,11 @@ bool result_decode(struct reader *reader, struct result *ret_result) {
     if ((outcome & HAS_REASON) != 0) {
         outcome -= HAS_REASON;
         const uint8_t reason = read_u8(reader);
-        if (reason == REASON_NONE || reason >= REASON_COUNT) {
+        result.reason = (enum reason)(reason & ~HAS_JUDGED_AT);
+        result.judged_at_ms = (reason & HAS_JUDGED_AT) != 0 ? read_u64(reader) : 0;
+        if (reason == 0 || result.reason >= REASON_COUNT || (reason >= HAS_JUDGED_AT && result.judged_at_ms == 0)) {
             return false;
         }
-        result.reason = (enum reason)reason;
     }
     if ((outcome & HAS_ABSENCE) != 0) {
         outcome -= HAS_ABSENCE;

@@ -38,7 +38,9 @@ enum operation_kind {
     OPERATION_TRANSFER_STEP, /* `value` is a step of a transfer or a renewal of locks (wire/transfer_message.h) */
     OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
     OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
+    OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/two_phase_message.h); `key` as for a SETTLE */
     /* Requests without a key. */
+    OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/two_phase_message.h) */
     OPERATION_FLUSH,     /* of all databases, or of those that have a bit in the two bytes of `value` */
     OPERATION_KEYSPACES, /* `value` changes the keyspaces (members/keyspaces.h) */
     OPERATION_MEMBERS,   /* `value` is a question about the members, or a change (admin/operator.h) */
@@ -67,6 +69,8 @@ enum operation_flag {
     /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
     OPERATION_MAY_SKIP_READ = 1 << 10,
     OPERATION_ALLOWS_OOM = 1 << 11, /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes */
+    /* Only the partition's leader may serve it. This flag is never sent: each shard sets it from the key's keyspace. */
+    OPERATION_LINEARIZABLE = 1 << 12,
 };
 
 /* What an EXPIRE, or a PUT that deletes, requires of the key's expiry time. */
@@ -166,6 +170,7 @@ struct operation {
         } restore;
         struct {
             uint64_t locked_at; /* the timestamp of the key's lock */
+            uint64_t holder;    /* of an intent's delta: the request that locks its key, or 0; never sent */
         } merge;
         struct {
             uint32_t cell_bytes; /* of a collection part's first cells, which come in the result's context */
@@ -173,6 +178,9 @@ struct operation {
         struct {
             bool is_decided; /* the changes are in a redo record */
         } settle;
+        struct {
+            uint32_t partition; /* another node may send any number */
+        } ask_leader;
         struct {
             bool drops;
         } redo;
@@ -206,6 +214,9 @@ struct result {
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
+    /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is the
+     * earliest time that the transaction may judge by. */
+    uint64_t judged_at_ms;
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
@@ -275,11 +286,21 @@ static inline bool operation_is_write(const struct operation *operation) {
     return operation_is(operation, TRAIT_HAS_EFFECT);
 }
 
+static inline bool operation_is_linearizable(const struct operation *operation) {
+    return (operation->flags & OPERATION_LINEARIZABLE) != 0;
+}
+
 /* Whether it is a write that depends on the key's present value. */
 static inline bool operation_reads_first(const struct operation *operation) {
     enum { READS = OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD | OPERATION_KEEP_EXPIRY };
     return operation_is(operation, TRAIT_READS_FIRST) || (operation->flags & READS) != 0 ||
-           (operation->kind == OPERATION_RESTORE && operation->restore.is_checked);
+           (operation->kind == OPERATION_RESTORE && operation->restore.is_checked) ||
+           (operation_is_linearizable(operation) && operation_writes_key(operation));
+}
+
+/* A read with these quorums asks one replica that is in sync, and needs no leader even if its key is linearizable. */
+static inline bool operation_reads_one_replica(const struct operation *operation) {
+    return operation_is_read(operation) && operation->read_quorum == 1 && operation->primary_read_quorum == 1;
 }
 
 /* All false for the other kinds. */

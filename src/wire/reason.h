@@ -22,6 +22,8 @@ enum reason {
     REASON_STORE_FAILED = 11,   /* the node cannot read or write its copy, and another replica may */
     REASON_KILLED = 12,         /* a client has stopped the transaction's script */
     REASON_HAS_BLOCKED = 13,    /* of a lock that was granted: clients are blocked on its key */
+    REASON_NOT_LEADER = 14,     /* the replica does not lead the partition, and another one may */
+    REASON_MIXED_KEYS = 15,     /* a transaction has linearizable keys and others */
     REASON_COUNT,
 };
 

@@ -48,10 +48,11 @@ DEPENDS = {
     "members": ["links"],
     "queues": ["shared"],
     "regions": ["replica", "queues"],
-    "repair": ["regions", "members"],
+    "consensus": ["replica", "members"],
+    "repair": ["regions", "consensus"],
     "admin": ["members"],
     "apply": ["types"],
-    "coordinator": ["apply", "regions", "members"],
+    "coordinator": ["apply", "regions", "consensus"],
     "routing": ["coordinator"],
     "queries": ["routing"],
     "transactions": ["queries"],
@@ -71,7 +72,7 @@ DEPENDS = {
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
+         "consensus", "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router_choice", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}

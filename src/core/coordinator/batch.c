@@ -1,6 +1,7 @@
 #include "coordinator/batch.h"
 
 #include "base/mutant.h"
+#include "coordinator/agreement.h"
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
@@ -117,7 +118,7 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
                                struct part_env *trees) {
     const struct operation *operation = &request->operation;
     struct apply_env env = {
-        .now = shard_wall(shard),
+        .now = request_wall(shard, request),
         .arena = &shard->scratch,
         .blobs = &shard->blobs,
         .rng = &shard->rng,
@@ -480,6 +481,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
         request_fail(shard, leader);
         return;
     }
+    agreement_rely_on(shard, leader, &copy->object);
     struct batch batch = {
         .leader = leader,
         .copy = copy,

@@ -1,5 +1,6 @@
 #include "coordinator/commit.h"
 
+#include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
 #include "coordinator/lifecycle.h"
@@ -135,6 +136,9 @@ static uint32_t count_urgent(const struct shard *shard, const struct request *re
     const struct quorum *quorum = &request->quorum;
     bool is_healthy = quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->self < quorum->replica_count &&
                       request_replica_is_in_sync(shard, request);
+    if (request_is_linearizable(request)) {
+        return 0; /* the write is committed already, and no client waits for it */
+    }
     for (uint32_t i = 0; i < quorum->replica_count && is_healthy; i++) {
         is_healthy = participant_is_reachable(shard, request, &quorum->participants[i]);
     }
@@ -161,7 +165,7 @@ static bool others_suffice(struct shard *shard, struct request *request, const s
         }
     }
     return quorum->self < quorum->replica_count && quorum_is_replica(quorum, slow) &&
-           count >= count_urgent(shard, request);
+           count >= (request_is_linearizable(request) ? quorum_answers_awaited(quorum) : count_urgent(shard, request));
 }
 
 static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
@@ -458,7 +462,7 @@ static bool store(struct shard *shard, struct request *request, struct copy *cop
                        VIEW("BUSY this fallback node cannot store any more hints; nothing was written"));
         return false;
     }
-    copy->writer = request_sole_client(request);
+    copy->writer = request->operation.kind != OPERATION_MERGE ? request_sole_client(request) : copy->writer;
     enum storage_status status =
         replica_write(shard, request->partition, key, copy, object, request->id, request->write.round + 1);
     if (status == STORAGE_ERROR) {
@@ -472,11 +476,27 @@ static bool store(struct shard *shard, struct request *request, struct copy *cop
     return true;
 }
 
+/* A header alone cannot stand in for the delta here, because no store would have the elements. */
+static void propose(struct shard *shard, struct request *request, const struct copy *copy, const struct draft *draft) {
+    struct object delta = draft->object;
+    if (delta.collection != NULL && !part_delta(&draft->object, draft->trees, &shard->scratch, &delta)) {
+        request_finish_with(shard, request, OUTCOME_BUSY, "");
+        return;
+    }
+    request->write.version.after = copy->record.local;
+    agreement_rely_on(shard, request, &draft->object);
+    agreement_propose(shard, request, encode(shard, &delta), object_greatest_time(&draft->object));
+}
+
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,
                   const struct effect *effect, const struct write_log *log) {
     ENSURE(draft->is_changed && request->wait == WAIT_NONE);
     versioning_commit(shard, request, copy, draft, effect);
     lifetimes_finish_draft(shard, request, copy, draft, effect);
+    if (request_is_linearizable(request)) {
+        propose(shard, request, copy, draft);
+        return;
+    }
     const struct element_write *elements = copy_elements(shard, effect);
     if (request->write.mode == WRITE_OPTIMISTIC) {
         optimistic_propose(shard, request, copy, draft, elements);
@@ -498,10 +518,14 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
 void commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
                    const struct object *delta) {
     request_keep(shard, &request->write.whole, encode(shard, delta));
-    if (store(shard, request, copy, merged)) {
-        send_payload(shard, request, &(struct payload){.kind = PAYLOAD_PIECES}, (struct view){0});
-        commit_advance(shard, request);
+    if (!store(shard, request, copy, merged)) {
+        return;
     }
+    send_payload(shard, request, &(struct payload){.kind = PAYLOAD_PIECES}, (struct view){0});
+    if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
+        request->origin.requester->resume(shard, request->origin.token, false);
+    }
+    commit_advance(shard, request);
 }
 
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {

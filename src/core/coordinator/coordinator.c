@@ -1,8 +1,10 @@
 #include "coordinator/coordinator.h"
 
+#include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
 #include "coordinator/commit_waits.h"
+#include "coordinator/consistency.h"
 #include "coordinator/handover.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
@@ -65,11 +67,34 @@ void coordinator_release(struct shard *shard) {
 
 /* ---- operations ---- */
 
+/* Returns true if the operation has been answered, or waits for an election. */
+static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition) {
+    if (leader_serves(shard, partition)) {
+        return false;
+    }
+    if (leader_may_serve(shard, partition)) {
+        agreement_await_term(shard, request_new(shard, operation, origin, partition));
+    } else {
+        origin_answer_because(shard, origin, OUTCOME_NOREPLICAS, REASON_NOT_LEADER, "");
+    }
+    return true;
+}
+
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
-    if (operation_transaction(operation).on_keys) {
+    struct operation classified;
+    if (operation_transaction(operation).on_keys || operation->kind == OPERATION_ASK_LEADER) {
         shard->up.serve(shard, operation, origin);
         return;
+    }
+    if (shard->has_leaders || operation_is_linearizable(operation)) {
+        classified = consistency_classify(shard, operation);
+        operation = &classified;
+        const struct result refusal = consistency_refusal(shard, operation);
+        if (refusal.outcome != OUTCOME_DONE) {
+            origin_answer(shard, origin, &refusal);
+            return;
+        }
     }
     if (operation->kind == OPERATION_MERGE) {
         merge_write_begin(shard, request_new(shard, operation, origin, partition));
@@ -80,8 +105,11 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
         return;
     }
+    if (operation_is_linearizable(operation) && awaits_leader(shard, operation, origin, partition)) {
+        return;
+    }
     /* A transaction that has other locks must not wait for a handover, which may be waiting for those locks. */
-    struct list *handover = handover_queue(shard, operation, partition);
+    struct list *handover = operation_is_linearizable(operation) ? NULL : handover_queue(shard, operation, partition);
     struct key_lock *lock = key_lock_blocking(shard, operation);
     if (operation->kind == OPERATION_LOCK && ((handover != NULL && !operation->lock.may_wait) ||
                                               (lock != NULL && !key_lock_admits_transaction(shard, lock, operation)))) {
@@ -116,6 +144,9 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
                                         .upkeep.reclaims_until_ms = reclaims_until.ms,
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms};
+    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) && !router_is_first(shard, partition) && !leader_serves(shard, partition)) {
+        return; /* an election here would only take the partition from its usual leader */
+    }
     if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
         coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, partition);
     }
@@ -230,14 +261,7 @@ static void on_woken_served(struct shard *shard, struct view key, uint32_t silen
     struct list_node *node;
     waits_wake(shard, key, silent);
     while ((node = list_take_first(requests)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
-        struct key_lock *lock = key_lock_blocking(shard, &request->operation);
-        if (request->operation.kind == OPERATION_LOCK && lock != NULL &&
-            !key_lock_admits_transaction(shard, lock, &request->operation)) {
-            request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
-        } else {
-            request_queue_or_enter(shard, request, lock);
-        }
+        request_queue_again(shard, CONTAINER_OF(node, struct request, waiting));
     }
 }
 
@@ -349,6 +373,9 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return request->wait == WAIT_DISK &&
                (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM) &&
                request_is_local(request) && progress_disk_reads(shard, deadline_ms);
+    case REQUEST_CONFIRMING: /* the round may have a large list to store */
+        return phase_makes_progress(shard, request, since_ms);
+    case REQUEST_AGREEING:
     case REQUEST_LOCKING:
     case REQUEST_LOCKED:
     case REQUEST_BARRIER:
@@ -362,7 +389,9 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
     if (long_locks_outlast_deadline(shard, request)) {
         return;
     }
-    if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->write.round == 0) {
+    if (request->state == REQUEST_AGREEING) {
+        agreement_on_deadline(shard, request);
+    } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->write.round == 0) {
         request->origin.requester->resume(shard, request->origin.token, true);
     } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {
         request_leave(shard, request);
@@ -421,7 +450,8 @@ static struct oldest find_oldest(const struct shard *shard) {
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
         for (const struct list_node *node = list_first(lists[i]); node != NULL; node = list_next(lists[i], node)) {
             const struct request *request = CONTAINER_OF(node, struct request, active);
-            uint64_t version = ring_version(request->ring);
+            /* A prepared transaction may keep its locks for long, and they send nothing. */
+            uint64_t version = ring_version(request->state == REQUEST_AGREEING ? shard->ring : request->ring);
             oldest.ring_version = version < oldest.ring_version ? version : oldest.ring_version;
             oldest.epoch = request->epoch < oldest.epoch ? request->epoch : oldest.epoch;
         }

@@ -48,8 +48,9 @@ bool key_lock_holder_is_idle(const struct request *request) {
                                   request->state == REQUEST_LOCKING);
 }
 
+/* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
-    return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
+    return (holder->state == REQUEST_LOCKED && (!request_is_linearizable(holder) || MUTANT(READ_PASSES_LOCK))) || holder->write.length != WRITE_SHORT;
 }
 
 /* A client that is about to block must wait, or it could miss the transaction's push. */
@@ -65,7 +66,7 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
         return lock;
     }
     if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
-        !MUTANT(READ_PASSES_COMMIT)) {
+        !MUTANT(READ_PASSES_COMMIT) && !MUTANT(READ_PASSES_LOCK)) {
         return lock; /* commit_waits.h */
     }
     bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
@@ -74,8 +75,9 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     return passes ? NULL : lock;
 }
 
+/* A transaction that is being committed needs no more locks, so waiting for it cannot deadlock. */
 static bool is_older_transaction(const struct request *request, const struct operation *than) {
-    return request != NULL && request->operation.kind == OPERATION_LOCK &&
+    return request != NULL && request->operation.kind == OPERATION_LOCK && request->state != REQUEST_AGREEING &&
            request->operation.lock.age <= than->lock.age;
 }
 

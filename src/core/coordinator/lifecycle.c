@@ -42,7 +42,13 @@ static bool must_exclude_writes(const struct shard *shard, const struct operatio
 
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
-    if (shard->up.intercept_start(shard, request)) {
+    if (request_is_linearizable(request) && !leader_serves(shard, request->partition)) {
+        request_redirect(shard, request);
+        return;
+    }
+    if (request_is_linearizable(request)) {
+        request->agreement.phase = AGREEMENT_STARTED;
+    } else if (shard->up.intercept_start(shard, request)) {
         return;
     }
     if (operation_is_read(&request->operation)) {
@@ -61,7 +67,7 @@ static void start(struct shard *shard, struct request *request) {
     }
     if (MUTANT(ELEMENTS_UNREAD) && operation_is(&request->operation, TRAIT_COMMAND)) {
         batch_begin(shard, request);
-    } else if (optimistic_suits_request(shard, request)) {
+    } else if (!request_is_linearizable(request) && optimistic_suits_request(shard, request)) {
         request->write.mode = WRITE_OPTIMISTIC;
         batch_begin(shard, request);
     } else {
@@ -124,6 +130,16 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
         }
     } else {
         request_enter(shard, request);
+    }
+}
+
+void request_queue_again(struct shard *shard, struct request *request) {
+    struct key_lock *lock = key_lock_blocking(shard, &request->operation);
+    if (request->operation.kind == OPERATION_LOCK && lock != NULL &&
+        !key_lock_admits_transaction(shard, lock, &request->operation)) {
+        request_finish_with(shard, request, OUTCOME_UNCHANGED, "");
+    } else {
+        request_queue_or_enter(shard, request, lock);
     }
 }
 
@@ -277,10 +293,19 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
 static void answer(struct shard *shard, const struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
+    if (result.reason == REASON_NOT_LEADER && request_is_local(request) && request->origin.kind != ORIGIN_NOBODY) {
+        struct operation again = request->operation;
+        again.deadline_ms = request_left_ms(shard, request, again.deadline_ms);
+        shard->up.route_again(shard, &again, &request->origin, request->partition);
+        return;
+    }
+    if (request->agreement.phase == AGREEMENT_PROPOSED && is_success(result.outcome)) {
+        result.judged_at_ms = request->agreement.judged_at.ms;
+    }
     if (request->write.has_no_op && is_success(result.outcome)) {
         result = result_of_no_op(shard, request, result);
     }
-    coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS ? 1 : 0;
+    coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && result.reason != REASON_NOT_LEADER ? 1 : 0;
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
@@ -318,11 +343,83 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
         const struct result own = is_success(result->outcome) ? kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
         follower->read.sole_holder = leader->read.sole_holder;
+        follower->agreement.phase = leader->agreement.phase;
+        follower->agreement.judged_at = leader->agreement.judged_at;
         request_finish(shard, follower, &own);
     }
 }
 
+/* ---- answers that wait for a round (agreement.h) ---- */
+
+/* A lock is confirmed when its transaction commits, and a blocked client that is woken runs its command again. */
+static bool needs_confirming(const struct request *request, const struct result *result) {
+    return request->agreement.phase == AGREEMENT_STARTED && (is_success(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
+           request->operation.kind != OPERATION_LOCK && !operation_is(&request->operation, TRAIT_SLEEPS) &&
+           request->origin.kind != ORIGIN_NOBODY && !MUTANT(ANSWER_UNCONFIRMED);
+}
+
+static void on_confirmed(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
+    struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
+    struct reader reader = reader_of(blob_view(&request->agreement.result));
+    struct result result;
+    const bool is_valid = result_decode(&reader, &result);
+    ENSURE(is_valid);
+    if (end == ROUND_SUCCEEDED) {
+        request_finish(shard, request, &result);
+    } else {
+        request_redirect(shard, request);
+    }
+}
+
+/* The key need not stay locked, because the answer holds as of now if the round succeeds. */
+static void confirm(struct shard *shard, struct request *request, struct result result) {
+    struct buffer encoded = {0};
+    result.judged_at_ms = request_wall(shard, request).ms;
+    result_encode(&encoded, &result);
+    request_keep(shard, &request->agreement.result, buffer_view(&encoded));
+    buffer_release(&encoded);
+    request_finish_followers(shard, request, &result);
+    request->state = REQUEST_CONFIRMING;
+    request->agreement.phase = AGREEMENT_CONFIRMING;
+    request->agreement.waiter.on_end = on_confirmed;
+    timers_cancel(&shard->timers, &request->hedge.timer);
+    if (!timer_is_scheduled(&request->deadline.timer)) {
+        timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(request->begun, request->operation.deadline_ms));
+    }
+    leader_await_round(shard, leader_find(shard, request->partition), NEEDS_CONFIRM, &request->agreement.waiter);
+    if (request->holds_key) {
+        request->holds_key = false;
+        release_key(shard, arena_copy(&shard->scratch, request->operation.key));
+    }
+}
+
+/* ---- all answers ---- */
+
+static const struct result not_leader = {.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NOT_LEADER};
+
+void request_redirect(struct shard *shard, struct request *request) {
+    ENSURE(request->write.round == 0);
+    request_finish(shard, request, &not_leader);
+}
+
+void request_disown(struct shard *shard, struct request *request) {
+    const struct result in_doubt = {.outcome = OUTCOME_INDOUBT};
+    if (request->origin.kind != ORIGIN_NOBODY) {
+        answer(shard, request, in_doubt);
+        request->origin = (struct origin){.kind = ORIGIN_NOBODY};
+        blob_give(&shard->blobs, &request->events.records);
+    }
+    request_finish_followers(shard, request, &in_doubt);
+}
+
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
+    if (needs_confirming(request, result)) {
+        if (leader_serves(shard, request->partition)) {
+            confirm(shard, request, *result);
+            return;
+        }
+        result = &not_leader;
+    }
     if (request->state == REQUEST_PROPOSED) {
         versioning_retire_actor(shard, request);
         shipping_proposal_failed(shard, request->partition, request->begun);

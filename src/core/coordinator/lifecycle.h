@@ -14,6 +14,8 @@ struct key_lock;
 void request_enter(struct shard *shard, struct request *request);
 /* `lock` is the result of key_lock_blocking(). */
 void request_queue_or_enter(struct shard *shard, struct request *request, struct key_lock *lock);
+/* For a request that has waited for something else than its key. A lock that would risk a deadlock is refused. */
+void request_queue_again(struct shard *shard, struct request *request);
 /* Starts as many DEFERRED requests as this step has memory for. */
 void request_start_deferred(struct shard *shard);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */
@@ -37,6 +39,10 @@ void request_fail_withheld(struct shard *shard, struct request *request);
 /* Ends the request with the error, or with INDOUBT if its first round was already sent. */
 void request_refuse(struct shard *shard, struct request *request, struct view error);
 void request_refuse_because(struct shard *shard, struct request *request, enum reason reason, struct view error);
+/* Ends a request on a linearizable key that has written nothing, so that another leader can serve it. */
+void request_redirect(struct shard *shard, struct request *request);
+/* Answers the request and its followers with INDOUBT. The request lives on without an origin. */
+void request_disown(struct shard *shard, struct request *request);
 /* Ends a request that has written nothing, without an answer. Another module has answered it or will do so. */
 void request_leave(struct shard *shard, struct request *request);
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result);

@@ -90,7 +90,7 @@ static void lock(struct shard *shard, struct request *request, const struct copy
         .since = shard_now(shard),
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
-        .may_be_in_record = true,
+        .may_be_in_record = !request_is_linearizable(request),
         .was_first_replica = is_coordinator(shard, request),
     };
     enter_locked(shard, request);
@@ -140,6 +140,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     struct result result = {.outcome = OUTCOME_DONE,
                             .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
                             .absent_since = absences_since(shard, request->operation.key),
+                            .judged_at_ms = request_is_linearizable(request) ? leader_find(shard, request->partition)->list.time.ms : 0,
                             .sole_holders = request->read.sole_holder,
                             .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
                             .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
@@ -220,7 +221,7 @@ void locks_linger(struct shard *shard, struct request *request) {
         enter_locked(shard, request);
     }
     request->origin = (struct origin){.kind = ORIGIN_NOBODY};
-    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), LINGER_MS));
+    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), request_is_linearizable(request) ? 0 : LINGER_MS));
 }
 
 /* The delta comes here only if this node is still the key's coordinator. */
@@ -256,6 +257,9 @@ bool locks_is_broken(const struct shard *shard, const struct request *request) {
     const struct request_lock *lock = &request->lock;
     uint64_t flushed = floor_of_key(&shard->floor, request->operation.key).value;
     bool was_flushed = flushed != 0 && flushed >= lock->oldest.value;
+    if (request_is_linearizable(request)) {
+        return was_flushed || !leader_serves(shard, request->partition);
+    }
     bool was_paused =
         shard->progress->back.ns > lock->since.ns || (progress_is_late(shard) && shard_now(shard).ns > lock->since.ns);
     bool was_replaced = lock->was_first_replica && !is_coordinator(shard, request);

@@ -22,7 +22,12 @@ static enum storage_status merge_with_copy(struct shard *shard, const struct req
         return STORAGE_FOUND;
     }
     struct collection_merge merge = {0};
-    status = collections_merge_completely(shard, request->partition, key, ret_copy, delta, &merge);
+    if (request_is_linearizable(request)) {
+        status = collections_merge_any_size(shard, request->partition, key, ret_copy, delta, &merge);
+    }
+    if (!request_is_linearizable(request) || (status == STORAGE_FOUND && merge.progress != MERGE_COMPLETE)) {
+        status = collections_merge_completely(shard, request->partition, key, ret_copy, delta, &merge);
+    }
     *ret_merged = merge.object;
     return status;
 }
@@ -33,6 +38,15 @@ static void unlock(struct shard *shard, struct view key, struct hybrid_time lock
     if (holder != NULL && holder->state == REQUEST_LOCKED && !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
         holder->write.version.stamp.time.value == locked_at.value) {
         request_leave(shard, holder);
+    }
+}
+
+/* The request that has proposed an intent has used its actor, but has stored nothing. */
+static void take_over_from_holder(const struct shard *shard, const struct request *request, struct copy *copy) {
+    const struct request *holder = request_find(shard, request->operation.merge.holder);
+    if (holder != NULL && holder->write.version.after.actor != 0) {
+        copy->record.local = holder->write.version.after;
+        copy->writer = request_sole_client(holder);
     }
 }
 
@@ -47,6 +61,12 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     }
     if (status != STORAGE_FOUND || !context_fits(&merged.context)) {
         request_fail(shard, request);
+        return;
+    }
+    if (request_is_linearizable(request)) {
+        take_over_from_holder(shard, request, &copy);
+        replica_trace_stored(shard, request->operation.key, &merged, false);
+        commit_merged(shard, request, &copy, &merged, delta);
         return;
     }
     const struct view key = arena_copy(&shard->scratch, request->operation.key);
@@ -77,16 +97,20 @@ void merge_write_begin(struct shard *shard, struct request *request) {
     if (!reader_finished(&reader) || !object_decode(request->operation.value, &shard->scratch, &sent) ||
         object_is_absent(&sent) || !object_is_whole(&sent)) {
         request_refuse(shard, request, VIEW("ERR internal error: the redo record is malformed"));
-    } else if (label_refuses(shard, label, false)) {
+    } else if (label_refuses(shard, label, false) && !request_is_linearizable(request)) {
         /* The transaction ended before an epoch that has passed. */
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
         /* The delta counts as written, and as removed by the flush. */
         request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = &sent});
-        unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
+        if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
+            request->origin.requester->resume(shard, request->origin.token, false);
+        } else {
+            unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
+        }
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
-               !participants_suffice_to_write(shard, request)) {
+               (request_is_linearizable(request) ? is_hint : !participants_suffice_to_write(shard, request))) {
         request_fail(shard, request);
     } else {
         delta.lifetime = lifetime_of_replay(shard, request, &delta);

@@ -2,7 +2,9 @@
  * already, so the request reads nothing, takes no lock, and can be repeated at any coordinator.
  *
  * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
- * once the delta is in this node's copy. */
+ * once the delta is in this node's copy.
+ *
+ * A leader stores the deltas of its committed intents in the same way (intents.h). */
 #ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 #define GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 

@@ -10,8 +10,22 @@ static uint8_t greatest(uint32_t a, uint32_t b) {
     return (uint8_t)(a > b ? a : b);
 }
 
+static void set_majorities(struct quorum *quorum, uint32_t read_replicas, uint32_t other_replicas) {
+    for (uint32_t kind = 0; kind < PLACEMENT_KINDS; kind++) {
+        const uint8_t count = (uint8_t)(kind == PLACEMENT_READ ? read_replicas : other_replicas);
+        const uint8_t majority = least(count / 2U + 1, count);
+        quorum->placements[kind] = (struct placement_quorum){count, majority, majority};
+    }
+    quorum->read_quorum = quorum->placements[PLACEMENT_READ].write_quorum;
+    quorum->primary_read_quorum = quorum->read_quorum;
+}
+
 void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, const struct keyspace *keyspace,
                       uint32_t read_replicas, uint32_t other_replicas) {
+    if (operation_is_linearizable(operation)) {
+        set_majorities(quorum, read_replicas, other_replicas);
+        return;
+    }
     uint8_t write_quorum = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
     uint8_t primary_write_quorum = greatest(operation->primary_write_quorum, keyspace->primary_write_quorum);
     for (uint32_t kind = 0; kind < PLACEMENT_KINDS; kind++) {

@@ -64,7 +64,8 @@ struct quorum {
     struct participant participants[PARTICIPANTS_MAX]; /* last, because only the first `count` are initialised */
 };
 
-/* Sets N, R, W, PR and PW. The operation may change the keyspace's R and W, but can only raise its PR and PW. */
+/* Sets N, R, W, PR and PW. The operation may change the keyspace's R and W, but can only raise its PR and PW.
+ * For a linearizable key they are all majorities. */
 void quorum_set_sizes(struct quorum *quorum, const struct operation *operation, const struct keyspace *keyspace,
                       uint32_t read_replicas, uint32_t other_replicas);
 

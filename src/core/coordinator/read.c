@@ -1,6 +1,7 @@
 #include "coordinator/read.h"
 
 #include "base/mutant.h"
+#include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "apply/field_read.h"
 #include "coordinator/commit_waits.h"
@@ -262,9 +263,21 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     }
 }
 
+/* The copy of a plain GET is not decoded yet. */
+static void rely_on_copy(struct shard *shard, const struct request *request, const struct copy *copy) {
+    struct object object = copy->object;
+    if (object_is_absent(&object) && copy->record.object_bytes.size > 0) {
+        (void)object_decode(copy->record.object_bytes, &shard->scratch, &object);
+    }
+    agreement_rely_on(shard, request, &object);
+}
+
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {
     if (shard->up.intercept_paged(shard, request, copy)) {
         return;
+    }
+    if (request_is_linearizable(request)) {
+        rely_on_copy(shard, request, copy);
     }
     if (operation_is_read(&request->operation)) {
         answer_read(shard, request, copy);
@@ -281,6 +294,9 @@ static void use_merged_copy(struct shard *shard, struct request *request, struct
 /* Some writes stay available when R copies cannot be read. A DEL reads only to avoid writing a tombstone for an absent
  * key. An addition to a collection is right whatever else the collection holds, and so is a transaction of SETs. */
 static bool may_write_unread(struct shard *shard, const struct request *request) {
+    if (request_is_linearizable(request)) {
+        return false;
+    }
     if (request_has(request, OPERATION_MAY_SKIP_READ)) {
         return true;
     }
@@ -503,6 +519,10 @@ void read_begin(struct shard *shard, struct request *request) {
     read->own = OWN_COPY_LOADING;
     read->has_merged = false;
     read->is_overdue = false;
+    if (request_is_linearizable(request) && leader_is_current(shard, request->partition)) {
+        request->quorum.read_quorum = 1;
+        request->quorum.primary_read_quorum = 1;
+    }
     participants_begin_read(shard, request);
     quorum_self(&request->quorum)->state = PARTICIPANT_ASKED;
     read_own_copy_and_ask(shard, request);
@@ -730,9 +750,14 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     bool is_behind = outcome == TAKE_AFTER_CATCH_UP;
     /* A replica that is out of memory or disk space discards what a catch-up fetches, so waiting would not help. */
     bool stays_behind = is_behind && !request_writes_hint(shard, request) && !load_takes_put(shard);
-    if (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key)) &&
-        shard->up.intercept_lagging(shard, request, peer->member)) {
-        return;
+    if (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key))) {
+        if (request_is_linearizable(request)) {
+            leader_step_aside(shard, request->partition); /* the end of the term routes the request again */
+            return;
+        }
+        if (shard->up.intercept_lagging(shard, request, peer->member)) {
+            return;
+        }
     }
     if (stays_behind) {
         participant->state = PARTICIPANT_FAILED;

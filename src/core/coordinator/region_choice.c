@@ -140,6 +140,9 @@ struct ring *region_choose(const struct shard *shard, const struct operation *op
         return shard->ring;
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+    if (keyspace_is_linearizable(keyspace)) {
+        return operation_reads_one_replica(operation) ? shard->ring : home_ring(shard, keyspace);
+    }
     const uint32_t write_quorum = operation->write_quorum != 0 ? operation->write_quorum : keyspace->write_quorum;
     const struct needs needs = {
         .partition = ring_partition_of_key(shard->ring, operation->key),

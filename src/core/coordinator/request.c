@@ -1,5 +1,6 @@
 #include "coordinator/request.h"
 
+#include "consensus/expiry_time.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/label.h"
@@ -17,6 +18,10 @@ static void use_ring(struct request *request, struct ring *ring) {
 uint32_t request_left_ms(const struct shard *shard, const struct request *request, uint32_t limit_ms) {
     uint64_t spent_ms = (shard_now(shard).ns - request->begun.ns) / NS_PER_MS;
     return spent_ms < limit_ms ? limit_ms - (uint32_t)spent_ms : limit_ms == 0 ? 0 : 1;
+}
+
+struct wall_time request_wall(const struct shard *shard, const struct request *request) {
+    return request_is_linearizable(request) ? expiry_time_now(shard, leader_find(shard, request->partition)) : shard_wall(shard);
 }
 
 void request_set_ring(struct request *request, struct ring *ring) {
@@ -105,6 +110,12 @@ void request_free(struct shard *shard, struct request *request) {
     list_remove(&request->active);
     if (list_node_linked(&request->waiting)) {
         list_remove(&request->waiting);
+    }
+    if (list_node_linked(&request->agreement.waiter.link)) {
+        list_remove(&request->agreement.waiter.link);
+    }
+    if (request->agreement.result.size > 0) {
+        blob_give(&shard->blobs, &request->agreement.result);
     }
     timers_cancel(&shard->timers, &request->deadline.timer);
     timers_cancel(&shard->timers, &request->hedge.timer);

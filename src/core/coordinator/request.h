@@ -25,6 +25,8 @@
  *
  * A request that is QUEUED or READING may also be forwarded to a replica that is ahead of this one (delegation.h).
  *
+ * A request on a linearizable key is AGREEING or CONFIRMING in place of COMMITTING (agreement.h).
+ *
  * Within a state, a request may also wait for something local, such as the disk. `wait` says for what.
  *
  * Invariants:
@@ -38,6 +40,7 @@
 #define GRAMME_CORE_COORDINATOR_REQUEST_H
 
 #include "apply/apply.h"
+#include "consensus/leader.h"
 #include "coordinator/coordinator_state.h"
 #include "coordinator/quorum.h"
 #include "coordinator/write_scope.h"
@@ -58,6 +61,8 @@ enum request_state {
     REQUEST_APPLYING,
     REQUEST_PROPOSED,
     REQUEST_COMMITTING,
+    REQUEST_AGREEING,
+    REQUEST_CONFIRMING,
 };
 
 enum request_wait {
@@ -129,6 +134,7 @@ struct request_lock {
     struct hybrid_time oldest; /* of the values that were read and the version; a flush that reaches it ends the lock */
     size_t bytes;              /* counted against the budget while it is LOCKED */
     bool may_be_in_record;     /* a redo record may have a delta with the version that it was granted with */
+    uint64_t visit;            /* the last commit step that has named it */
     bool was_renewed;          /* long_locks.h */
     bool was_first_replica;    /* this node was the key's usual coordinator when it granted the lock */
 };
@@ -153,6 +159,22 @@ struct request_reply {
 struct request_events {
     struct blob records;
     bool follow_expiry; /* the write replaces a key that had expired */
+};
+
+/* How far a request on a linearizable key is. */
+enum agreement_phase {
+    AGREEMENT_NONE,     /* its answer needs no round, because it has not looked at the key */
+    AGREEMENT_STARTED,  /* its answer must be confirmed */
+    AGREEMENT_PROPOSED, /* its answer depends on its intent */
+    AGREEMENT_CONFIRMING,
+};
+
+struct request_agreement {
+    enum agreement_phase phase;
+    struct round_waiter waiter;
+    struct wall_time judged_at; /* PROPOSED: when it was applied */
+    size_t bytes;       /* of its intent */
+    struct blob result; /* CONFIRMING: encoded */
 };
 
 struct request {
@@ -187,6 +209,7 @@ struct request {
     struct request_lifetime lifetime;
     struct request_reply reply;
     struct request_events events;
+    struct request_agreement agreement;
     struct quorum quorum; /* last, because it ends in an array that is not initialised */
 };
 
@@ -223,6 +246,13 @@ struct request *request_find_by_wire_id(const struct shard *shard, uint64_t wire
 static inline bool request_has(const struct request *request, uint32_t flags) {
     return (request->operation.flags & flags) != 0;
 }
+
+static inline bool request_is_linearizable(const struct request *request) {
+    return operation_is_linearizable(&request->operation);
+}
+
+/* The time by which the request judges what has expired. */
+struct wall_time request_wall(const struct shard *shard, const struct request *request);
 
 static inline bool request_reads_before_writing(const struct request *request) {
     return operation_reads_first(&request->operation);

@@ -1,6 +1,7 @@
 #include "coordinator/router_choice.h"
 
 #include "base/mutant.h"
+#include "consensus/leader.h"
 #include "links/lane.h"
 #include "members/roster.h"
 #include "replica/replica.h"
@@ -27,7 +28,7 @@ bool operation_is_repeatable_write(const struct operation *operation) {
 /* The delta of a redo record goes where its key's lock most likely is. Keyspace events are raised at the replica that
  * announces expiries, so that `expired` comes before the `set` that follows it. */
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation) {
-    return operation_is_conditional(operation) || operation->kind == OPERATION_MERGE ||
+    return operation_is_conditional(operation) || operation_is_linearizable(operation) || operation->kind == OPERATION_MERGE ||
            (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
            (operation_is(operation, TRAIT_WRITES_VALUE) && shard->notify_flags != 0);
 }
@@ -45,7 +46,10 @@ static bool follows_writes(const struct shard *shard, const struct operation *op
     return (operation->flags & OPERATION_AT_FIRST) != 0 && ring_replica_count(shard->ring) > 1;
 }
 
-static bool may_coordinate(const struct shard *shard, const struct operation *operation) {
+static bool may_coordinate(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    if (operation_is_linearizable(operation)) {
+        return leader_may_serve(shard, partition);
+    }
     return router_may_read(shard) && (!follows_writes(shard, operation) || router_may_stamp(shard)) &&
            (!operation_is_write(operation) || (router_may_stamp(shard) && load_fits_disk(shard, operation)));
 }
@@ -78,7 +82,7 @@ static bool reaches_quorum(const struct shard *shard, const struct operation *op
  * the key, and would miss what is written here and at a fallback node. This replica therefore leaves the key to the
  * next one, for its own clients as for those of other nodes. */
 static bool awaits_links(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return lanes_are_coming_up(shard) && !reaches_quorum(shard, operation, partition);
+    return lanes_are_coming_up(shard) && !operation_is_linearizable(operation) && !reaches_quorum(shard, operation, partition);
 }
 
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
@@ -89,7 +93,7 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     for (int place = 0; place < owners; place++) {
         bool is_self = member_index_equal(list[place], shard->self);
         if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
-            (is_self && !may_coordinate(shard, operation))) {
+            (is_self && !may_coordinate(shard, operation, partition))) {
             continue;
         }
         if (is_self && router_needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
@@ -120,9 +124,9 @@ static bool stays_to_deliver_hints(const struct shard *shard) {
 }
 
 bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return !operation_is(operation, TRAIT_INSPECTS) && !ring_is_owner(shard->ring, partition, shard->self) &&
+    return !operation_is(operation, TRAIT_INSPECTS) && !operation_is_linearizable(operation) && !ring_is_owner(shard->ring, partition, shard->self) &&
            stays_to_deliver_hints(shard) && replica_role(shard, partition) != ROLE_FORMER &&
-           may_coordinate(shard, operation);
+           may_coordinate(shard, operation, partition);
 }
 
 static bool is_last_of_several(const struct shard *shard, struct partition partition) {
@@ -140,6 +144,6 @@ static bool is_last_of_several(const struct shard *shard, struct partition parti
 
 /* The last of several replicas that all await their links takes the operation, or each would coordinate for itself. */
 bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation) &&
+    return ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation, partition) &&
            (!awaits_links(shard, operation, partition) || is_last_of_several(shard, partition));
 }

@@ -157,6 +157,9 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     uint64_t latest = later(object_greatest_time(&copy->object).value, past.value);
     latest = later(latest, copy->object.lifetime.after.value);
     latest = later(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
+    if (request_is_linearizable(request)) { /* an older element would count as expired with its collection */
+        latest = later(latest, hybrid_time_of_wall(leader_find(shard, request->partition)->list.time).value);
+    }
     const struct hybrid_time above = {latest + 1};
     if (clock_stamp(&shard->clock, shard_wall(shard), above, ret_time)) {
         return true;

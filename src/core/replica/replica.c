@@ -331,7 +331,7 @@ bool replica_is_informed(const struct shard *shard, const struct keyspace *keysp
         return true;
     }
     return !shard->options.is_refilling && !shard->replica->is_lost[partition.value] &&
-           !unsynced_keys_overlap(&shard->informed->unsynced, shard->options.keyspaces, keyspace);
+           (keyspace == NULL || !unsynced_keys_overlap(&shard->informed->unsynced, shard->options.keyspaces, keyspace));
 }
 
 uint32_t replica_uninformed_count(const struct shard *shard) {

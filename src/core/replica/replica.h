@@ -114,7 +114,7 @@ enum storage_status replica_store_merged(struct shard *shard, struct partition p
 /* An absence or a copy here may be taken for all that was acknowledged. It may not in a new or wiped store, nor after a
  * record was lost, nor, in a keyspace that is not `sync`, after an unclean stop, until exchange found this partition
  * equal to that of every other owner at some time since: then it had all that they had. (Amnesia: Riak's kv679 began
- * with an absence believed.) */
+ * with an absence believed.) Without a keyspace, the question is about writes that were fsynced. */
 bool replica_is_informed(const struct shard *shard, const struct keyspace *keyspace, struct partition partition);
 
 /* Partitions that this shard owns and may lack data of, in one keyspace or another. */

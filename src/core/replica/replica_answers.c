@@ -240,8 +240,10 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if (MUTANT(REPAIR_OVERWRITES) && (put->flags & PUT_REPAIR) != 0 && merged.collection == NULL) {
         merged = *incoming;
     }
-    /* What a hint brings home is taken in any case, or no fence would pass. */
-    bool grows = !is_admitted && (put->flags & PUT_HANDOFF) == 0 &&
+    /* A hint that is handed off and a committed intent are taken in any case, or no epoch would pass. */
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
+    const bool is_committed = keyspace_is_linearizable(keyspace) && (put->flags & PUT_REPAIR) == 0;
+    bool grows = !is_admitted && !is_committed && (put->flags & PUT_HANDOFF) == 0 &&
                  (object_value_bytes(&merged) > held_bytes(copy) || merge->adds_elements);
     if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
@@ -254,7 +256,6 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if (wants_answer && (put->flags & PUT_NAME_KEPT) != 0) {
         kept = kept_context(shard, put, copy, merge, incoming);
     }
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     bool informed = (put->flags & PUT_HINT) == 0 && replica_is_informed(shard, keyspace, put->partition);
     struct waiting_write *waiting = NULL;
     if (wants_answer) {

@@ -13,8 +13,9 @@
 #include "shared/kept_operation.h"
 #include "wire/group_message.h"
 #include "wire/old_reasons.h"
+#include "wire/two_phase_message.h"
 
-enum { RELAY_TRIES = 3, RELAY_GRACE_MS = 50, LINE_MOST = 8 };
+enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, LINE_MOST = 8 };
 
 struct relay {
     struct map_node node;
@@ -44,6 +45,7 @@ struct relay {
     uint64_t open;
     bool is_uncertain;  /* a try was lost, or ended in doubt: it may have landed */
     bool met_full_disk; /* of an owner, that turned it away */
+    bool is_resting;    /* until it looks for the partition's leader again */
 };
 
 static alarm_handler on_alarm;
@@ -191,9 +193,9 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct relay, node);
 }
 
-/* A read may be at several replicas at once, unless it blocks a client there. */
+/* A read may be at several replicas at once, unless it blocks a client there or only a leader can serve it. */
 static bool may_hedge(const struct relay *relay) {
-    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS);
+    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS) && !operation_is_linearizable(&relay->operation);
 }
 
 static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -310,6 +312,31 @@ static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     return true;
 }
 
+/* With a majority there will be a leader in a moment, although no replica has taken the operation. */
+static bool relay_expects_leader(const struct shard *shard, const struct relay *relay) {
+    const struct member_index *replicas = ring_preference(relay->ring, relay->partition);
+    const uint32_t count = ring_replica_count(relay->ring);
+    uint32_t reachable = 0;
+    if (!operation_is_linearizable(&relay->operation) || relay->met_full_disk || (relay->is_uncertain && operation_is_write(&relay->operation))) {
+        return false;
+    }
+    for (uint32_t place = 0; place < count; place++) {
+        reachable += peer_is_reachable(shard, replicas[place], relay->partition) ? 1 : 0;
+    }
+    return 2 * reachable > count && relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
+}
+
+/* Replicas are asked again, so the relay takes a new id, as in relay_takes_later_ring(). */
+static void relay_search_again(struct shard *shard, struct relay *relay) {
+    relay->is_resting = false;
+    relay->tried = 0;
+    relay->tries = 0;
+    relay->id = shard->next_request++;
+    map_remove(&shard->router->relays, &relay->node);
+    map_insert(&shard->router->relays, &relay->node, relay->id);
+    relay_try(shard, relay);
+}
+
 /* Sends the relay to the best owner not tried yet. Without one it waits for the tries that are open, or ends. */
 static void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
@@ -342,6 +369,9 @@ static void relay_try(struct shard *shard, struct relay *relay) {
     bool is_certain = relay->open == 0 && !relay->is_uncertain;
     if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    } else if (relay->open == 0 && relay_expects_leader(shard, relay)) {
+        relay->is_resting = true;
+        timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), LEADER_SEARCH_MS));
     } else if (relay_left_ms(shard, relay) > 0 && (is_certain || !operation_is_write(&operation)) &&
                relay_may_end_as_fallback(shard, relay)) {
         relay_end_here(shard, relay);
@@ -403,7 +433,7 @@ static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
     }
     relay_close(shard, relay, try);
     relay->is_uncertain = true;
-    if (operation_is_read(&operation)) {
+    if (operation_is_read(&operation) || operation.kind == OPERATION_ASK_LEADER) {
         relay_try(shard, relay);
     } else {
         relay_give_up(shard, relay);
@@ -542,7 +572,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
         relay_finish(shard, relay, result);
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
-    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay))) {
+    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay) || (operation_is_linearizable(&operation) && !is_write))) {
         relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
         if (relay_takes_later_ring(shard, relay)) {
             relay->tries = 1; /* whom it asked may be an owner no more */
@@ -629,7 +659,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
  * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
     struct operation operation = relay->operation;
-    bool is_hold = operation.kind == OPERATION_LOCK;
+    bool is_hold = operation.kind == OPERATION_LOCK || (operation.kind == OPERATION_COMMIT_STEP && operation.value.data[0] != TWO_PHASE_COMMIT);
     bool is_decided =
         operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
     return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
@@ -669,6 +699,10 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
     struct operation operation = relay->operation;
+    if (relay->is_resting) {
+        relay_search_again(shard, relay);
+        return;
+    }
     if (relay_is_being_done(shard, relay, &operation)) {
         timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
         return;

@@ -1,5 +1,6 @@
 #include "routing/router.h"
 
+#include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/handover.h"
 #include "coordinator/large_reads.h"
@@ -20,6 +21,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
             message.result.reason = REASON_NONE;
             message.result.absent_since = 0;
             message.result.unchanged_us = 0;
+            message.result.judged_at_ms = 0;
         }
         message_encode_result(output, &message);
         if (origin->source.lane == NULL) {
@@ -90,6 +92,10 @@ static void route_in_first_shard(struct shard *shard, const struct operation *op
 static void route_by_owner(struct shard *shard, const struct operation *operation, const struct origin *origin,
                            struct partition partition) {
     int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
+    if (operation_is_linearizable(operation) && place < 0) {
+        relay_to_replica(shard, operation, origin, partition, shard->ring); /* it may wait for a replica to be fit */
+        return;
+    }
     /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET.
      * So does the first replica during a membership change, which may send the next SET to another node. */
     const bool may_move = place > 0 || (place == 0 && ring_phase(shard->ring) != RING_REST);
@@ -121,6 +127,10 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
+void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition) {
+    relay_to_replica(shard, operation, origin, partition, shard->ring);
+}
+
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
     if (operation_place(operation) == PLACE_TARGET) {
@@ -129,7 +139,7 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition)) {
+    } else if (operation_is_linearizable(operation) || (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition))) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (load_fits_disk(shard, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
@@ -168,9 +178,19 @@ static bool has_come_too_far(const struct shard *shard, const struct operation *
            (operation_transaction(operation).in_steps && !shipping_is_on(shard));
 }
 
+static struct partition partition_of(const struct shard *shard, const struct operation *operation) {
+    return operation->kind == OPERATION_ASK_LEADER ? (struct partition){(uint16_t)(operation->ask_leader.partition % ring_partition_count(shard->ring))}
+        : ring_partition_of_key(shard->ring, operation->key);
+}
+
 /* `hopped`: the operation came over a link, and may not go over another. */
 static void route(struct shard *shard, const struct operation *operation, const struct origin *origin, bool hopped) {
-    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    struct operation classified;
+    if (shard->has_leaders || operation->kind == OPERATION_ASK_LEADER) {
+        classified = consistency_classify(shard, operation);
+        operation = &classified;
+    }
+    const struct partition partition = partition_of(shard, operation);
     const enum operation_place place = operation_place(operation);
     const struct transaction_options transaction = operation_transaction(operation);
     const uint32_t to_shard = place == PLACE_FIRST_SHARD ? 0

@@ -11,6 +11,7 @@
  * - Any other write is tried once. It is in doubt at once if the connection breaks. If the target is only silent, the
  *   reply waits for the deadline, so that the write cannot take effect after the client's next one. Meanwhile other
  *   writes of the key use another replica.
+ * - An operation on a linearizable key that no replica has taken is offered to all of them again, until one leads.
  * - A LOCK is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
 #ifndef GRAMME_CORE_ROUTING_ROUTER_H
 #define GRAMME_CORE_ROUTING_ROUTER_H
@@ -45,6 +46,8 @@ void router_route(struct shard *shard, const struct operation *operation, const 
 /* Routes an operation that has been admitted at the shard of its key. `hopped`: another node forwarded it. */
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped);
+/* For an operation on a linearizable key that this replica has taken, but cannot serve. */
+void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition);
 
 /* Sends the operation to that replica of the partition, and to no other. */
 void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -50,6 +50,8 @@ struct shard_calls {
     void (*partition_lost)(struct shard *shard, struct partition partition);
     /* Serves an operation that is not one request at a coordinator (core/dispatch.c). */
     void (*serve)(struct shard *shard, const struct operation *operation, const struct origin *origin);
+    /* Routes an operation again that this replica has not served, because it does not lead the partition. */
+    void (*route_again)(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
@@ -103,6 +105,7 @@ struct shard {
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
     bool has_trees;           /* like the option, but it follows what this shard stores */
+    bool has_leaders;         /* keyspace_table_has_leaders() */
     bool is_leaving;          /* see links/leaving.h */
     bool has_watchers;        /* client caches may depend on this replica */
     bool has_prefix_watchers; /* ... in BCAST mode */
@@ -181,6 +184,11 @@ struct shard {
     struct readiness *readiness;
     struct fence *fence;
     struct reaper *reaper;
+    struct acceptors *acceptors;
+    struct vote_copies *vote_copies;
+    struct leaders *leaders;
+    struct intents *intents;
+    struct participants *participants;
     struct router *router;
     struct coordinator *coordinator;
     struct waits *waits;

@@ -34,6 +34,15 @@ static inline struct partition storage_redo_of(struct partition partition) {
     return (struct partition){(uint16_t)(partition.value + 2 * PARTITION_COUNT_MOST)};
 }
 
+/* So is a partition's promise and intent list (consensus/acceptor.h). */
+static inline struct partition storage_votes_of(struct partition partition) {
+    return (struct partition){(uint16_t)(partition.value + 3 * PARTITION_COUNT_MOST)};
+}
+
+static inline bool storage_holds_votes(struct partition partition) {
+    return partition.value / PARTITION_COUNT_MOST == 3;
+}
+
 static inline bool storage_holds_nodes(struct partition partition) {
     return partition.value / PARTITION_COUNT_MOST == 1;
 }

@@ -468,6 +468,7 @@ static struct survey survey_of(const struct shard *shard, struct view message) {
         if (request == NULL || part.changes.size == 0) {
             continue;
         }
+        survey.has_all_locks = survey.has_all_locks && !request_is_linearizable(request);
         survey.changed_keys++;
         if (survey.oldest_ring == NULL || ring_version(request->ring) < ring_version(survey.oldest_ring)) {
             survey.oldest_ring = request->ring;

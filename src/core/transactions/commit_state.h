@@ -20,6 +20,16 @@ enum commit_stage {
     STAGE_MERGING,
 };
 
+enum commit_state {
+    COMMIT_UNDER_WAY,
+    COMMIT_DONE,
+    COMMIT_IN_DOUBT,
+    COMMIT_LOST_LOCKS, /* nothing was written, and the transaction may restart */
+    COMMIT_REFUSED,    /* nothing was written; see the transaction's `failure` */
+};
+
+enum two_phase_stage { TWO_PHASE_PLANNED, TWO_PHASE_PREPARING, TWO_PHASE_COMMITTING, TWO_PHASE_DONE };
+
 struct transaction_commit {
     enum commit_stage stage;
     struct redo *redo;      /* or NULL */
@@ -29,6 +39,11 @@ struct transaction_commit {
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
     bool is_too_large;                     /* one key's change does not fit into a message */
+    /* Only for linearizable keys (two_phase.h). `stage` is then UNRECORDED. */
+    enum two_phase_stage two_phase;
+    struct transaction_key *primary; /* the first key of that partition; NULL if nothing is written */
+    struct hybrid_time latest;
+    size_t written_bytes;
 };
 
 struct key_commit {
@@ -37,6 +52,8 @@ struct key_commit {
     struct redo_place entry;             /* in the redo record */
     uint64_t fingerprint;                /* of the result that the transaction has computed */
     const struct transaction_key *batch; /* the first key of the SETTLE that it was sent in */
+    struct wall_time judged_at;          /* linearizable: its leader counts what was due by then as expired */
+    struct wall_time relied_on;          /* linearizable: the latest expiry after that which the run has seen, or 0 */
 };
 
 #endif

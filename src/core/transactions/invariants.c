@@ -16,7 +16,7 @@ static const struct list_node *next_item(const struct list *list, const struct l
 
 static bool may_wait_for(const struct request *waiter, const struct request *ahead) {
     const bool holds_other_locks = waiter->operation.kind == OPERATION_LOCK && !waiter->operation.lock.may_wait;
-    return !holds_other_locks || ahead->operation.kind != OPERATION_LOCK ||
+    return !holds_other_locks || ahead->operation.kind != OPERATION_LOCK || ahead->state == REQUEST_AGREEING ||
            ahead->operation.lock.age > waiter->operation.lock.age;
 }
 
@@ -51,6 +51,9 @@ static const char *lock_problem(const struct shard *shard, const struct request 
 
 /* A second round reads or applies again. */
 static bool has_valid_round(const struct request *request) {
+    if (request->state == REQUEST_AGREEING) {
+        return request->write.round == 1;
+    }
     if (request_awaits_acknowledgements(request)) {
         return request->write.round == 1 || (request->write.round == 2 && request->state == REQUEST_COMMITTING);
     }
@@ -59,7 +62,7 @@ static bool has_valid_round(const struct request *request) {
 }
 
 static bool needs_lock(const struct request *request) {
-    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED;
+    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED && request->state != REQUEST_CONFIRMING;
 }
 
 static const char *request_problem(const struct shard *shard, const struct request *request, bool is_among_locked) {

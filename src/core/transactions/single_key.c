@@ -77,7 +77,7 @@ static enum execution_end run(struct shard *shard, struct request *request, cons
     struct execution *execution = &shard->runners->lone;
     const struct execution_job job = {.operation = &request->operation,
                                       .message = message,
-                                      .wall = shard_wall(shard),
+                                      .wall = request_wall(shard, request),
                                       .seed = rng_next(&shard->rng),
                                       .host = &functions,
                                       .self = host};

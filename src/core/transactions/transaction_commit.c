@@ -13,6 +13,7 @@
 #include "transactions/atomic_batch.h"
 #include "transactions/redo.h"
 #include "transactions/transfer.h"
+#include "transactions/two_phase.h"
 #include "wire/limit_errors.h"
 #include "transactions/lock_leases.h"
 
@@ -185,7 +186,12 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
     key->commit = (struct key_commit){
         .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
         .locked_at = held->stamp.time,
+        .judged_at = {result->judged_at_ms},
     };
+    struct transaction *transaction = key->transaction;
+    if (transaction->run == NULL && result->judged_at_ms > transaction->chance.wall.ms) {
+        transaction->chance.wall.ms = result->judged_at_ms;
+    }
 }
 
 enum commit_size { WRITES_NOTHING, WRITES_ONE_BATCH, WRITES_SEVERAL_BATCHES };
@@ -221,7 +227,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     bool may_need_record =
         size == WRITES_SEVERAL_BATCHES ||
         (size == WRITES_ONE_BATCH && (publishes || may_transfer(transaction) || transaction_converts(transaction)));
-    if (may_need_record) {
+    if (may_need_record && !transaction->is_linearizable) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
     }
 }
@@ -269,6 +275,10 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     struct hybrid_time last = {after->stamp.time.value - 1};
     clock_observe(&shard->clock, shard_wall(shard), last);
     flush_sum_carried(shard, last);
+    if (transaction->is_linearizable) {
+        note_obstacle(shard, key, before, &after->object);
+        return two_phase_prepare_key(shard, key, after, arena);
+    }
     return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after, arena);
 }
 
@@ -369,7 +379,7 @@ static bool may_have_lost_locks(const struct shard *shard, const struct transact
 /* This is the last moment at which the transaction can be refused. */
 static void check_before_deciding(struct shard *shard, struct transaction *transaction) {
     const struct transaction_commit *commit = &transaction->commit;
-    enum redo_obstacle obstacle = redo_obstacle(shard, commit->redo);
+    enum redo_obstacle obstacle = commit->redo != NULL ? redo_obstacle(shard, commit->redo) : REDO_NO_OBSTACLE;
     if (commit->is_too_large) {
         refuse_large_slot(shard, transaction);
     } else if (commit->obstacle == OBSTACLE_DISK || commit->obstacle == OBSTACLE_MEMORY) {
@@ -381,7 +391,7 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
         refuse(shard, transaction, OUTCOME_REFUSED,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
     } else if (commit->obstacle == OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
-               flush_was_under_way(shard, transaction->flush_words) || may_have_lost_locks(shard, transaction)) {
+               flush_was_under_way(shard, transaction->flush_words) || (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
         transaction->must_restart = true;
     } else if (transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / COMMIT_TIME_DIVISOR) {
         refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
@@ -485,6 +495,10 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     transaction->phase = PHASE_COMMITTING;
     shard->transactions->commits++;
     commit->stage = STAGE_UNRECORDED;
+    if (transaction->is_linearizable) {
+        check_before_deciding(shard, transaction);
+        return;
+    }
     if (keeps_record(shard, transaction)) {
         check_before_deciding(shard, transaction);
     } else {
@@ -512,9 +526,19 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     transaction->is_asking = false;
 }
 
+/* Messages are published only once the commit is certain, when its keys may be unlocked already. */
+static enum commit_state advance_linearizable(struct shard *shard, struct transaction *transaction) {
+    const enum commit_state state = two_phase_advance(shard, transaction);
+    if (state == COMMIT_DONE && transaction->published.size > 0) {
+        send_messages(shard, transaction);
+        return COMMIT_UNDER_WAY;
+    }
+    return state;
+}
+
 enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
     transaction->is_asking = true;
-    enum commit_state state =
+    enum commit_state state = transaction->is_linearizable ? advance_linearizable(shard, transaction) :
         is_decided(transaction) ? advance_recorded(shard, transaction) : advance_unrecorded(shard, transaction);
     transaction->is_asking = false;
     return state;
@@ -552,6 +576,10 @@ static void merge_batch_early(struct shard *shard, const struct transaction_key 
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
     const enum commit_stage stage = transaction->commit.stage;
+    if (transaction->is_linearizable) {
+        two_phase_answered(shard, transaction, result);
+        return;
+    }
     if (stage == STAGE_STORING || stage == STAGE_PAUSING || stage == STAGE_MERGING) {
         transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
         return;

@@ -11,6 +11,8 @@
  * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
  * That must be after it is decided, so one that writes and publishes always has a record.
  *
+ * Linearizable keys are committed by two_phase.h instead, even if nothing is written.
+ *
  * The transaction calls, in this order:
  *
  *     transaction_commit_reset()         whenever it begins to lock its keys
@@ -25,14 +27,6 @@
 
 #include "transactions/transaction_keys.h"
 #include "wire/group_message.h"
-
-enum commit_state {
-    COMMIT_UNDER_WAY,
-    COMMIT_DONE,
-    COMMIT_IN_DOUBT,
-    COMMIT_LOST_LOCKS, /* nothing was written, and the transaction may restart */
-    COMMIT_REFUSED,    /* nothing was written; see the transaction's `failure` */
-};
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
 void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,

@@ -46,6 +46,18 @@ static void link_in_partition(struct shard *shard, struct transaction_key *key) 
     key->first_in_partition->last_in_partition = key;
 }
 
+/* Ordinary keys must commit without a majority, and leaders ask only their own region for an outcome. */
+static void note_consistency(const struct shard *shard, struct transaction *transaction, struct view name) {
+    const bool is_linearizable = keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, name));
+    const struct transaction_key *first = CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
+    if (transaction->key_count == 0) {
+        transaction->is_linearizable = is_linearizable;
+    } else if (is_linearizable != transaction->is_linearizable ||
+               (is_linearizable && region_choose_for_lock(shard, name) != region_choose_for_lock(shard, blob_view(&first->name)))) {
+        transaction->is_mixed = true;
+    }
+}
+
 struct transaction_key *transaction_keys_add(struct shard *shard, struct transaction *transaction, struct list *keys,
                                              struct view name) {
     bool is_question = keys == &transaction->questions;
@@ -65,6 +77,9 @@ struct transaction_key *transaction_keys_add(struct shard *shard, struct transac
     list_push_back(keys, &key->link);
     if (!is_question) {
         link_in_partition(shard, key);
+        if (shard->has_leaders) {
+            note_consistency(shard, transaction, name);
+        }
         transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;
     }

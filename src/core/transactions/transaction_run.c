@@ -7,6 +7,7 @@
 #include "transactions/locked_nodes.h"
 #include "transactions/runners.h"
 #include "transactions/transaction_commit.h"
+#include "transactions/two_phase.h"
 
 enum { LOADS_PER_POLL = 16 };
 
@@ -98,7 +99,9 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                               shard_of_partition(shard, locked->partition) == shard->options.shard_index},
     };
     execution_add_key(execution, &used->key);
-    run->state = was_flushed(shard, name, &object) ? RUN_MET_FLUSH : run->state;
+    if (was_flushed(shard, name, &object) || (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object))) {
+        run->state = RUN_IS_OUTDATED;
+    }
     return used;
 }
 
@@ -257,7 +260,7 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         send_requests(shard, run);
         return RUN_SUSPENDED;
     }
-    if (run->state != RUN_MET_FLUSH && runner->error != NULL && buffer_size(&execution->refusal) == 0) {
+    if (run->state != RUN_IS_OUTDATED && runner->error != NULL && buffer_size(&execution->refusal) == 0) {
         buffer_append_view(&execution->refusal, view_of_string(runner->error));
         run->state = RUN_REFUSED;
     }

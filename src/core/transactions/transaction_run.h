@@ -14,7 +14,7 @@ enum run_state {
     RUN_SUSPENDED, /* it goes on when the transaction has locked all its keys, and awaits no answer */
     RUN_FINISHED,
     RUN_REFUSED,
-    RUN_MET_FLUSH, /* one of its keys was read before a flush */
+    RUN_IS_OUTDATED, /* one of its keys was read before a flush, or has expired since the time of its commands */
 };
 
 /* Returns false if no runner is free. */

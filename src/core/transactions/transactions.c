@@ -1,5 +1,6 @@
 #include "transactions/transactions.h"
 
+#include "base/mutant.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
@@ -27,6 +28,8 @@ enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3 };
 /* Locks that are requested at once. More would crowd out other clients' requests at the coordinators. */
 enum { LOCK_WINDOW = 256 };
 enum { KEYS_FREED_AT_ONCE = 1024 };
+
+#define MIXED_KEYS_ERROR "ERR linearizable keys cannot be used atomically with eventually consistent keys, or with keys of another home region; nothing was written. Put all the keys into linearizable keyspaces with one home"
 
 static alarm_handler take_turn;
 static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result);
@@ -217,6 +220,9 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .reason = transaction->failure == OUTCOME_REFUSED ? transaction->reason : REASON_NONE,
         .detail = blob_view(&detail),
     };
+    if (transaction->is_linearizable && reason_is_limit(result.reason)) {
+        result.reason = REASON_NONE; /* its sender must not run it in parts */
+    }
     if (transaction->failure == OUTCOME_BUSY && transaction->postponed_bytes > 0) {
         result = large_reads_postponement(shard, transaction->postponed_bytes + transaction->read_bytes);
     }
@@ -377,7 +383,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.logged_bytes == 0 && transaction->published.size == 0) {
+    if (execution->run.logged_bytes == 0 && transaction->published.size == 0 && (!transaction->is_linearizable || MUTANT(READS_NOT_CONFIRMED))) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);
@@ -405,7 +411,7 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
     if (state == RUN_REFUSED) {
         end_with_result(shard, transaction, execution_refusal(transaction_run_execution(transaction)));
-    } else if (state == RUN_MET_FLUSH || (awaits_backup && !transaction->leases.is_long)) {
+    } else if (state == RUN_IS_OUTDATED || (awaits_backup && !transaction->leases.is_long)) {
         rest_and_restart(shard, transaction);
     } else if (state == RUN_FINISHED && (awaits_backup || lock_leases_are_being_renewed(transaction) ||
                                          lock_leases_reserve_commit_time(shard, transaction))) {
@@ -418,7 +424,9 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
 /* Returns false if the transaction has run out of time or memory, or a request has failed. */
 static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
-    if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
+    if (transaction->is_mixed) {
+        end_refused(shard, transaction, REASON_MIXED_KEYS, VIEW(MIXED_KEYS_ERROR));
+    } else if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
         end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
     } else if (transaction->failure != OUTCOME_DONE) {
         begin_ending(shard, transaction);

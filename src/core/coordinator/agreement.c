@@ -1,0 +1,105 @@
+#include "coordinator/agreement.h"
+
+#include "consensus/expiry_time.h"
+#include "coordinator/intents.h"
+#include "coordinator/key_lock.h"
+#include "coordinator/lifecycle.h"
+#include "links/progress.h"
+#include "queues/waits.h"
+
+/* ---- terms ---- */
+
+static void on_term(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
+    struct request *request = CONTAINER_OF(waiter, struct request, agreement.waiter);
+    request->has_yielded = true;
+    if (end == ROUND_SUCCEEDED) {
+        request_queue_again(shard, request);
+    } else {
+        request_redirect(shard, request);
+    }
+}
+
+void agreement_await_term(struct shard *shard, struct request *request) {
+    request->agreement.waiter.on_end = on_term;
+    leader_await_term(shard, request->partition, &request->agreement.waiter);
+}
+
+/* Followers end with the leader of their batch, and a merge only stores what is committed. */
+static bool ends_with_term(const struct request *request, struct partition partition) {
+    return request->partition.value == partition.value && request_is_linearizable(request) && request->operation.kind != OPERATION_MERGE;
+}
+
+/* A request that ends may end others, so this collects their ids first. */
+void agreement_end_term(struct shard *shard, struct partition partition) {
+    const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
+    uint64_t *ids = NULL;
+    size_t count = 0;
+    intents_end_term(shard, partition);
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        for (const struct list_node *node = list_first(lists[i]); node != NULL; node = list_next(lists[i], node)) {
+            const struct request *request = CONTAINER_OF(node, struct request, active);
+            if (ends_with_term(request, partition)) {
+                ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
+                ids[count++] = request->id;
+            }
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct request *request = request_find(shard, ids[i]);
+        if (request != NULL && request->state == REQUEST_LOCKED) {
+            request_leave(shard, request);
+        } else if (request != NULL) {
+            request_redirect(shard, request);
+        }
+    }
+}
+
+/* ---- proposing ---- */
+
+void agreement_rely_on(struct shard *shard, const struct request *request, const struct object *object) {
+    if (request_is_linearizable(request)) {
+        struct leader *leader = leader_find(shard, request->partition);
+        /* A lock's transaction has a time of its own. */
+        const struct wall_time until = request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
+        expiry_time_rely_on(shard, leader, object, until);
+    }
+}
+
+void agreement_enter(struct request *request) {
+    request->state = REQUEST_AGREEING;
+    request->write.round = 1;
+    request->agreement.phase = AGREEMENT_PROPOSED;
+}
+
+void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest) {
+    struct leader *leader = leader_find(shard, request->partition);
+    struct buffer *intent = &shard->record;
+    if (!leader_serves(shard, request->partition)) {
+        request_redirect(shard, request);
+        return;
+    }
+    buffer_clear(intent);
+    intent_body_begin(intent, &(struct intent_body){.kind = INTENT_WRITE, .epoch = request->epoch});
+    intent_write_add(intent, &(struct intent_write){request->operation.key, delta});
+    const char *problem = intents_room_problem(leader, buffer_size(intent));
+    if (problem != NULL) {
+        request_refuse(shard, request, view_of_string(problem));
+        return;
+    }
+    agreement_enter(request);
+    request->agreement.judged_at = request_wall(shard, request);
+    request->agreement.bytes = buffer_size(intent);
+    (void)intent_propose(shard, leader, buffer_view(intent), &request->id, latest);
+}
+
+/* A large intent takes time to send, and a long task to merge. */
+void agreement_on_deadline(struct shard *shard, struct request *request) {
+    const uint64_t limit_ms = request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
+    if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns || progress_is_back(shard->progress, shard_now(shard))) {
+        shard->up.still_working(shard, &request->origin);
+        request_schedule_progress_check(shard, request);
+        return;
+    }
+    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    request_disown(shard, request);
+}

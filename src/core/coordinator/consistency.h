@@ -1,0 +1,17 @@
+/* Tells operations on linearizable keys from the others, and refuses those that their keyspace cannot serve. */
+#ifndef GRAMME_CORE_COORDINATOR_CONSISTENCY_H
+#define GRAMME_CORE_COORDINATOR_CONSISTENCY_H
+
+#include "wire/operation.h"
+
+struct shard;
+
+#define SWITCHING_ERROR "BUSY the key's keyspace is changing its consistency or its home region; nothing was done. Retry shortly, or repeat an interrupted GRAMME.KEYSPACE command"
+
+/* Returns the operation with OPERATION_LINEARIZABLE set or cleared, by this shard's table of keyspaces. A transaction
+ * on several keys gets no flag, because it may run anywhere and only its locks need a leader. */
+struct operation consistency_classify(const struct shard *shard, const struct operation *operation);
+/* Takes a classified operation on a key. The outcome is DONE if it may go on. */
+struct result consistency_refusal(const struct shard *shard, const struct operation *operation);
+
+#endif

@@ -1,0 +1,27 @@
+/* Commits a transaction on linearizable keys, in place of the batches and the redo record of transaction_commit.h. The
+ * transaction's own node stores nothing. It picks one written partition as the *primary*, and sends each leader
+ * (participant.h) the deltas of its keys.
+ *
+ *     PLANNED --> PREPARING --every other partition has voted--> COMMITTING --the primary's round succeeds--> DONE
+ *                     |                                              |
+ *                     +--> aborted <------- the primary refuses -----+--> in doubt, if it does not answer
+ *
+ * A transaction in one partition only commits. One that writes nothing only prepares, which confirms its reads.
+ *
+ * Invariant: COMMIT is sent at most once, and no participant is told to abort once it may have succeeded. Its outcome
+ * cannot be asked for later, because a missing record can also mean a commit that has finished. */
+#ifndef GRAMME_CORE_TRANSACTIONS_TWO_PHASE_H
+#define GRAMME_CORE_TRANSACTIONS_TWO_PHASE_H
+
+#include "transactions/transaction_keys.h"
+
+/* The run has begun to use the key's object. Returns false if the transaction's time is too early for it. */
+bool two_phase_use_key(struct shard *shard, struct transaction_key *key, const struct object *object);
+/* Replaces the key's `changes` with their delta. Returns false if a tree node is not in memory. */
+bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after, struct arena *arena);
+
+/* Does what comes next, when the transaction awaits no answer. COMMIT_DONE leaves its messages to be published. */
+enum commit_state two_phase_advance(struct shard *shard, struct transaction *transaction);
+void two_phase_answered(struct shard *shard, struct transaction *transaction, const struct result *result);
+
+#endif
