@@ -2,9 +2,9 @@
 
 enum { WAIT_MS = 400, DELAY_US_MAX = 6000 };
 
-static const enum trace_kind steps[] = {TRACE_REDO_SENT,    TRACE_REDO_STORED,   TRACE_REDO_DECIDED,
-                                        TRACE_REDO_DECIDED, TRACE_STAMPED,       TRACE_STAMPED,
-                                        TRACE_REDO_DROPPED, TRACE_REDO_REPLAYED, TRACE_REDO_MERGE};
+static const enum trace_kind redo_steps[] = {TRACE_REDO_SENT,    TRACE_REDO_STORED,   TRACE_REDO_DECIDED,
+                                             TRACE_REDO_DECIDED, TRACE_STAMPED,       TRACE_STAMPED,
+                                             TRACE_REDO_DROPPED, TRACE_REDO_REPLAYED, TRACE_REDO_MERGE};
 
 static struct world *world_of(const struct ambush *ambush) {
     return ambush->nemesis->world;
@@ -99,16 +99,22 @@ static void advance(struct world *world, struct world_event *event) {
     }
     /* Some steps are rare, so it waits for each only for a while. */
     ambush->state = AMBUSH_WAITING;
-    ambush->step = steps[rng_below(&ambush->rng, sizeof(steps) / sizeof(steps[0]))];
+    ambush->step = ambush->steps[rng_below(&ambush->rng, ambush->step_count)];
     world_schedule(world, event, WAIT_MS * NS_PER_MS);
 }
 
 void ambush_start(struct ambush *ambush, struct nemesis *nemesis, const struct history *history, uint64_t seed) {
     *ambush = (struct ambush){
         .nemesis = nemesis, .history = history, .state = AMBUSH_RESTING, .next.happen = advance, .heal.happen = heal};
+    ambush_aim(ambush, redo_steps, sizeof(redo_steps) / sizeof(redo_steps[0]));
     rng_init(&ambush->rng, hash64(VIEW("ambush"), seed));
     ambush->rest_ms_max = rng_between(&ambush->rng, 500, 4000);
     world_schedule(nemesis->world, &ambush->next, 0);
+}
+
+void ambush_aim(struct ambush *ambush, const enum trace_kind *steps, size_t step_count) {
+    ambush->steps = steps;
+    ambush->step_count = step_count;
 }
 
 void ambush_stop(struct ambush *ambush) {
@@ -121,7 +127,8 @@ void ambush_stop(struct ambush *ambush) {
 
 void ambush_watch(struct ambush *ambush, struct node *node, const struct trace_record *record) {
     if (ambush->state != AMBUSH_WAITING || record->kind != ambush->step ||
-        (record->key.size > 0 && history_find_key(ambush->history, record->key)->part == PART_NONE)) {
+        (record->key.size > 0 && ambush->history != NULL &&
+         history_find_key(ambush->history, record->key)->part == PART_NONE)) {
         return;
     }
     ambush->state = AMBUSH_STRIKING;

@@ -12,7 +12,9 @@ enum ambush_state { AMBUSH_OFF, AMBUSH_RESTING, AMBUSH_WAITING, AMBUSH_STRIKING 
 
 struct ambush {
     struct nemesis *nemesis;
-    const struct history *history;
+    const struct history *history; /* NULL: it waits for steps on any key */
+    const enum trace_kind *steps;
+    size_t step_count;
     struct rng rng;
     enum ambush_state state;
     enum trace_kind step; /* that it waits for */
@@ -23,6 +25,8 @@ struct ambush {
 };
 
 void ambush_start(struct ambush *ambush, struct nemesis *nemesis, const struct history *history, uint64_t seed);
+/* Waits for these steps instead of those of redo records. A step that is listed twice is drawn twice as often. */
+void ambush_aim(struct ambush *ambush, const enum trace_kind *steps, size_t step_count);
 /* These two also accept an ambush of all zeros. */
 void ambush_stop(struct ambush *ambush);
 void ambush_watch(struct ambush *ambush, struct node *node, const struct trace_record *record);

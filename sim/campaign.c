@@ -60,6 +60,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->checks_events ? " --events" : "");
+    printf("%s", options->is_linearizable ? " --linearizable" : "");
     name_list_print(&serial_workload_names, options->serial_workloads);
     name_list_print(&scenario_names, options->scenarios);
 }

@@ -76,6 +76,8 @@ void cluster_init(struct cluster *cluster, struct world *world, struct cluster_o
     cluster->world = world;
     cluster->options = options;
     cluster->rng = rng;
+    cluster->replicas_min = 2; /* with quorums of two, a read sees the last write at both N=2 and N=3 */
+    cluster->replicas_max = 3;
     cluster->keyspaces = *keyspaces;
     cluster->node_count = options.node_count + options.spare_count;
     cluster->protocol_rng = rng_split(&rng);

@@ -147,6 +147,8 @@ struct cluster {
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool delays_trees;       /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
+    uint32_t replicas_min;   /* the operator switches N between these two, and keeps this many members */
+    uint32_t replicas_max;
     struct disk_faults disk;
     struct pool handle_pool;
     struct pool operation_pool;

@@ -67,6 +67,8 @@ static const char *const usage_text =
     "  --serial A,B     no faults; the history must be that of one Redis server. Clients send writes, and any of: "
     "reads,\n"
     "                   multi-key, transactions, watch, scripts, blocking, pubsub, pipelines, or all\n"
+    "  --linearizable   a linearizable keyspace, whose history must be strictly serializable under all faults but\n"
+    "                   forget and restore. With --serial, that checker uses such a keyspace instead\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -154,6 +156,7 @@ enum option_code {
     OPTION_FUNCTIONS,
     OPTION_COMBINED,
     OPTION_SERIAL,
+    OPTION_LINEARIZABLE,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -218,6 +221,7 @@ static const struct option long_options[] = {
     {"functions", no_argument, NULL, OPTION_FUNCTIONS},
     {"combined", no_argument, NULL, OPTION_COMBINED},
     {"serial", required_argument, NULL, OPTION_SERIAL},
+    {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -278,9 +282,13 @@ static const char *take_number_option(struct command *command, int option, uint6
 /* Returns false if the option is about something else. */
 static bool take_feature_option(struct run_options *run, int option) {
     bool *const switches[OPTION_HELP + 1] = {
-        [OPTION_CACHE] = &run->is_cache,          [OPTION_CLIENT_CACHES] = &run->has_client_caches,
-        [OPTION_EVENTS] = &run->checks_events,    [OPTION_FIELD_TTLS] = &run->has_field_ttls,
-        [OPTION_FUNCTIONS] = &run->has_functions, [OPTION_COMBINED] = &run->is_combined,
+        [OPTION_CACHE] = &run->is_cache,
+        [OPTION_CLIENT_CACHES] = &run->has_client_caches,
+        [OPTION_EVENTS] = &run->checks_events,
+        [OPTION_FIELD_TTLS] = &run->has_field_ttls,
+        [OPTION_FUNCTIONS] = &run->has_functions,
+        [OPTION_COMBINED] = &run->is_combined,
+        [OPTION_LINEARIZABLE] = &run->is_linearizable,
     };
     if (switches[option] != NULL) {
         *switches[option] = true;
@@ -479,6 +487,9 @@ int main(int count, char **arguments) {
                                        run->checks_events || run->faults != 0)) {
         return usage_error("--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events",
                            NULL);
+    }
+    if (run->is_linearizable && (run->has_upgrade || run->reads_one)) {
+        return usage_error("--linearizable cannot be used with --upgrade or --read-one", NULL);
     }
     if (command.helps) {
         printf("%s%s", usage_text, running_text);

@@ -45,6 +45,7 @@ struct run_options {
     bool checks_events;
     bool has_functions;
     uint32_t serial_workloads; /* sim/serial/requests.h; 0: the serial order is not checked */
+    bool is_linearizable;      /* the keyspace of --serial, or else the feature of that name */
     bool has_outage;           /* sim/outage.h */
     bool reconfigures;         /* sim/cluster.h */
     bool has_regions;          /* sim/regions/region_run.h */
@@ -69,9 +70,13 @@ struct run_options {
     const char *scenario_path; /* a file to play in place of a seed (sim/play/play.h) */
 };
 
-static inline bool run_has_features(const struct run_options *options) {
+static inline bool run_has_eventual_features(const struct run_options *options) {
     return options->has_field_ttls || options->is_cache || options->has_client_caches || options->checks_events ||
-           options->has_functions || options->serial_workloads != 0;
+           options->has_functions;
+}
+
+static inline bool run_has_features(const struct run_options *options) {
+    return run_has_eventual_features(options) || options->serial_workloads != 0 || options->is_linearizable;
 }
 
 struct run_result {

@@ -13,7 +13,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { TICK_MS = 150, LINE_BYTES = 2048, MEMBERS_LEAST = 2, ACTS_PER_MILLION = 60000, EVENTS_MOST = 3 };
+enum { TICK_MS = 150, LINE_BYTES = 2048, ACTS_PER_MILLION = 60000, EVENTS_MOST = 3 };
 
 /* ---- the session ---- */
 
@@ -91,12 +91,11 @@ static void add_join(struct draft *draft, struct node *node, uint32_t weight) {
         node->addresses.peer);
 }
 
-/* Two or three: with quorums of two both let a read see the last write. */
-static void add_replicas(struct draft *draft, bool are_few) {
+static void add_replicas(struct draft *draft, uint32_t count) {
     if (!draft->has_replicas) {
         draft->has_replicas = true;
         add(draft, " %s%s %u", ring_has_regions(draft->ring) ? "REGION " : "REPLICAS",
-            ring_region_name(draft->ring, ring_home(draft->ring)), are_few ? 3u : 2u);
+            ring_region_name(draft->ring, ring_home(draft->ring)), count);
     }
 }
 
@@ -112,9 +111,9 @@ static void add_event(struct steward *steward, struct draft *draft) {
         add_join(draft, newcomer, weight);
         return;
     }
-    bool are_few = ring_configured_replica_count(draft->ring) == 2;
+    bool are_few = ring_configured_replica_count(draft->ring) == steward->cluster->replicas_min;
     if (choice >= (are_few ? 65 : 86) && cluster_copies_min(steward->cluster) > 1) {
-        add_replicas(draft, are_few);
+        add_replicas(draft, are_few ? steward->cluster->replicas_max : steward->cluster->replicas_min);
         return;
     }
     if (draft->is_used[member->index]) {
@@ -127,7 +126,7 @@ static void add_event(struct steward *steward, struct draft *draft) {
     } else if (choice < 60 && newcomer != NULL) {
         add(draft, " REPLACE %s", id);
         add_join(draft, newcomer, weight);
-    } else if (choice < 85 && draft->members > MEMBERS_LEAST) {
+    } else if (choice < 85 && draft->members > steward->cluster->replicas_min) {
         draft->members--;
         add(draft, " LEAVE %s", id);
     } else {

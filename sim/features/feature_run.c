@@ -173,6 +173,24 @@ static void add_feature(struct feature_run *run, bool is_wanted, const struct fe
     }
 }
 
+/* A majority must be left when one node loses its disk, so the home region has at least three replicas. The keyspaces
+ * of other features have quorums of two, which are too small for five. */
+static bool may_have_five_replicas(const struct run_options *options) {
+    return !options->has_regions && !run_has_eventual_features(options) &&
+           (options->node_count == 0 || options->node_count >= 5);
+}
+
+static void plan_majorities(struct feature_run *run) {
+    struct region_layout *layout = &run->regions.layout;
+    run->plan.reads_one = false;
+    run->regions.faults &= ~REGION_FAULT_BIT(WIPE);
+    if (!run->options->has_one_replica) {
+        run->plan.replica_count = may_have_five_replicas(run->options) && rng_below(&run->rng, 4) == 0 ? 5 : 3;
+        layout->replicas[0] = 3;
+        layout->nodes[0] = layout->nodes[0] < 3 ? 3 : layout->nodes[0];
+    }
+}
+
 /* Events must survive the crash of a node in the first region, which takes three replicas and quorums of two. */
 static void draw_plan(struct feature_run *run) {
     const struct run_options *options = run->options;
@@ -180,6 +198,9 @@ static void draw_plan(struct feature_run *run) {
     run->plan = plan_draw(options);
     run->plan.has_strict_quorums = true;
     run->regions = region_plan_draw(options, &run->plan);
+    if (options->is_linearizable) {
+        plan_majorities(run);
+    }
     if (options->checks_events) {
         run->plan.reads_one = false;
         run->plan.replica_count = layout->replicas[0] = 3;
@@ -202,7 +223,9 @@ static struct cluster_options draw_cluster(struct feature_run *run) {
                                       .deadline_ms = 350,
                                       .scan_records = 4,
                                       .max_requests = 4096};
-    cluster.node_count = options->node_count != 0 ? options->node_count : (uint32_t)rng_between(rng, 3, 5);
+    const uint32_t nodes_min = plan->replica_count > 3 ? plan->replica_count : 3;
+    cluster.node_count =
+        options->node_count != 0 ? options->node_count : (uint32_t)rng_between(rng, nodes_min, nodes_min + 2);
     cluster.shard_count = options->shard_count != 0 ? options->shard_count : (uint32_t)rng_between(rng, 1, 2);
     cluster.buffer_bytes = rng_chance(rng, HALF) ? 0 : 4096;
     cluster.exchange_period_ms = (uint32_t)rng_between(rng, 1000, 12000);
@@ -228,11 +251,16 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->has_functions, &functions_feature);
     add_feature(run, options->has_field_ttls, &field_ttls_feature);
     add_feature(run, options->serial_workloads != 0, &serial_order_feature);
+    add_feature(run, options->is_linearizable && options->serial_workloads == 0, &linearizable_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);
     cluster_init(&run->cluster, &run->world, run->cluster_options, &run->keyspaces, rng_split(&run->rng));
     run->cluster.mixes_protocols = false;
     run->cluster.reconfigures = options->reconfigures;
+    if (options->is_linearizable) {
+        run->cluster.replicas_min = 3;
+        run->cluster.replicas_max = may_have_five_replicas(options) ? 5 : 3;
+    }
     run->cluster.watch = watch;
     run->cluster.watch_record = watch_record;
     run->cluster.watcher = run;

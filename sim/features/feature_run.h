@@ -38,6 +38,7 @@ extern const struct feature client_caches_feature;
 extern const struct feature events_feature;
 extern const struct feature field_ttls_feature;
 extern const struct feature functions_feature;
+extern const struct feature linearizable_feature;
 extern const struct feature serial_order_feature;
 
 struct feature_run {

@@ -5,7 +5,6 @@
  * every key. The round's history must then have a serial order (sim/serial/search.h). */
 #include "sim/features/feature_run.h"
 #include "sim/serial/requests.h"
-#include "wire/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -186,13 +185,8 @@ static uint32_t place_messages(struct serial_run *serial) {
 
 /* Appends the call's commands and replies, and a terminating zero. */
 static const char *describe_call(const struct serial_run *serial, uint32_t index, uint32_t at, struct buffer *text) {
-    const struct serial_call *call = &serial->history.calls[index][at];
-    request_write(&serial->source, &serial->connections[index].requests[at], call, ' ', text);
-    buffer_append_view(text, call->kind == CALL_FAILED_EXEC ? VIEW("-> nil") : VIEW("->"));
-    for (uint32_t i = 0; call->kind != CALL_FAILED_EXEC && i < call->step_count; i++) {
-        buffer_append_byte(text, ' ');
-        text_append_number(text, (uint64_t)call->steps[i].reply);
-    }
+    request_describe(&serial->source, &serial->connections[index].requests[at], &serial->history.calls[index][at],
+                     text);
     buffer_append_byte(text, 0);
     return (const char *)buffer_view(text).data;
 }
@@ -427,6 +421,9 @@ static void configure(struct feature_run *run, void *state) {
     struct keyspace *keyspace = feature_run_add_keyspace(run, VIEW(SERIAL_PREFIX));
     if (rng_chance(&run->rng, HALF) && !run->options->has_strict_quorums) {
         keyspace->primary_read_quorum = keyspace->primary_write_quorum = 0;
+    }
+    if (run->options->is_linearizable) {
+        keyspace_make_linearizable(keyspace);
     }
     if (run->options->shard_count == 0) {
         run->cluster_options.shard_count = (uint32_t)rng_between(&run->rng, 1, SIM_SHARDS_MOST);

@@ -137,6 +137,12 @@ static void create_cluster(struct player *player, struct view *line) {
         return;
     }
     keyspace_table_init(&keyspaces);
+    if (take_option(player, line, "linearizable", 0) != 0) {
+        keyspace_make_linearizable(&keyspaces.keyspaces[0]);
+        if (options.regions.founders > 0) {
+            memcpy(keyspaces.keyspaces[0].regions.home, sim_region_name(0).data, sim_region_name(0).size);
+        }
+    }
     rng_init(&rng, take_option(player, line, "seed", 1));
     cluster_init(cluster, &player->world, options, &keyspaces, rng_split(&rng));
     cluster->mixes_protocols = false;

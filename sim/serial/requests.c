@@ -7,7 +7,7 @@ enum { VALUE_SPACING = 1000 }; /* so that increments do not reach the next value
 
 enum key_type { KEY_STRING, KEY_HASH, KEY_SET, KEY_SORTED_SET, KEY_LIST, KEY_TYPES };
 
-/* In a template, K stands for the key, N for the next list, F for the field and V for the value. */
+/* In a template, K stands for the key, N for the next list, F for the field, V for the value and T for the TTL. */
 static const struct command {
     enum key_type type;
     enum step_kind kind;
@@ -41,6 +41,20 @@ static const struct command {
     {KEY_LIST, STEP_PUSH, "RPUSH K V"}, /* twice, so that the lists are not always empty */
     {KEY_LIST, STEP_POP, "LPOP K"},
     {KEY_LIST, STEP_MOVE, "LMOVE K N LEFT RIGHT"},
+};
+
+static const struct command ttl_commands[] = {
+    {KEY_STRING, STEP_SET_WITH_TTL, "SET K V PX T"},
+    {KEY_STRING, STEP_LOCK, "SET K V NX PX T"},
+    {KEY_STRING, STEP_EXPIRE, "PEXPIRE K T"},
+    {KEY_STRING, STEP_PERSIST, "PERSIST K"},
+    {KEY_HASH, STEP_EXPIRE, "PEXPIRE K T"},
+    {KEY_HASH, STEP_PERSIST, "PERSIST K"},
+    {KEY_HASH, STEP_EXPIRE_FIELD, "HPEXPIRE K T FIELDS 1 F"},
+    {KEY_HASH, STEP_PERSIST_FIELD, "HPERSIST K FIELDS 1 F"},
+    {KEY_SET, STEP_EXPIRE, "PEXPIRE K T"},
+    {KEY_SORTED_SET, STEP_EXPIRE, "PEXPIRE K T"},
+    {KEY_LIST, STEP_EXPIRE_LIST, "PEXPIRE K T"},
 };
 
 _Static_assert(STRING_ROWS + KEY_SORTED_SET == MODEL_ROWS, "each type of collection has one row, after the strings");
@@ -87,15 +101,21 @@ static enum serial_workload workload_of(const struct command *command) {
     if (command->kind == STEP_MOVE) {
         return SERIAL_MULTI_KEY;
     }
-    const bool is_read = command->kind == STEP_GET || command->kind == STEP_COUNT || command->kind == STEP_LENGTH;
-    return is_read ? SERIAL_READS : SERIAL_WRITES;
+    return step_is_read(&(struct step){.kind = command->kind}) ? SERIAL_READS : SERIAL_WRITES;
+}
+
+static const struct command *draw_command(struct request_source *source) {
+    if (source->has_ttls && rng_below(source->rng, 5) == 0) {
+        return &ttl_commands[rng_below(source->rng, sizeof(ttl_commands) / sizeof(ttl_commands[0]))];
+    }
+    return &commands[rng_below(source->rng, sizeof(commands) / sizeof(commands[0]))];
 }
 
 static void add_command(struct request_source *source, uint32_t workloads, struct serial_request *request,
                         struct serial_call *call) {
     const struct command *command;
     do {
-        command = &commands[rng_below(source->rng, sizeof(commands) / sizeof(commands[0]))];
+        command = draw_command(source);
     } while ((source->types >> command->type & 1) == 0 || (workloads >> workload_of(command) & 1) == 0 ||
              (command->kind == STEP_PUSH && source->pushes == MODEL_ITEMS));
     struct step step = {.kind = command->kind, .value = command->type == KEY_SET ? 1 : new_value(source)};
@@ -104,6 +124,9 @@ static void add_command(struct request_source *source, uint32_t workloads, struc
     } else {
         step.key = STRING_ROWS + command->type - KEY_HASH;
         step.field = (uint32_t)rng_below(source->rng, MODEL_FIELDS);
+    }
+    if (source->has_ttls) {
+        step.ttl_ms = (uint32_t)rng_between(source->rng, 10, rng_chance(source->rng, HALF) ? 200 : 3000);
     }
     source->pushes += command->kind == STEP_PUSH ? 1 : 0;
     add_step(request, call, command->template, step);
@@ -207,17 +230,19 @@ bool request_final_read(uint32_t index, struct serial_request *ret_request, stru
     return ret_call->step_count > 0;
 }
 
-/* ---- writing ---- */
-
-static bool is_on_list(const struct step *step) {
-    return step->kind == STEP_LENGTH || step->kind == STEP_PUSH || step->kind == STEP_POP || step->kind == STEP_MOVE;
+void request_pop(uint32_t list, struct serial_request *ret_request, struct serial_call *ret_call) {
+    *ret_request = (struct serial_request){.form = FORM_COMMAND, .replies_left = 1};
+    *ret_call = (struct serial_call){.kind = CALL_ATOMIC};
+    add_step(ret_request, ret_call, "LPOP K", (struct step){.kind = STEP_POP, .key = list});
 }
+
+/* ---- writing ---- */
 
 static void write_key(const struct request_source *source, const struct step *step, uint32_t key, struct buffer *text) {
     buffer_append_view(text, source->has_one_slot ? VIEW(SERIAL_PREFIX "{") : VIEW(SERIAL_PREFIX));
     text_append_number(text, source->round);
     buffer_append_view(text, source->has_one_slot ? VIEW("}:") : VIEW(":"));
-    buffer_append_view(text, is_on_list(step) ? VIEW("list") : VIEW("key"));
+    buffer_append_view(text, step_is_on_list(step) ? VIEW("list") : VIEW("key"));
     text_append_number(text, key);
 }
 
@@ -234,6 +259,8 @@ static void write_words(const struct request_source *source, const char *templat
             buffer_append_byte(text, (uint8_t)('a' + step->field));
         } else if (view_equal(word, VIEW("V"))) {
             text_append_number(text, (uint64_t)step->value);
+        } else if (view_equal(word, VIEW("T"))) {
+            text_append_number(text, step->ttl_ms);
         } else {
             buffer_append_view(text, word);
         }
@@ -270,14 +297,50 @@ void request_write(const struct request_source *source, const struct serial_requ
     buffer_append_byte(text, (uint8_t)separator);
 }
 
+void request_describe(const struct request_source *source, const struct serial_request *request,
+                      const struct serial_call *call, struct buffer *text) {
+    if (request->form == FORM_SCRIPT) {
+        buffer_append_view(text, VIEW("script: "));
+        for (uint32_t i = 0; i < call->step_count; i++) {
+            write_words(source, request->templates[i], &call->steps[i], text);
+            buffer_append_view(text, VIEW("; "));
+        }
+    } else {
+        request_write(source, request, call, ' ', text);
+    }
+    buffer_append_view(text, call->kind == CALL_FAILED_EXEC ? VIEW("-> nil") : VIEW("->"));
+    const bool has_replies = call->outcome == OUTCOME_ANSWERED && call->kind != CALL_FAILED_EXEC;
+    for (uint32_t i = 0; has_replies && i < call->step_count; i++) {
+        buffer_append_byte(text, ' ');
+        text_append_number(text, (uint64_t)call->steps[i].reply);
+    }
+}
+
 /* ---- replies ---- */
+
+/* HPEXPIRE and HPERSIST reply with 1 for each field that they change, -1 if it has no TTL and -2 if it is missing. */
+static bool take_field_result(struct step *step, const struct resp_reply *reply) {
+    int64_t number = 0;
+    if (reply->kind != RESP_REPLY_ARRAY || reply->count != 1 || !view_to_int64(reply->items[0].text, &number)) {
+        return false;
+    }
+    step->reply = number == 1;
+    return number == 1 || number == -2 || (number == -1 && step->kind == STEP_PERSIST_FIELD);
+}
 
 static bool take_number(struct step *step, const struct resp_reply *reply) {
     int64_t number = 0;
     const bool is_ok = reply->kind == RESP_REPLY_SIMPLE && view_equal(reply->text, VIEW("OK"));
-    if (step->kind == STEP_SET || step->kind == STEP_WATCH) {
+    if (step->kind == STEP_SET || step->kind == STEP_SET_WITH_TTL || step->kind == STEP_WATCH) {
         step->reply = 0;
         return is_ok;
+    }
+    if (step->kind == STEP_LOCK) {
+        step->reply = is_ok;
+        return is_ok || reply->kind == RESP_REPLY_NULL;
+    }
+    if (step->kind == STEP_EXPIRE_FIELD || step->kind == STEP_PERSIST_FIELD) {
+        return take_field_result(step, reply);
     }
     const bool has_text = reply->kind == RESP_REPLY_INTEGER || reply->kind == RESP_REPLY_BULK;
     if (reply->kind != RESP_REPLY_NULL && !(has_text && view_to_int64(reply->text, &number))) {

@@ -44,6 +44,7 @@ struct request_source {
     uint32_t round;
     uint32_t types; /* a bit for each type of key that the round uses */
     bool has_one_slot;
+    bool has_ttls;
     int32_t values;
     uint32_t pushes;
 };
@@ -54,10 +55,14 @@ void request_draw(struct request_source *source, struct serial_request *ret_requ
 bool request_repeats_write(const struct serial_request *request, const struct serial_request *previous);
 /* These reads show a round's final state. Returns false if `index` is beyond the last of them. */
 bool request_final_read(uint32_t index, struct serial_request *ret_request, struct serial_call *ret_call);
+void request_pop(uint32_t list, struct serial_request *ret_request, struct serial_call *ret_call);
 
 /* Appends inline commands, each of which ends with the separator. */
 void request_write(const struct request_source *source, const struct serial_request *request,
                    const struct serial_call *call, char separator, struct buffer *text);
+/* Appends the call's commands on one line, and its replies if it was answered. */
+void request_describe(const struct request_source *source, const struct serial_request *request,
+                      const struct serial_call *call, struct buffer *text);
 /* Returns false if Redis could not have sent a reply of that shape. */
 bool request_take_reply(struct serial_request *request, struct serial_call *call, const struct resp_reply *reply);
 

@@ -8,6 +8,9 @@
  * A blocking pop that finds no item joins a queue. After each call, the queue's clients take the available items in
  * turn. A client may leave the queue without an item once its timeout has passed.
  *
+ * Two kinds of event are optional. A call in doubt takes effect once, at any time after it was sent, or never. A key or
+ * field that has a TTL may expire between any two calls. A history with such events has no CALL_BLOCKING_POP.
+ *
  * The search is that of Wing and Gong (1993), and skips the states that it has seen, as Lowe (2017) proposed. */
 #ifndef GRAMME_SIM_SERIAL_SEARCH_H
 #define GRAMME_SIM_SERIAL_SEARCH_H
@@ -16,7 +19,7 @@
 
 #include <stddef.h>
 
-enum { CALL_STEPS_MAX = 3, CONNECTION_CALLS_MAX = 48 };
+enum { CALL_STEPS_MAX = 3, CONNECTION_CALLS_MAX = 160, HISTORY_DOUBTS_MAX = 24 };
 
 enum call_kind {
     CALL_ATOMIC,       /* a command or a script */
@@ -25,8 +28,16 @@ enum call_kind {
     CALL_BLOCKING_POP, /* its only step is a STEP_POP, whose reply is 0 after a timeout */
 };
 
+enum call_outcome {
+    OUTCOME_ANSWERED,
+    OUTCOME_NO_EFFECT, /* its replies are ignored */
+    OUTCOME_IN_DOUBT,  /* likewise; later calls of its connection may overtake it */
+};
+
 struct serial_call {
     enum call_kind kind;
+    enum call_outcome outcome;
+    bool has_no_watches; /* its connection has none when it is sent, perhaps because it is a new one */
     uint32_t step_count;
     struct step steps[CALL_STEPS_MAX];
     uint64_t sent_ns;
@@ -37,6 +48,7 @@ struct serial_call {
 };
 
 struct serial_history {
+    bool may_fail_any_exec; /* even if no watched key has changed */
     uint32_t call_counts[MODEL_CONNECTIONS];
     struct serial_call calls[MODEL_CONNECTIONS][CONNECTION_CALLS_MAX];
 };

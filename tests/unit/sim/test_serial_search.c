@@ -180,6 +180,149 @@ static void the_result_names_the_call_that_fits_nowhere(void **state) {
     forget_calls();
 }
 
+/* ---- calls in doubt ---- */
+
+static struct serial_call *doubt(uint32_t connection, uint64_t sent, struct step step) {
+    struct serial_call *call = add(connection, sent, sent, step);
+    call->outcome = OUTCOME_IN_DOUBT;
+    return call;
+}
+
+static void a_write_in_doubt_takes_effect_late_or_never(void **state) {
+    (void)state;
+    for (int32_t seen = 0; seen <= 8; seen++) {
+        doubt(A, 1, set(X, 7));
+        add(A, 2, 3, set(X, 8));
+        add(B, 90, 91, get(X, seen));
+        assert_int_equal(has_order(), seen >= 7);
+    }
+}
+
+static void a_write_in_doubt_does_not_take_effect_before_it_is_sent(void **state) {
+    (void)state;
+    for (uint64_t sent = 2; sent <= 3; sent++) {
+        add(B, 1, 2, get(X, 7));
+        doubt(A, sent, set(X, 7));
+        assert_int_equal(has_order(), sent == 2);
+    }
+}
+
+static void a_write_in_doubt_takes_effect_at_most_once(void **state) {
+    (void)state;
+    for (int32_t seen = 7; seen <= 8; seen++) {
+        doubt(A, 1, set(X, 7));
+        add(B, 2, 3, get(X, 7));
+        add(B, 4, 5, set(X, 8));
+        add(B, 6, 7, get(X, seen));
+        assert_int_equal(has_order(), seen == 8);
+    }
+}
+
+static void a_transaction_in_doubt_is_atomic(void **state) {
+    (void)state;
+    for (int32_t seen = 0; seen <= 7; seen += 7) {
+        add_step(doubt(A, 1, set(X, 7)), set(Y, 7));
+        add(B, 2, 3, get(X, 7));
+        add(B, 4, 5, get(Y, seen));
+        assert_int_equal(has_order(), seen == 7);
+    }
+}
+
+static void a_refused_write_has_no_effect(void **state) {
+    (void)state;
+    for (int32_t seen = 0; seen <= 7; seen += 7) {
+        add(A, 1, 1, set(X, 7))->outcome = OUTCOME_NO_EFFECT;
+        add(B, 2, 3, get(X, seen));
+        assert_int_equal(has_order(), seen == 0);
+    }
+}
+
+static void an_exec_in_doubt_keeps_its_watches(void **state) {
+    (void)state;
+    for (uint32_t changed = X; changed <= Y; changed++) {
+        add(A, 1, 2, (struct step){.kind = STEP_WATCH, .key = X});
+        doubt(A, 3, push(1, 0))->kind = CALL_EXEC;
+        add(A, 4, 5, set(changed, 7))->has_no_watches = true;
+        add(B, 6, 7, pop(0));
+        add(B, 8, 9, pop(1));
+        assert_int_equal(has_order(), changed == Y);
+    }
+}
+
+static void under_faults_exec_may_fail_but_not_miss_a_change(void **state) {
+    (void)state;
+    history.may_fail_any_exec = true;
+    for (uint32_t key = X; key <= Y; key++) {
+        for (enum call_kind kind = CALL_EXEC; kind <= CALL_FAILED_EXEC; kind++) {
+            add(A, 1, 2, (struct step){.kind = STEP_WATCH, .key = X});
+            add(B, 3, 4, set(key, 7));
+            add(A, 5, 6, set(X, 8))->kind = kind;
+            assert_int_equal(has_order(), key == Y || kind == CALL_FAILED_EXEC);
+        }
+    }
+    history.may_fail_any_exec = false;
+}
+
+/* ---- TTLs ---- */
+
+static void a_lock_has_a_second_winner_only_after_its_ttl(void **state) {
+    (void)state;
+    const enum step_kind kinds[] = {STEP_PUT_IF_ABSENT, STEP_LOCK};
+    for (size_t i = 0; i < 2; i++) {
+        add(A, 1, 2, (struct step){.kind = kinds[i], .value = 7, .reply = 1});
+        add(B, 3, 4, (struct step){.kind = kinds[i], .value = 8, .reply = 1});
+        assert_int_equal(has_order(), kinds[i] == STEP_LOCK);
+    }
+}
+
+static void an_expired_key_does_not_return(void **state) {
+    (void)state;
+    for (int32_t seen = 0; seen <= 7; seen += 7) {
+        add(A, 1, 2, (struct step){.kind = STEP_SET_WITH_TTL, .value = 7});
+        add(B, 3, 4, get(X, 0));
+        add(C, 5, 6, get(X, seen));
+        assert_int_equal(has_order(), seen == 0);
+    }
+}
+
+static void a_key_does_not_expire_after_its_ttl_was_removed(void **state) {
+    (void)state;
+    const struct step steps[] = {
+        {.kind = STEP_INCREMENT, .reply = 8}, {.kind = STEP_PERSIST, .reply = 1}, {.kind = STEP_SET, .value = 9}};
+    for (size_t i = 0; i < 3; i++) {
+        add(A, 1, 2, (struct step){.kind = STEP_SET_WITH_TTL, .value = 7});
+        add(A, 3, 4, steps[i]);
+        add(B, 5, 6, get(X, 0));
+        assert_int_equal(has_order(), steps[i].kind == STEP_INCREMENT);
+    }
+}
+
+static void a_field_expires_alone_and_a_key_as_a_whole(void **state) {
+    (void)state;
+    const enum step_kind kinds[] = {STEP_EXPIRE, STEP_EXPIRE_FIELD};
+    for (size_t i = 0; i < 2; i++) {
+        for (int32_t left = 0; left <= 1; left++) {
+            add(A, 1, 2, (struct step){.kind = STEP_PUT, .value = 7, .reply = 1});
+            add(A, 3, 4, (struct step){.kind = STEP_PUT, .field = 1, .value = 8, .reply = 1});
+            add(A, 5, 6, (struct step){.kind = kinds[i], .reply = 1});
+            add(B, 7, 8, (struct step){.kind = STEP_COUNT, .reply = left});
+            assert_int_equal(has_order(), (left == 1) == (kinds[i] == STEP_EXPIRE_FIELD));
+        }
+    }
+}
+
+static void an_emptied_list_loses_its_ttl(void **state) {
+    (void)state;
+    for (int32_t is_emptied = 0; is_emptied <= 1; is_emptied++) {
+        add(A, 1, 2, push(1, 1));
+        add(A, 3, 4, (struct step){.kind = STEP_EXPIRE_LIST, .reply = 1});
+        add(A, 5, 6, is_emptied ? pop(1) : get(X, 0));
+        add(A, 7, 8, push(2, 2 - is_emptied));
+        add(B, 9, 10, pop(0));
+        assert_int_equal(has_order(), !is_emptied);
+    }
+}
+
 /* ---- random histories ---- */
 
 enum { CONNECTIONS = 3, CALLS = 7, ORDERS = 2187 /* CONNECTIONS to the power of CALLS */, SPREAD = 4 };
@@ -258,6 +401,102 @@ static void the_search_agrees_with_trying_every_order(void **state) {
     assert_in_range(accepted, HISTORIES / 5, 4 * HISTORIES / 5);
 }
 
+/* ---- random histories with optional events ---- */
+
+enum { LATE_CALLS = 7 };
+
+/* One node of a search that tries every event at every place. */
+struct attempt {
+    struct model model;
+    uint32_t done; /* a bit for each call */
+    uint64_t now;
+};
+
+/* The calls of a history do not overlap within a connection, so their times alone restrict their order. */
+static bool some_order_fits(struct serial_call *const calls[LATE_CALLS]) {
+    static struct attempt stack[1024];
+    size_t depth = 0;
+    stack[depth++] = (struct attempt){0};
+    while (depth > 0) {
+        const struct attempt attempt = stack[--depth];
+        bool is_complete = true;
+        assert_true(depth + LATE_CALLS + MODEL_TTLS < sizeof(stack) / sizeof(stack[0]));
+        for (uint32_t i = 0; i < LATE_CALLS; i++) {
+            struct serial_call call = *calls[i];
+            const bool is_optional = call.outcome == OUTCOME_IN_DOUBT;
+            if ((attempt.done >> i & 1) == 0) {
+                struct attempt *next = &stack[depth];
+                *next = (struct attempt){attempt.model, attempt.done | 1U << i,
+                                         call.sent_ns > attempt.now ? call.sent_ns : attempt.now};
+                const bool fits = apply_call(&next->model, A, &call) && next->now <= call.deadline_ns;
+                depth += fits || is_optional ? 1 : 0;
+                is_complete = is_complete && is_optional;
+            }
+        }
+        if (is_complete) {
+            return true;
+        }
+        for (uint32_t ttl = 0; ttl < MODEL_TTLS; ttl++) {
+            if ((attempt.model.ttls >> ttl & 1) != 0) {
+                stack[depth] = attempt;
+                model_expire(&stack[depth++].model, ttl);
+            }
+        }
+    }
+    return false;
+}
+
+static struct step random_step_with_ttls(struct rng *rng) {
+    struct step step = random_step(rng);
+    do {
+        step.kind = (enum step_kind)rng_between(rng, STEP_GET, STEP_EXPIRE_LIST);
+    } while (step.kind == STEP_WATCH || step.kind == STEP_PUBLISH);
+    step.field = step.kind == STEP_PUT ? (uint32_t)rng_below(rng, MODEL_FIELDS) : 0;
+    return step;
+}
+
+/* The replies are those of a random order with random expiries, which the times allow in only some histories. */
+static void draw_history_with_doubts(struct rng *rng, struct serial_call *calls[LATE_CALLS]) {
+    struct model model = {0};
+    for (uint32_t i = 0; i < LATE_CALLS; i++) {
+        const uint64_t sent = 2 * (uint64_t)i;
+        calls[i] = rng_below(rng, 5) < 2
+                       ? doubt(i % CONNECTIONS, sent, random_step_with_ttls(rng))
+                       : add(i % CONNECTIONS, sent, sent + rng_below(rng, 6), random_step_with_ttls(rng));
+        for (uint64_t more = rng_below(rng, CALL_STEPS_MAX); more > 0; more--) {
+            add_step(calls[i], random_step_with_ttls(rng));
+        }
+    }
+    for (uint32_t done = 0; done != (1U << LATE_CALLS) - 1;) {
+        const uint32_t i =
+            rng_below(rng, 2) == 0 ? (uint32_t)rng_below(rng, LATE_CALLS) : (uint32_t)__builtin_ctz(~done);
+        const uint32_t ttl = (uint32_t)rng_below(rng, MODEL_KEYS + 2 * MODEL_FIELDS);
+        if ((done >> i & 1) == 0) {
+            (void)apply_call(&model, A, calls[i]);
+        }
+        if ((model.ttls >> ttl & 1) != 0) {
+            model_expire(&model, ttl);
+        }
+        done |= 1U << i;
+    }
+}
+
+static void the_search_agrees_with_trying_every_optional_event(void **state) {
+    (void)state;
+    enum { HISTORIES = 1000 };
+    struct rng rng;
+    uint32_t accepted = 0;
+    rng_init(&rng, 1);
+    for (uint32_t i = 0; i < HISTORIES; i++) {
+        struct serial_call *calls[LATE_CALLS];
+        draw_history_with_doubts(&rng, calls);
+        const bool fits = some_order_fits(calls);
+        assert_int_equal(has_order(), fits);
+        accepted += fits ? 1 : 0;
+    }
+    assert_in_range(accepted, HISTORIES / 5, 4 * HISTORIES / 5);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_read_sees_every_write_that_was_answered_before),
@@ -271,7 +510,20 @@ int main(void) {
         cmocka_unit_test(a_waiter_is_served_before_the_next_call),
         cmocka_unit_test(a_waiter_does_not_give_up_early),
         cmocka_unit_test(the_result_names_the_call_that_fits_nowhere),
+        cmocka_unit_test(a_write_in_doubt_takes_effect_late_or_never),
+        cmocka_unit_test(a_write_in_doubt_does_not_take_effect_before_it_is_sent),
+        cmocka_unit_test(a_write_in_doubt_takes_effect_at_most_once),
+        cmocka_unit_test(a_transaction_in_doubt_is_atomic),
+        cmocka_unit_test(a_refused_write_has_no_effect),
+        cmocka_unit_test(an_exec_in_doubt_keeps_its_watches),
+        cmocka_unit_test(under_faults_exec_may_fail_but_not_miss_a_change),
+        cmocka_unit_test(a_lock_has_a_second_winner_only_after_its_ttl),
+        cmocka_unit_test(an_expired_key_does_not_return),
+        cmocka_unit_test(a_key_does_not_expire_after_its_ttl_was_removed),
+        cmocka_unit_test(a_field_expires_alone_and_a_key_as_a_whole),
+        cmocka_unit_test(an_emptied_list_loses_its_ttl),
         cmocka_unit_test(the_search_agrees_with_trying_every_order),
+        cmocka_unit_test(the_search_agrees_with_trying_every_optional_event),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
