@@ -29,32 +29,35 @@
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
     X(MESSAGES_UNSEQUENCED, "messages-unsequenced", "each node sends its messages to the others itself")               \
     X(POP_SHARES_KEY, "pop-shares-key", "other commands come between a push and its blocked client")                   \
-    X(VOTE_BEFORE_DURABLE, "vote-before-durable", "a replica votes before its promise or list is durable") \
-    X(CATCHING_UP_VOTES, "catching-up-votes", "a replica that has lost data counts towards a majority") \
-    X(VOTES_NOT_COPIED, "votes-not-copied", "a wiped replica does not copy promises and lists") \
-    X(ROUND_IN_ONE_PLACEMENT, "round-in-one-placement", "a round during a move asks one placement") \
-    X(LEADER_KEEPS_OWN_LIST, "leader-keeps-own-list", "a new leader ignores the lists of its voters") \
-    X(LEADER_SKIPS_REPLAY, "leader-skips-replay", "a new leader serves before it has merged its intents") \
-    X(LEADER_TRUSTS_COPY, "leader-trusts-copy", "a new leader reads only its own store") \
-    X(STAYS_CURRENT, "stays-current", "a leader is still current in its next term") \
-    X(ANSWER_UNCONFIRMED, "answer-unconfirmed", "a leader answers a read without a round") \
-    X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction") \
-    X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it") \
-    X(INTENT_KEEPS_ACTOR, "intent-keeps-actor", "the dot of an intent in doubt is assigned again") \
-    X(INTENT_RELEASES_EPOCH, "intent-releases-epoch", "a stored intent does not hold back its epoch") \
-    X(EXPIRY_BY_OWN_CLOCK, "expiry-by-own-clock", "a leader ignores the time in its list") \
-    X(EXPIRY_TIME_UNSAVED, "expiry-time-unsaved", "a leader shows an expiry without storing its time") \
-    X(PREPARED_NOT_LOCKED, "prepared-not-locked", "a new leader does not lock the keys of prepared intents") \
-    X(PREPARED_EXPIRES, "prepared-expires", "a participant aborts when the primary does not answer") \
-    X(VOTE_BEFORE_ROUND, "vote-before-round", "a participant votes before its round") \
-    X(READS_NOT_VOTED, "reads-not-voted", "partitions that a transaction only reads do not vote") \
-    X(READS_NOT_CONFIRMED, "reads-not-confirmed", "a transaction that only reads is not confirmed") \
-    X(ABORT_IN_DOUBT, "abort-in-doubt", "a transaction aborts when COMMIT gets no answer") \
-    X(QUERY_KEEPS_LOCKS, "query-keeps-locks", "a primary answers aborted but keeps the lock") \
-    X(OUTCOME_UNSAVED, "outcome-unsaved", "a participant acknowledges an outcome without storing it") \
-    X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome") \
-    X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement") \
-    X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches") \
+    X(VOTE_BEFORE_DURABLE, "vote-before-durable", "a replica votes before its promise or list is durable")             \
+    X(CATCHING_UP_VOTES, "catching-up-votes", "a replica that has lost data counts towards a majority")                \
+    X(VOTES_NOT_COPIED, "votes-not-copied", "a wiped replica does not copy promises and lists")                        \
+    X(ROUND_IN_ONE_PLACEMENT, "round-in-one-placement", "a round during a move asks one placement")                    \
+    X(LEADER_KEEPS_OWN_LIST, "leader-keeps-own-list", "a new leader ignores the lists of its voters")                  \
+    X(LEADER_SKIPS_REPLAY, "leader-skips-replay", "a new leader serves before it has merged its intents")              \
+    X(LEADER_TRUSTS_COPY, "leader-trusts-copy", "a new leader reads only its own store")                               \
+    X(STAYS_CURRENT, "stays-current", "a leader is still current in its next term")                                    \
+    X(ANSWER_UNCONFIRMED, "answer-unconfirmed", "a leader answers a read without a round")                             \
+    X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction")                     \
+    X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it")         \
+    X(INTENT_KEEPS_ACTOR, "intent-keeps-actor", "the dot of an intent in doubt is assigned again")                     \
+    X(INTENT_RELEASES_EPOCH, "intent-releases-epoch", "a stored intent does not hold back its epoch")                  \
+    X(EXPIRY_BY_OWN_CLOCK, "expiry-by-own-clock", "a leader ignores the time in its list")                             \
+    X(EXPIRY_TIME_UNSAVED, "expiry-time-unsaved", "a leader shows an expiry without storing its time")                 \
+    X(PREPARED_NOT_LOCKED, "prepared-not-locked", "a new leader does not lock the keys of prepared intents")           \
+    X(PREPARED_EXPIRES, "prepared-expires", "a participant aborts when the primary does not answer")                   \
+    X(VOTE_BEFORE_ROUND, "vote-before-round", "a participant votes before its round")                                  \
+    X(READS_NOT_VOTED, "reads-not-voted", "partitions that a transaction only reads do not vote")                      \
+    X(READS_NOT_CONFIRMED, "reads-not-confirmed", "a transaction that only reads is not confirmed")                    \
+    X(ABORT_IN_DOUBT, "abort-in-doubt", "a transaction aborts when COMMIT gets no answer")                             \
+    X(QUERY_KEEPS_LOCKS, "query-keeps-locks", "a primary answers aborted but keeps the lock")                          \
+    X(OUTCOME_UNSAVED, "outcome-unsaved", "a participant acknowledges an outcome without storing it")                  \
+    X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome")                          \
+    X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement")         \
+    X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches")                       \
+    X(MGET_TAKES_NO_LOCKS, "mget-takes-no-locks", "a read of several linearizable keys reads them one by one")         \
+    X(POP_USES_LEASE, "pop-uses-lease", "BLPOP leases an item of a linearizable list")                                 \
+    X(LEADERS_SET_REPEATED, "leaders-set-repeated", "a SET of a linearizable key is repeated when it is in doubt")     \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \

@@ -49,7 +49,7 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         farewell_figures, due_figures,       reaper_figures,       label_figures,         fence_figures,
         load_figures,     floor_figures,     publish_figures,      notifications_figures, expiry_announcer_figures,
         tracking_figures, records_figures,   transactions_figures, users_figures,         conversions_figures,
-        redos_figures,    eviction_figures, leaders_figures, participants_figures,
+        redos_figures,    eviction_figures,  leaders_figures,      participants_figures,
     };
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);

@@ -259,7 +259,7 @@ static struct shard_calls calls_up(void) {
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .serve = shard_dispatch,
-.route_again = router_route_again,
+                                .route_again = router_route_again,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
                                 .poll_commits = commit_pause_poll,

@@ -1,6 +1,7 @@
 #include "front/atomic_writes.h"
 
 #include "front/batches.h"
+#include "front/key_consistency.h"
 #include "front/notifications.h"
 #include "front/replies.h"
 #include "front/transaction_plan.h"
@@ -12,6 +13,7 @@ enum { CHECKED_KEYS_MAX = 128 };
 /* It is kept in the pending command's `extra`. The arguments are in `rest`, sized, as the client named them. */
 struct atomic_write {
     enum atomic_write_kind kind;
+    enum key_mix key_mix;
     uint8_t database;
     bool skips_read; /* fewer than R copies may do */
     uint32_t key_count;
@@ -31,6 +33,11 @@ static size_t stride_of(enum atomic_write_kind kind) {
 }
 
 /* ---- pieces ---- */
+
+/* No transaction can use both ordinary and linearizable keys. A DEL of both runs in parts, and an MSET is refused. */
+static bool may_split(const struct atomic_write *write) {
+    return (write->key_mix & KEYS_LINEARIZABLE) == 0 || (write->key_mix == KEYS_MIXED && write->kind == ATOMIC_DEL);
+}
 
 /* Without a read quorum, a key that seems absent may exist at another replica. DEL writes a tombstone only over a
  * value, so the transaction sets the keys first. It then counts them all as deleted, like a DEL of one key. */
@@ -67,7 +74,8 @@ static struct operation transaction_of(const struct atomic_write *write, const s
     const struct transaction_plan plan = transaction_plan(&(struct transaction_request){
         .key = arena_copy(arena, database_stored(write->database, keys[0], arena)),
         .payload = arena_copy(arena, buffer_view(&encoded)),
-        .atomicity = ATOMICITY_OPTIONAL,
+        .atomicity = may_split(write) ? ATOMICITY_OPTIONAL : ATOMICITY_REQUIRED,
+        .spans_slots = true,
         .may_be_queued = true,
         .may_skip_read = write->skips_read,
     });
@@ -132,11 +140,13 @@ static void take_piece(struct answer *answer) {
     struct atomic_write *write = write_of(answer->pending);
     const enum outcome outcome = answer->result->outcome;
     const bool is_transaction = write->piece_keys > 1;
-    if (is_transaction && batch_exceeds_limits(answer->result, write->piece_keys)) {
+    if (is_transaction && may_split(write) &&
+        (batch_exceeds_limits(answer->result, write->piece_keys) || answer->result->reason == REASON_MIXED_KEYS)) {
         write->piece_keys /= 2;
         return;
     }
-    if (is_transaction && outcome == OUTCOME_NOQUORUM && !write->skips_read) {
+    if (is_transaction && outcome == OUTCOME_NOQUORUM && !write->skips_read &&
+        (write->key_mix & KEYS_LINEARIZABLE) == 0) {
         write->skips_read = true;
         return;
     }
@@ -221,6 +231,7 @@ bool atomic_write_run(struct call *call, enum atomic_write_kind kind) {
     pending->extra = blob_take(&front->blobs, sizeof(struct atomic_write) + key_count * sizeof(struct busy_key *));
     struct atomic_write *write = write_of(pending);
     *write = (struct atomic_write){.kind = kind,
+                                   .key_mix = call_key_mix(call),
                                    .database = session->database,
                                    .skips_read = kind == ATOMIC_MSET,
                                    .key_count = key_count,

@@ -115,7 +115,7 @@ static bool looks_like_transaction(const struct segment_survey *segment) {
 }
 
 static enum atomicity atomicity_of(const struct session *session, const struct segment_survey *segment) {
-    if (session->watched_count > 0) {
+    if (session->watched_count > 0 || segment->transaction.has_linearizable_key) {
         return ATOMICITY_REQUIRED;
     }
     return looks_like_transaction(segment) && segment->transaction.key_count <= SHORT_KEYS_MAX ? ATOMICITY_PREFERRED

@@ -1,12 +1,16 @@
 #include "front/state.h"
 
+#include "front/key_consistency.h"
+
 enum { BUSY_KEYS_PER_SLAB = 256 };
 
-enum key_use operation_key_use(const struct operation *operation) {
+/* SETs of a linearizable key could overtake each other on their way to a new leader. */
+enum key_use operation_key_use(const struct front *front, const struct operation *operation) {
     if (operation_is_read(operation) || operation->kind == OPERATION_INSPECT) {
         return KEY_USE_READ;
     }
-    return (operation->flags & OPERATION_PLAIN) != 0 && !operation_reads_first(operation) ? KEY_USE_SET : KEY_USE_OTHER;
+    const bool is_set = (operation->flags & OPERATION_PLAIN) != 0 && !operation_reads_first(operation);
+    return is_set && !key_is_linearizable(front, operation->key) ? KEY_USE_SET : KEY_USE_OTHER;
 }
 
 void busy_keys_init(struct busy_keys *keys) {

@@ -420,6 +420,7 @@ static void enter_database(struct call *call) {
         arguments[key] = database_stored(call->session->database, call->arguments[key], call->turn->arena);
     }
     call->arguments = arguments;
+    call->has_stored_keys = true;
 }
 
 /* Commands on keys are limited where they run. Others, such as COMMAND INFO, make their replies here. PUBLISH may

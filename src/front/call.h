@@ -14,11 +14,12 @@ struct call {
     size_t count;
     const struct turn *turn;
     struct buffer *reply;
-    bool did_run;     /* it was neither refused nor queued */
-    bool has_to_wait; /* nothing was begun: the command is to be run again when the session's key is free */
-    bool was_shown;   /* to monitors */
-    bool is_message;  /* what was written is no reply, and CLIENT REPLY does not hide it */
-    bool has_failed;  /* call_fail() has written its reply (call_apply.h) */
+    bool has_stored_keys; /* the arguments name the keys with their database */
+    bool did_run;         /* it was neither refused nor queued */
+    bool has_to_wait;     /* nothing was begun: the command is to be run again when the session's key is free */
+    bool was_shown;       /* to monitors */
+    bool is_message;      /* what was written is no reply, and CLIENT REPLY does not hide it */
+    bool has_failed;      /* call_fail() has written its reply (call_apply.h) */
 };
 
 /* Finds the command and runs it, queues it, or refuses it. False when it has to wait, with nothing done. */

@@ -58,6 +58,8 @@ struct front_driver {
 };
 
 /* Where a front's operations go: to its shard's core, to a transaction's copies, or to a test. */
+struct keyspace_table;
+
 struct front_port {
     void *self;
     struct shard *core; /* NULL in a front for a transaction's commands, and in tests */
@@ -78,6 +80,8 @@ struct front_port {
     bool (*all_speak)(void *self, uint16_t protocol);
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
+    /* NULL: no key is linearizable, or the front runs the commands of a transaction. */
+    const struct keyspace_table *(*keyspace_table)(void *self);
     /* GRAMME.KEYSPACES: appends the whole reply. */
     void (*keyspaces)(void *self, int protocol, struct buffer *reply);
     /* MONITOR: a line for another thread of the node (front_shown()). An empty one says that this has no monitors. */

@@ -1,6 +1,9 @@
 #include "front/joint.h"
 
+#include "base/mutant.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
+#include "front/scripted.h"
 #include "front/transaction_plan.h"
 #include "ring/database.h"
 #include "wire/script_message.h"
@@ -64,34 +67,67 @@ void joint_run_on_key(struct call *call) {
     call_submit(call, &kind, 0, &plan.operation);
 }
 
-bool joint_run(struct call *call) {
-    static const struct pending_kind kind = {.next = retry_locally, .finish = finish_joint, .is_alone = true};
+/* In another database, the same name is another key. */
+static bool finds_other_keys(const struct call *call) {
     const struct command *command = call->command;
-    if ((command->flags & COMMAND_JOINT) == 0 || call->session->is_on_copies) {
-        return false;
-    }
+    return command->run == run_move || command->run == run_copy ||
+           (command_sorts(command) && command_next_pattern(call->arguments, call->count, 0) != 0 &&
+            call_has_linearizable_key(call));
+}
+
+struct transaction_request joint_request(struct call *call) {
+    const struct command *command = call->command;
+    struct view *typed = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     struct view *keys = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     size_t count = 0;
     bool keys_differ = false;
-    for (size_t key = command_next_key(command, call->arguments, call->count, 0); key != 0;
-         key = command_next_key(command, call->arguments, call->count, key)) {
-        keys[count++] = call->arguments[key];
-        keys_differ = keys_differ || !view_equal(call->arguments[key], keys[0]);
+    memcpy(typed, call->arguments, call->count * sizeof(*typed));
+    for (size_t key = command_next_key(command, typed, call->count, 0); key != 0;
+         key = command_next_key(command, typed, call->count, key)) {
+        typed[key] = call->has_stored_keys ? database_strip(typed[key]) : typed[key];
+        keys[count++] = typed[key];
+        keys_differ = keys_differ || !view_equal(typed[key], keys[0]);
     }
-    /* In another database, the same name is another key. */
-    const bool may_change_database = command->run == run_move || command->run == run_copy;
-    if (count < 2 && !may_change_database) {
+    return (struct transaction_request){
+        .key = database_stored(call->session->database, keys[0], call->turn->arena),
+        .payload = encode_command(call, typed, keys, keys_differ ? count : 1),
+        .uses_other_keys = keys_differ || finds_other_keys(call),
+        .spans_slots = keys_span_slots(keys, count),
+        /* A read that is forwarded could end in doubt. */
+        .must_run_locally = (command->flags & COMMAND_READONLY) != 0,
+    };
+}
+
+/* MSET and DEL are transactions of their own (atomic_writes.h), and so is each attempt of a blocking command. */
+static bool needs_isolation(const struct call *call) {
+    const struct command *command = call->command;
+    const bool is_read = (command->flags & COMMAND_READONLY) != 0;
+    if (call_key_mix(call) != KEYS_LINEARIZABLE ||
+        (is_read && (call->session->reads_stale || MUTANT(MGET_TAKES_NO_LOCKS)))) {
+        return false;
+    }
+    return command_runs_on_copies(command) && (command->flags & COMMAND_BLOCKING) == 0 && command->run != run_mset &&
+           command->run != run_del;
+}
+
+static bool has_several_keys(const struct call *call) {
+    const size_t first = command_next_key(call->command, call->arguments, call->count, 0);
+    return first != 0 &&
+           (command_next_key(call->command, call->arguments, call->count, first) != 0 || finds_other_keys(call));
+}
+
+bool joint_run(struct call *call) {
+    static const struct pending_kind kind = {.next = retry_locally, .finish = finish_joint, .is_alone = true};
+    const struct command *command = call->command;
+    if (call->session->is_on_copies || ((command->flags & COMMAND_JOINT) == 0 && !needs_isolation(call)) ||
+        !has_several_keys(call)) {
         return false;
     }
     if (call_must_wait_alone(call)) {
         return true;
     }
-    const struct transaction_request request = {
-        .key = database_stored(call->session->database, keys[0], call->turn->arena),
-        .payload = encode_command(call, call->arguments, keys, keys_differ ? count : 1),
-        .uses_other_keys = keys_differ || may_change_database,
-        .spans_slots = keys_span_slots(keys, count),
-    };
+    call->session->order.read = READ_UNORDERED; /* it need not be read again (rereads.h) */
+    const struct transaction_request request = joint_request(call);
     const struct transaction_plan plan = transaction_plan(&request);
     /* A command on strings never becomes a transfer, so its values need not be kept for a retry. */
     call_submit_with(call, &kind, command->group != GROUP_STRING ? request.payload : (struct view){0}, &plan.operation);

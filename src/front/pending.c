@@ -1,5 +1,6 @@
 #include "front/pending.h"
 
+#include "front/key_consistency.h"
 #include "front/latency.h"
 #include "front/ordering.h"
 #include "front/postponed.h"
@@ -158,10 +159,24 @@ static bool must_read_at_coordinator(const struct front *front, const struct pen
             pending->command->group != GROUP_STRING);
 }
 
+/* A blocked read that is woken by the leader must find the leader's data. */
+static bool may_read_stale(const struct front *front, const struct pending *pending,
+                           const struct operation *operation) {
+    return pending->session != NULL && pending->session->reads_stale && pending->session->watched_count == 0 &&
+           pending->command != NULL &&
+           (pending->command->flags & (COMMAND_READONLY | COMMAND_BLOCKING)) == COMMAND_READONLY &&
+           operation_is_read(operation) && key_is_linearizable(front, operation->key);
+}
+
 static struct operation as_submitted(const struct front *front, const struct pending *pending,
                                      const struct operation *operation) {
     struct operation submitted = *operation;
-    submitted.flags |= must_read_at_coordinator(front, pending, operation) ? OPERATION_AT_FIRST : 0U;
+    if (may_read_stale(front, pending, operation)) {
+        submitted.read_quorum = 1;
+        submitted.primary_read_quorum = 1;
+    } else if (must_read_at_coordinator(front, pending, operation)) {
+        submitted.flags |= OPERATION_AT_FIRST;
+    }
     submitted.event = front->notify_flags != 0 ? (uint8_t)front_label_operation(front, pending->command, operation) : 0;
     bool is_brief = operation->deadline_ms > 0 && operation->deadline_ms < front->options.deadline_ms;
     submitted.deadline_ms = is_brief ? operation->deadline_ms : pending_usual_deadline_ms(front, operation);
@@ -186,7 +201,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     }
     struct flight *flight = flight_find(&front->flights, token);
     if (flight != NULL) {
-        flight->use = operation_key_use(operation);
+        flight->use = operation_key_use(front, operation);
         bool keeps_waiting = pending->session != NULL; /* the session's next command on the key */
         flight->key = !keeps_waiting
                           ? NULL
@@ -208,7 +223,7 @@ static void stand_in_line(struct front *front, struct pending *pending, uint32_t
     operation_encode(&keys->encoded, &kept);
     const struct key_waiter waiter = {
         .token = flight_begin(&front->flights, pending, part),
-        .use = operation_key_use(operation),
+        .use = operation_key_use(front, operation),
         .bytes = key_waiter_bytes(operation),
         .operation = blob_copy(&front->blobs, buffer_view(&keys->encoded)),
     };

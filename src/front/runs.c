@@ -1,6 +1,7 @@
 #include "front/runs.h"
 
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "front/ordering.h"
 #include "front/replies.h"
 #include "front/reports.h"
@@ -27,6 +28,7 @@ struct candidates {
     uint32_t written[KEY_SLOTS]; /* tags of the keys that it writes; one may displace another */
     struct view first_key;       /* NULL data: none yet */
     bool has_several_keys;
+    unsigned key_mix;
 };
 
 /* ---- choosing the commands ---- */
@@ -65,10 +67,10 @@ static bool note_written(struct candidates *candidates, struct view key) {
 
 static void note_series(struct candidates *candidates, const struct call *call) {
     const enum overlap overlap = ordering_overlap_of(call);
-    const bool goes_on =
-        candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
-        (overlap != OVERLAP_WRITES || (call->command == candidates->calls[candidates->count - 1].command &&
-                                       (call_is_plain_set(call) || !note_written(candidates, call->arguments[1]))));
+    const bool goes_on = candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
+                         (overlap != OVERLAP_WRITES ||
+                          (call->command == candidates->calls[candidates->count - 1].command &&
+                           (call_is_repeatable_set(call) || !note_written(candidates, call->arguments[1]))));
     if (!goes_on) {
         candidates->series_count++;
         candidates->overlap = overlap;
@@ -129,7 +131,7 @@ static bool find_candidates(const struct call *first, struct candidates *candida
     const size_t size = session->order.ahead.size < room ? session->order.ahead.size : room;
     struct view ahead = view_slice(session->order.ahead, 0, size);
     struct call call = *first;
-    while (may_join(&call)) {
+    while (may_join(&call) && (candidates->key_mix |= call_key_mix(&call)) != KEYS_MIXED) {
         add_candidate(candidates, &call, start + size - ahead.size);
         if (!session->order.has_waited && candidates->count == 2 && candidates->series_count == 1) {
             return false;
@@ -222,8 +224,8 @@ static bool must_run_again(const struct call *call, enum run_outcome outcome) {
     if (outcome == RUN_KILLED) {
         return !command_runs_script(call->command);
     }
-    return outcome == RUN_IN_DOUBT &&
-           (!command_counts_as_write(call->command) || (call_is_plain_set(call) && call->command->run != run_mset));
+    return outcome == RUN_IN_DOUBT && (!command_counts_as_write(call->command) ||
+                                       (call_is_repeatable_set(call) && call->command->run != run_mset));
 }
 
 bool run_replay(struct front *front, struct session *session, const struct view *arguments, size_t count,

@@ -36,6 +36,8 @@ static bool script_may_call(const struct command *command) {
         run_cluster_countkeysinslot,
         run_cluster_getkeysinslot,
         run_nothing,
+        run_readonly,
+        run_readwrite,
         run_help,
         run_slowlog_get,
         run_slowlog_len,

@@ -82,7 +82,7 @@ enum key_turn {
     KEY_TURN_LATER, /* so much of the session's stands in lines that it waits */
 };
 
-enum key_use operation_key_use(const struct operation *operation);
+enum key_use operation_key_use(const struct front *front, const struct operation *operation);
 void busy_keys_init(struct busy_keys *keys);
 void busy_keys_release(struct busy_keys *keys);
 /* Whether an operation may start beside those in flight. `hash`: hash64() of the key, seed 0. */
@@ -278,6 +278,7 @@ struct session {
     bool has_invalidations;  /* that wait for its replies (tracking/invalidations.h) */
     bool never_evict;
     bool never_touch;
+    bool reads_stale;        /* READONLY: it reads linearizable keys from one replica */
     enum reply_mode replies; /* CLIENT REPLY */
     bool redirects;          /* session_redirect() */
     bool is_guarded;         /* session_guard() */

@@ -1,7 +1,9 @@
 #include "front/survey.h"
 
+#include "base/mutant.h"
 #include "base/name_index.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "front/reports.h"
 #include "front/rights.h"
 #include "ring/database.h"
@@ -20,6 +22,10 @@ bool call_is_plain_set(const struct call *call) {
                     ((call->arguments[3].data[0] | 0x20) == 'e' || (call->arguments[3].data[0] | 0x20) == 'p');
     return (run == run_set && (call->count == 3 || has_time)) || run == run_mset || run == run_setex ||
            run == run_psetex;
+}
+
+bool call_is_repeatable_set(const struct call *call) {
+    return call_is_plain_set(call) && (!call_has_linearizable_key(call) || MUTANT(LEADERS_SET_REPEATED));
 }
 
 bool call_may_skip_read(const struct call *call) {
@@ -84,6 +90,7 @@ void survey_add(struct survey *survey, struct call *call) {
     const struct command *command = call->command;
     bool is_read = (command->flags & COMMAND_READONLY) != 0 && !command_runs_script(command);
     survey->only_sets_and_reads = survey->only_sets_and_reads && (is_read || call_is_plain_set(call));
+    survey->has_linearizable_key = survey->has_linearizable_key || call_has_linearizable_key(call);
     survey->may_skip_read = survey->may_skip_read && call_may_skip_read(call);
     for (size_t key = command_next_key(command, call->arguments, call->count, 0); key != 0;
          key = command_next_key(command, call->arguments, call->count, key)) {

@@ -20,6 +20,7 @@ struct survey {
     bool has_script;
     bool has_write;
     bool publishes;
+    bool has_linearizable_key;
     uint8_t first_database;
     size_t command_count;
     size_t argument_count;
@@ -45,6 +46,8 @@ struct script_message survey_message(const struct survey *survey, const struct f
 
 /* A SET with no option but a time to live, or an MSET. It reads nothing before it writes. */
 bool call_is_plain_set(const struct call *call);
+/* Whether it is a plain SET of ordinary keys, which may overlap with another one of its key, and may be repeated. */
+bool call_is_repeatable_set(const struct call *call);
 /* Whether the command would run on its own even if fewer than R copies can be read (coordinator/read.c). */
 bool call_may_skip_read(const struct call *call);
 /* Whether the session's user may not run the command. Nothing is recorded. */

@@ -1,5 +1,6 @@
 #include "front/transaction_queue.h"
 
+#include "front/key_consistency.h"
 #include "front/pending.h"
 #include "front/replies.h"
 #include "front/transaction_plan.h"
@@ -29,6 +30,7 @@ struct transaction_class {
     enum script_kind kind;
     uint8_t protocol;
     uint8_t database;
+    bool is_linearizable;
     uint64_t client; /* a tracking client's result names its keys, so it shares no group */
 };
 
@@ -314,8 +316,9 @@ static bool may_start(const struct queued_transaction *transaction, uint64_t sca
 static bool may_join(const struct group *group, const struct queued_transaction *transaction) {
     const struct transaction_class *class = &transaction_of(list_first(&group->members))->class;
     return class->kind == transaction->class.kind && class->protocol == transaction->class.protocol &&
-           class->database == transaction->class.database && class->client == 0 && transaction->class.client == 0 &&
-           group->key_count + transaction->key_count <= GROUP_KEYS_MAX &&
+           class->database == transaction->class.database &&
+           class->is_linearizable == transaction->class.is_linearizable && class->client == 0 &&
+           transaction->class.client == 0 && group->key_count + transaction->key_count <= GROUP_KEYS_MAX &&
            group->bytes + transaction->operation.size <= GROUP_BYTES_MAX;
 }
 
@@ -370,8 +373,8 @@ void transaction_queue_submit(struct front *front, const struct operation *opera
     struct queued_transaction *transaction = pool_take(&queue->transaction_pool);
     const struct script_message message = message_of(queue, operation);
     transaction->token = token;
-    transaction->class =
-        (struct transaction_class){message.kind, message.protocol, message.database, operation->client};
+    transaction->class = (struct transaction_class){message.kind, message.protocol, message.database,
+                                                    key_is_linearizable(front, operation->key), operation->client};
     bool is_shared = add_keys(front, transaction, &message);
     arena_reset(&queue->scratch);
     if (!is_shared && queue->running_weight < RUNNING_WEIGHT_MAX) {

@@ -41,13 +41,13 @@ enum operation_kind {
     OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/two_phase_message.h); `key` as for a SETTLE */
     /* Requests without a key. */
     OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/two_phase_message.h) */
-    OPERATION_FLUSH,     /* of all databases, or of those that have a bit in the two bytes of `value` */
-    OPERATION_KEYSPACES, /* `value` changes the keyspaces (members/keyspaces.h) */
-    OPERATION_MEMBERS,   /* `value` is a question about the members, or a change (admin/operator.h) */
-    OPERATION_TABLE,     /* `value` changes a cluster table */
-    OPERATION_WAIT,      /* `value` asks for the remote copies of writes (wire/wait_message.h) */
-    OPERATION_LIST,      /* `value` asks for keys, or asks all threads (queries/census.h) */
-    OPERATION_THREAD,    /* `value` is a question to one shard of this node (wire/thread_question.h) */
+    OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
+    OPERATION_KEYSPACES,  /* `value` changes the keyspaces (members/keyspaces.h) */
+    OPERATION_MEMBERS,    /* `value` is a question about the members, or a change (admin/operator.h) */
+    OPERATION_TABLE,      /* `value` changes a cluster table */
+    OPERATION_WAIT,       /* `value` asks for the remote copies of writes (wire/wait_message.h) */
+    OPERATION_LIST,       /* `value` asks for keys, or asks all threads (queries/census.h) */
+    OPERATION_THREAD,     /* `value` is a question to one shard of this node (wire/thread_question.h) */
     /* `value` is a series of messages (wire/publish_message.h). The result is their number of subscribers, a u32. It is
      * never sent to another node. */
     OPERATION_PUBLISH,
@@ -214,8 +214,8 @@ struct result {
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
-    /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is the
-     * earliest time that the transaction may judge by. */
+    /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is
+     * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;

@@ -26,7 +26,8 @@ void ballot_encode(struct buffer *buffer, const struct leader_ballot *ballot) {
 bool ballot_decode(struct view body, struct leader_ballot *ret_ballot) {
     struct reader reader = reader_of(body);
     const uint8_t first = read_u8(&reader);
-    struct leader_ballot ballot = {.kind = (enum ballot_kind)(first & ~WANTS_ROOT), .wants_root = (first & WANTS_ROOT) != 0};
+    struct leader_ballot ballot = {.kind = (enum ballot_kind)(first & ~WANTS_ROOT),
+                                   .wants_root = (first & WANTS_ROOT) != 0};
     ballot.partition.value = read_u16(&reader);
     ballot.id = read_varint(&reader);
     ballot.placement_mark = read_varint(&reader);

@@ -82,7 +82,8 @@ static void load(struct shard *shard, struct partition partition) {
     struct record_key memory;
     const struct view key = key_of(partition, &memory);
     struct view record;
-    const enum storage_status status = storage->read(storage->self, STORAGE_HINTS, storage_votes_of(partition), key, &record);
+    const enum storage_status status =
+        storage->read(storage->self, STORAGE_HINTS, storage_votes_of(partition), key, &record);
     if (status == STORAGE_PENDING) {
         replica_park(shard, key, on_read, partition.value);
     } else if (status == STORAGE_DAMAGED || (status == STORAGE_FOUND && !take_record(shard, acceptor, record))) {
@@ -91,12 +92,15 @@ static void load(struct shard *shard, struct partition partition) {
         (void)acceptor_store(shard, partition, 0);
     }
     set_state(shard->acceptors, acceptor,
-              status == STORAGE_PENDING ? ACCEPTOR_LOADING : status == STORAGE_ERROR ? ACCEPTOR_WANTED : ACCEPTOR_READY);
+              status == STORAGE_PENDING ? ACCEPTOR_LOADING
+              : status == STORAGE_ERROR ? ACCEPTOR_WANTED
+                                        : ACCEPTOR_READY);
 }
 
 static void load_some(struct shard *shard) {
     struct acceptors *acceptors = shard->acceptors;
-    for (uint32_t i = 0; i < ring_partition_count(shard->ring) && acceptors->wanted > 0 && acceptors->loading < LOADS_MAX; i++) {
+    for (uint32_t i = 0;
+         i < ring_partition_count(shard->ring) && acceptors->wanted > 0 && acceptors->loading < LOADS_MAX; i++) {
         if (acceptors->of[i].state == ACCEPTOR_WANTED) {
             load(shard, (struct partition){(uint16_t)i});
         }
@@ -121,14 +125,16 @@ static void drop(struct shard *shard, struct partition partition) {
     set_list(shard, acceptor, &(struct intent_list){0});
     set_state(shard->acceptors, acceptor, ACCEPTOR_UNUSED);
     acceptor->promise = (struct term){0};
-    (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(partition), key_of(partition, &key), DURABILITY_INTERVAL, 0);
+    (void)storage->remove(storage->self, STORAGE_HINTS, storage_votes_of(partition), key_of(partition, &key),
+                          DURABILITY_INTERVAL, 0);
 }
 
 void acceptors_update(struct shard *shard) {
     struct acceptors *acceptors = shard->acceptors;
     const uint32_t count = ring_partition_count(shard->ring);
     if (acceptors->of == NULL && shard->has_leaders) {
-        acceptors->of = memset(ARENA_ARRAY(&shard->permanent, struct acceptor, count), 0, count * sizeof(struct acceptor));
+        acceptors->of =
+            memset(ARENA_ARRAY(&shard->permanent, struct acceptor, count), 0, count * sizeof(struct acceptor));
         list_init(&acceptors->with_intents);
     }
     for (uint32_t i = 0; acceptors->of != NULL && i < count; i++) {
@@ -205,9 +211,11 @@ static bool names_term(const struct leader_ballot *ballot) {
 }
 
 /* A ballot that comes twice is stored twice, because its first write may not be durable yet. */
-static enum storage_status grant(struct shard *shard, struct acceptor *acceptor, const struct leader_ballot *ballot, uint64_t token) {
+static enum storage_status grant(struct shard *shard, struct acceptor *acceptor, const struct leader_ballot *ballot,
+                                 uint64_t token) {
     if (ballot->kind == BALLOT_CONFIRM) {
-        acceptor->served_at = term_compare(&ballot->list.term, &acceptor->promise) == 0 ? shard_now(shard) : acceptor->served_at;
+        acceptor->served_at =
+            term_compare(&ballot->list.term, &acceptor->promise) == 0 ? shard_now(shard) : acceptor->served_at;
         return STORAGE_FOUND;
     }
     acceptor->served_at = shard_now(shard);
@@ -218,9 +226,11 @@ static enum storage_status grant(struct shard *shard, struct acceptor *acceptor,
     return acceptor_store(shard, ballot->partition, token);
 }
 
-struct vote acceptor_vote(struct shard *shard, const struct leader_ballot *ballot, uint64_t token, enum storage_status *ret_status) {
+struct vote acceptor_vote(struct shard *shard, const struct leader_ballot *ballot, uint64_t token,
+                          enum storage_status *ret_status) {
     struct acceptor *acceptor = acceptor_of(shard, ballot->partition);
-    struct vote vote = {.kind = VOTE_ABSTAINS, .partition = ballot->partition, .id = ballot->id, .wall = shard_wall(shard)};
+    struct vote vote = {
+        .kind = VOTE_ABSTAINS, .partition = ballot->partition, .id = ballot->id, .wall = shard_wall(shard)};
     *ret_status = STORAGE_FOUND;
     if (acceptor == NULL || !may_vote(shard, ballot)) {
         return vote;

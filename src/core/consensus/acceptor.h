@@ -2,7 +2,8 @@
  * that it has accepted (leader.h). Each partition has one record for both, apart from its keys. All of them are read
  * after a start, and stay in memory.
  *
- *     UNUSED --this shard holds the partition--> WANTED --> LOADING --> READY --it has handed the partition off--> UNUSED
+ *     UNUSED --this shard holds the partition--> WANTED --> LOADING --> READY --it has handed the partition off-->
+ * UNUSED
  *
  * Invariants:
  * - The promise and the list only grow. A replica that loses either is catching up, so its vote does not count until it
@@ -25,8 +26,8 @@ struct acceptor {
     struct term promise;
     struct intent_list list; /* its intents are in `intents` */
     struct blob intents;
-    struct instant served_at;     /* the last ballot of the promised term */
-    struct instant lingers_from;  /* its intents should be gone by then */
+    struct instant served_at;    /* the last ballot of the promised term */
+    struct instant lingers_from; /* its intents should be gone by then */
     struct list_node with_intents;
 };
 

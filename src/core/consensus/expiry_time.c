@@ -8,7 +8,8 @@ static void note_time(struct wall_time *latest, struct wall_time time, struct wa
     latest->ms = expiry_is_due(time, until) && time.ms > latest->ms ? time.ms : latest->ms;
 }
 
-struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until, struct arena *arena) {
+struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until,
+                                     struct arena *arena) {
     const struct collection_part *part = object->collection;
     struct wall_time latest = after;
     for (uint32_t i = 0; i < object->value_count; i++) {
@@ -30,13 +31,15 @@ static uint64_t plausible_until_ms(const struct shard *shard) {
     if (leaders->peer_wall_at.ns == 0 || ring_replica_count(shard->ring) == 1) {
         return UINT64_MAX;
     }
-    return leaders->peer_wall.ms + (shard_now(shard).ns - leaders->peer_wall_at.ns) / NS_PER_MS + 2 * (uint64_t)CLOCK_SKEW_LIMIT_MS;
+    return leaders->peer_wall.ms + (shard_now(shard).ns - leaders->peer_wall_at.ns) / NS_PER_MS +
+           2 * (uint64_t)CLOCK_SKEW_LIMIT_MS;
 }
 
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader) {
     const uint64_t limit_ms = plausible_until_ms(shard);
     const uint64_t own_ms = shard_wall(shard).ms < limit_ms ? shard_wall(shard).ms : limit_ms;
-    return (struct wall_time){own_ms > leader->list.time.ms || MUTANT(EXPIRY_BY_OWN_CLOCK) ? own_ms : leader->list.time.ms};
+    return (struct wall_time){own_ms > leader->list.time.ms || MUTANT(EXPIRY_BY_OWN_CLOCK) ? own_ms
+                                                                                           : leader->list.time.ms};
 }
 
 static void raise_time(struct shard *shard, struct leader *leader, struct wall_time time) {
@@ -55,11 +58,13 @@ bool expiry_time_raise(struct shard *shard, struct leader *leader, struct wall_t
 }
 
 /* Any replica may mark a collection's deadline as passed, by its own clock, and repair spreads that mark. */
-void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struct object *object, struct wall_time until) {
+void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struct object *object,
+                         struct wall_time until) {
     const struct collection_part *part = object->collection;
     struct orset_header header;
     raise_time(shard, leader, expiry_time_between(object, leader->list.time, until, &shard->scratch));
-    if (part != NULL && (part->flags & PART_HAS_EXPIRED) != 0 && part->form == PART_HEADER && orset_header_decode(part->bytes, &shard->scratch, &header)) {
+    if (part != NULL && (part->flags & PART_HAS_EXPIRED) != 0 && part->form == PART_HEADER &&
+        orset_header_decode(part->bytes, &shard->scratch, &header)) {
         raise_time(shard, leader, registers_passed(&header.state.registers));
     }
 }

@@ -12,13 +12,15 @@
 
 /* The latest time in (after, until] by which something in the object expires, or 0. For a large hash this may be a time
  * at which nothing does. */
-struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until, struct arena *arena);
+struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until,
+                                     struct arena *arena);
 
 /* The time by which the leader judges expiry now. */
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader);
 /* Returns false and does nothing if the time is far ahead of the other replicas' clocks. */
 bool expiry_time_raise(struct shard *shard, struct leader *leader, struct wall_time time);
 /* An answer is about to rely on what has expired in the object by `until`, or is marked there as expired. */
-void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struct object *object, struct wall_time until);
+void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struct object *object,
+                         struct wall_time until);
 
 #endif

@@ -38,11 +38,13 @@ static struct leader *find_or_add(struct shard *shard, struct partition partitio
     struct leaders *leaders = shard->leaders;
     if (leaders->of == NULL) {
         const uint32_t count = ring_partition_count(shard->ring);
-        leaders->of = memset(ARENA_ARRAY(&shard->permanent, struct leader *, count), 0, count * sizeof(struct leader *));
+        leaders->of =
+            memset(ARENA_ARRAY(&shard->permanent, struct leader *, count), 0, count * sizeof(struct leader *));
     }
     if (leaders->of[partition.value] == NULL) {
         struct leader *leader = ARENA_ARRAY(&shard->permanent, struct leader, 1);
-        *leader = (struct leader){.partition = partition, .round_alarm.ring = on_round_alarm, .refresh.ring = on_refresh};
+        *leader =
+            (struct leader){.partition = partition, .round_alarm.ring = on_round_alarm, .refresh.ring = on_refresh};
         list_init(&leader->intents);
         list_init(&leader->waiting);
         list_init(&leader->covered);
@@ -102,7 +104,8 @@ static void call_waiters(struct shard *shard, struct list *waiters, enum round_e
     }
 }
 
-static void send_notice(struct shard *shard, struct member_index to, struct partition partition, enum ballot_kind kind) {
+static void send_notice(struct shard *shard, struct member_index to, struct partition partition,
+                        enum ballot_kind kind) {
     struct buffer *output = lane_output(shard, to, partition, 0);
     if (output != NULL) {
         ballot_encode(output, &(struct leader_ballot){.kind = kind, .partition = partition});
@@ -155,7 +158,8 @@ void leader_depose(struct shard *shard, struct partition partition) {
 }
 
 static void hand_over(struct shard *shard, struct leader *leader) {
-    leader->has_successor = leader->role == LEADER_SERVES && pre_vote_find_successor(shard, leader->partition, &leader->successor);
+    leader->has_successor =
+        leader->role == LEADER_SERVES && pre_vote_find_successor(shard, leader->partition, &leader->successor);
     resign(shard, leader);
 }
 
@@ -173,11 +177,11 @@ void leader_step_aside(struct shard *shard, struct partition partition) {
 static struct leader_ballot ballot_of(const struct shard *shard, const struct leader *leader) {
     const struct round *round = &leader->round;
     struct leader_ballot ballot = {.kind = round->kind,
-                            .partition = leader->partition,
-                            .id = round->id,
-                            .placement_mark = ring_placement_mark(round->ring, leader->partition),
-                            .wants_root = round->wants_roots,
-                            .list.term = leader->list.term};
+                                   .partition = leader->partition,
+                                   .id = round->id,
+                                   .placement_mark = ring_placement_mark(round->ring, leader->partition),
+                                   .wants_root = round->wants_roots,
+                                   .list.term = leader->list.term};
     if (round->kind == BALLOT_ACCEPT) {
         ballot.list = acceptor_of(shard, leader->partition)->list;
         ENSURE(term_compare(&ballot.list.term, &leader->list.term) == 0);
@@ -195,7 +199,8 @@ static void advance(struct shard *shard, struct leader *leader);
 static void send_round(struct shard *shard, struct leader *leader, const struct intent_list *list, bool asks_all) {
     struct round *round = &leader->round;
     const struct hash_tree *tree = trees_known(shard, leader->partition);
-    const uint64_t id = (round->id << TOKEN_PARTITION_BITS | leader->partition.value) % (UINT64_C(1) << COMPLETION_ID_BITS);
+    const uint64_t id =
+        (round->id << TOKEN_PARTITION_BITS | leader->partition.value) % (UINT64_C(1) << COMPLETION_ID_BITS);
     const struct leader_ballot own = {.kind = round->kind, .partition = leader->partition, .list = *list};
     enum storage_status status;
     const struct vote vote = acceptor_vote(shard, &own, write_token(shard, on_own_vote, id), &status);
@@ -210,7 +215,8 @@ static void send_round(struct shard *shard, struct leader *leader, const struct 
     round->root = round->wants_roots ? tree->sum : (struct digest){0};
     const struct leader_ballot ballot = ballot_of(shard, leader);
     round_ask(shard, round, &ballot, asks_all);
-    timers_schedule(&shard->timers, &leader->round_alarm.timer, instant_after_ms(shard_now(shard), HEDGE_MS + round_pace_ms(shard, leader)));
+    timers_schedule(&shard->timers, &leader->round_alarm.timer,
+                    instant_after_ms(shard_now(shard), HEDGE_MS + round_pace_ms(shard, leader)));
     advance(shard, leader);
 }
 
@@ -241,10 +247,12 @@ static struct intent_list next_list(struct shard *shard, struct leader *leader) 
     leader->list.round++;
     leader->list.oldest_epoch = list_empty(&leader->intents) ? 0 : UINT64_MAX;
     buffer_clear(encoded);
-    for (const struct list_node *node = list_first(&leader->intents); node != NULL; node = list_next(&leader->intents, node)) {
+    for (const struct list_node *node = list_first(&leader->intents); node != NULL;
+         node = list_next(&leader->intents, node)) {
         const struct listed_intent *intent = CONTAINER_OF(node, struct listed_intent, link);
         write_sized(encoded, intent->bytes);
-        leader->list.oldest_epoch = intent->epoch < leader->list.oldest_epoch ? intent->epoch : leader->list.oldest_epoch;
+        leader->list.oldest_epoch =
+            intent->epoch < leader->list.oldest_epoch ? intent->epoch : leader->list.oldest_epoch;
     }
     struct intent_list list = leader->list;
     list.intents = buffer_view(encoded);
@@ -278,12 +286,14 @@ static void elect(struct shard *shard, struct leader *leader) {
     if (!begin_round(shard, leader, BALLOT_ELECT)) {
         return;
     }
-    const uint64_t counters[] = {acceptor_of(shard, leader->partition)->promise.counter, leader->greatest_counter, shard->options.keyspaces->version << 32};
+    const uint64_t counters[] = {acceptor_of(shard, leader->partition)->promise.counter, leader->greatest_counter,
+                                 shard->options.keyspaces->version << 32};
     uint64_t greatest = 0;
     for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++) {
         greatest = counters[i] > greatest ? counters[i] : greatest;
     }
-    leader->list = (struct intent_list){.term = {greatest + 1, ring_member(shard->ring, shard->self)->id, shard->options.run}};
+    leader->list =
+        (struct intent_list){.term = {greatest + 1, ring_member(shard->ring, shard->self)->id, shard->options.run}};
     send_round(shard, leader, &leader->list, true);
 }
 
@@ -358,8 +368,9 @@ static void win_round(struct shard *shard, struct leader *leader) {
 static void advance(struct shard *shard, struct leader *leader) {
     struct round *round = &leader->round;
     const bool is_overdue = shard_now(shard).ns >= instant_after_ms(round->began, ASK_AGAIN_MS).ns;
-    const enum round_verdict verdict = round->kind == BALLOT_PRE_VOTE ? pre_vote_judge(shard, round, leader->partition, is_overdue)
-                                                                      : round_judge(shard, round, leader->partition);
+    const enum round_verdict verdict = round->kind == BALLOT_PRE_VOTE
+                                           ? pre_vote_judge(shard, round, leader->partition, is_overdue)
+                                           : round_judge(shard, round, leader->partition);
     if (verdict == ROUND_WON) {
         win_round(shard, leader);
     } else if (verdict == ROUND_LOST) {
@@ -381,10 +392,12 @@ static void on_own_vote(struct shard *shard, uint64_t id, bool is_durable) {
     }
 }
 
-/* A vote follows its sender's earlier writes on the same connection, as a ballot does, so roots match under load too. */
+/* A vote follows its sender's earlier writes on the same connection, as a ballot does, so roots match under load too.
+ */
 static bool has_same_root(struct shard *shard, struct leader *leader, const struct vote *vote) {
     const struct hash_tree *tree = trees_known(shard, leader->partition);
-    const bool is_same = digest_equal(vote->root, leader->round.root) || (tree != NULL && digest_equal(vote->root, tree->sum));
+    const bool is_same =
+        digest_equal(vote->root, leader->round.root) || (tree != NULL && digest_equal(vote->root, tree->sum));
     if (!is_same && leader->compares_at.ns <= shard_now(shard).ns) {
         leader->compares_at = instant_after_ms(shard_now(shard), COMPARE_MS);
         shard->leaders->host->compare(shard, leader->partition);
@@ -397,13 +410,17 @@ static bool has_same_root(struct shard *shard, struct leader *leader, const stru
 static void take_root(struct shard *shard, struct leader *leader, const struct voter *voter, const struct vote *vote) {
     const struct round *round = &leader->round;
     if (round->kind == BALLOT_PRE_VOTE) {
-        const bool is_of_leader = voter->has_declined && node_id_equal(voter->leader, ring_member(shard->ring, voter->member)->id);
-        if (is_of_leader && pre_vote_precedes(shard, leader->partition, shard->self, voter->member) && has_same_root(shard, leader, vote)) {
+        const bool is_of_leader =
+            voter->has_declined && node_id_equal(voter->leader, ring_member(shard->ring, voter->member)->id);
+        if (is_of_leader && pre_vote_precedes(shard, leader->partition, shard->self, voter->member) &&
+            has_same_root(shard, leader, vote)) {
             send_notice(shard, voter->member, leader->partition, BALLOT_RESIGN);
         }
     } else if (vote->is_in_sync && voter->is_read && round->ring == shard->ring && has_same_root(shard, leader, vote)) {
         leader->equal_places |= (uint8_t)(1U << (voter - round->voters));
-        set_current(shard, leader, leader->is_current || 2 * (1 + (uint32_t)__builtin_popcount(leader->equal_places)) > ring_replica_count(round->ring));
+        set_current(shard, leader,
+                    leader->is_current ||
+                        2 * (1 + (uint32_t)__builtin_popcount(leader->equal_places)) > ring_replica_count(round->ring));
     }
 }
 
@@ -464,7 +481,8 @@ void leaders_on_vote(struct shard *shard, const struct source *source, struct vi
 
 /* A leader that declines also checks that it still leads, or an idle one could decline for ever. Of two candidates, the
  * later one in the preference list gives way. */
-static void answer_pre_vote(struct shard *shard, struct leader *leader, struct member_index candidate, struct vote *vote) {
+static void answer_pre_vote(struct shard *shard, struct leader *leader, struct member_index candidate,
+                            struct vote *vote) {
     const enum leader_role role = leader != NULL ? leader->role : LEADER_FOLLOWS;
     if (role == LEADER_PRE_VOTES && pre_vote_precedes(shard, vote->partition, candidate, shard->self)) {
         end_term(shard, leader);
@@ -487,7 +505,8 @@ static void answer_ballot(struct shard *shard, const struct source *source, cons
     if (ballot->kind == BALLOT_PRE_VOTE && vote.kind == VOTE_GRANTED) {
         answer_pre_vote(shard, leader, source->lane->peer->member, &vote);
     }
-    const bool has_written = vote.kind == VOTE_GRANTED && (ballot->kind == BALLOT_ELECT || ballot->kind == BALLOT_ACCEPT);
+    const bool has_written =
+        vote.kind == VOTE_GRANTED && (ballot->kind == BALLOT_ELECT || ballot->kind == BALLOT_ACCEPT);
     if (has_written && !MUTANT(VOTE_BEFORE_DURABLE)) {
         buffer_clear(&shard->encoded);
         vote_encode(&shard->encoded, &vote);
@@ -502,7 +521,8 @@ static void answer_ballot(struct shard *shard, const struct source *source, cons
 
 void leaders_on_ballot(struct shard *shard, const struct source *source, struct view body) {
     struct leader_ballot ballot;
-    if (source->lane == NULL || !ballot_decode(body, &ballot) || ballot.partition.value >= ring_partition_count(shard->ring)) {
+    if (source->lane == NULL || !ballot_decode(body, &ballot) ||
+        ballot.partition.value >= ring_partition_count(shard->ring)) {
         return;
     }
     const struct lane *lane = source->lane;
@@ -569,7 +589,8 @@ static void on_round_alarm(struct shard *shard, struct alarm *alarm) {
         return;
     }
     const uint64_t pace_ms = acceptor_of(shard, leader->partition) != NULL ? round_pace_ms(shard, leader) : 0;
-    const struct instant end = instant_after_ms(round->began, (uint64_t)ROUND_DEADLINES * shard->options.deadline_ms + pace_ms);
+    const struct instant end =
+        instant_after_ms(round->began, (uint64_t)ROUND_DEADLINES * shard->options.deadline_ms + pace_ms);
     if (acceptor_of(shard, leader->partition) == NULL || shard_now(shard).ns >= end.ns) {
         end_term(shard, leader);
         return;

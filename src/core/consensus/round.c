@@ -53,10 +53,12 @@ void round_end(struct round *round) {
 enum counted { COUNT_GRANTED, COUNT_ASKED, COUNT_POSSIBLE };
 
 static bool may_answer(const struct shard *shard, const struct voter *voter, struct partition partition) {
-    return voter->state == VOTER_ASKED && (member_index_equal(voter->member, shard->self) || peer_still_answers(shard, voter->member, partition));
+    return voter->state == VOTER_ASKED &&
+           (member_index_equal(voter->member, shard->self) || peer_still_answers(shard, voter->member, partition));
 }
 
-static bool has_majority(const struct shard *shard, const struct round *round, struct partition partition, enum counted counted) {
+static bool has_majority(const struct shard *shard, const struct round *round, struct partition partition,
+                         enum counted counted) {
     uint32_t read_count = 0;
     uint32_t other_count = 0;
     uint32_t read_votes = 0;
@@ -64,7 +66,8 @@ static bool has_majority(const struct shard *shard, const struct round *round, s
     for (uint32_t i = 0; i < round->count; i++) {
         const struct voter *voter = &round->voters[i];
         const bool is_expected = (counted >= COUNT_ASKED && may_answer(shard, voter, partition)) ||
-            (counted == COUNT_POSSIBLE && voter->state == VOTER_IDLE && peer_is_reachable(shard, voter->member, partition));
+                                 (counted == COUNT_POSSIBLE && voter->state == VOTER_IDLE &&
+                                  peer_is_reachable(shard, voter->member, partition));
         const bool has_granted = voter->state == VOTER_GRANTED;
         read_count += voter->is_read ? 1 : 0;
         other_count += voter->is_other ? 1 : 0;
@@ -94,7 +97,8 @@ bool round_awaits_votes(const struct shard *shard, const struct round *round, st
 
 /* A leader that is shutting down takes no new requests, but a candidate must wait until it has resigned. */
 static void send(struct shard *shard, struct voter *voter, const struct leader_ballot *ballot) {
-    const bool asks_leaver = ballot->kind == BALLOT_PRE_VOTE && peer_still_answers(shard, voter->member, ballot->partition);
+    const bool asks_leaver =
+        ballot->kind == BALLOT_PRE_VOTE && peer_still_answers(shard, voter->member, ballot->partition);
     const size_t bytes = ballot->kind == BALLOT_ACCEPT ? ballot->list.intents.size : 0;
     struct buffer *output = asks_leaver ? lane_output_even_silent(shard, voter->member, ballot->partition)
                                         : lane_output(shard, voter->member, ballot->partition, bytes);
@@ -132,7 +136,8 @@ void round_ask(struct shard *shard, struct round *round, const struct leader_bal
     }
 }
 
-void round_ask_again(struct shard *shard, struct round *round, const struct leader_ballot *ballot, uint64_t patience_ms) {
+void round_ask_again(struct shard *shard, struct round *round, const struct leader_ballot *ballot,
+                     uint64_t patience_ms) {
     for (uint32_t i = 0; i < round->count; i++) {
         struct voter *voter = &round->voters[i];
         if (!member_index_equal(voter->member, shard->self) && may_answer(shard, voter, ballot->partition) &&

@@ -45,7 +45,8 @@ struct voter *round_find(struct round *round, struct member_index member);
 /* Asks as many of the fastest voters as a majority still needs, or with `asks_all` every voter that was not asked. */
 void round_ask(struct shard *shard, struct round *round, const struct leader_ballot *ballot, bool asks_all);
 /* Asks the voters again that have not answered within that time. */
-void round_ask_again(struct shard *shard, struct round *round, const struct leader_ballot *ballot, uint64_t patience_ms);
+void round_ask_again(struct shard *shard, struct round *round, const struct leader_ballot *ballot,
+                     uint64_t patience_ms);
 /* It is LOST once the voters that have granted, may still answer or can be asked are too few. */
 enum round_verdict round_judge(const struct shard *shard, const struct round *round, struct partition partition);
 bool round_awaits_votes(const struct shard *shard, const struct round *round, struct partition partition);

@@ -39,10 +39,13 @@ static unsigned missing_places(const struct shard *shard, struct partition parti
     const struct member_index *replicas = ring_preference(shard->ring, partition);
     unsigned missing = 0;
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        const bool is_needed = !member_index_equal(replicas[place], shard->self) && ring_is_awaited(shard->ring, replicas[place]) && ring_is_local(shard->ring, replicas[place]);
+        const bool is_needed = !member_index_equal(replicas[place], shard->self) &&
+                               ring_is_awaited(shard->ring, replicas[place]) &&
+                               ring_is_local(shard->ring, replicas[place]);
         missing |= is_needed ? 1U << place : 0;
     }
-    return shard->vote_copies->of == NULL ? missing : missing & ~(unsigned)shard->vote_copies->of[partition.value].places;
+    return shard->vote_copies->of == NULL ? missing
+                                          : missing & ~(unsigned)shard->vote_copies->of[partition.value].places;
 }
 
 /* 0 if the member is no replica. */
@@ -61,9 +64,13 @@ static bool ask(struct shard *shard, struct partition partition, unsigned places
     struct partition_copies *copies = &shard->vote_copies->of[partition.value];
     bool has_asked = false;
     copies->id = copies->id != 0 ? copies->id : shard->next_request++;
-    const struct leader_ballot ballot = {.kind = BALLOT_COPY, .partition = partition, .id = copies->id, .placement_mark = ring_placement_mark(shard->ring, partition)};
+    const struct leader_ballot ballot = {.kind = BALLOT_COPY,
+                                         .partition = partition,
+                                         .id = copies->id,
+                                         .placement_mark = ring_placement_mark(shard->ring, partition)};
     for (; places != 0; places &= places - 1) {
-        struct buffer *output = lane_output(shard, ring_preference(shard->ring, partition)[__builtin_ctz(places)], partition, 0);
+        struct buffer *output =
+            lane_output(shard, ring_preference(shard->ring, partition)[__builtin_ctz(places)], partition, 0);
         if (output != NULL) {
             ballot_encode(output, &ballot);
             copies->asks_at = instant_after_ms(shard_now(shard), ASK_AGAIN_MS);

@@ -26,7 +26,8 @@ void agreement_await_term(struct shard *shard, struct request *request) {
 
 /* Followers end with the leader of their batch, and a merge only stores what is committed. */
 static bool ends_with_term(const struct request *request, struct partition partition) {
-    return request->partition.value == partition.value && request_is_linearizable(request) && request->operation.kind != OPERATION_MERGE;
+    return request->partition.value == partition.value && request_is_linearizable(request) &&
+           request->operation.kind != OPERATION_MERGE;
 }
 
 /* A request that ends may end others, so this collects their ids first. */
@@ -52,6 +53,7 @@ void agreement_end_term(struct shard *shard, struct partition partition) {
             request_redirect(shard, request);
         }
     }
+    waits_wake_partition(shard, partition);
 }
 
 /* ---- proposing ---- */
@@ -60,7 +62,8 @@ void agreement_rely_on(struct shard *shard, const struct request *request, const
     if (request_is_linearizable(request)) {
         struct leader *leader = leader_find(shard, request->partition);
         /* A lock's transaction has a time of its own. */
-        const struct wall_time until = request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
+        const struct wall_time until =
+            request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
         expiry_time_rely_on(shard, leader, object, until);
     }
 }
@@ -94,12 +97,15 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
 
 /* A large intent takes time to send, and a long task to merge. */
 void agreement_on_deadline(struct shard *shard, struct request *request) {
-    const uint64_t limit_ms = request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
-    if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns || progress_is_back(shard->progress, shard_now(shard))) {
+    const uint64_t limit_ms =
+        request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
+    if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||
+        progress_is_back(shard->progress, shard_now(shard))) {
         shard->up.still_working(shard, &request->origin);
         request_schedule_progress_check(shard, request);
         return;
     }
-    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    timers_schedule(&shard->timers, &request->deadline.timer,
+                    instant_after_ms(shard_now(shard), shard->options.deadline_ms));
     request_disown(shard, request);
 }

@@ -68,7 +68,8 @@ void coordinator_release(struct shard *shard) {
 /* ---- operations ---- */
 
 /* Returns true if the operation has been answered, or waits for an election. */
-static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition) {
+static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                          struct partition partition) {
     if (leader_serves(shard, partition)) {
         return false;
     }
@@ -144,7 +145,8 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
                                         .upkeep.reclaims_until_ms = reclaims_until.ms,
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms};
-    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) && !router_is_first(shard, partition) && !leader_serves(shard, partition)) {
+    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) &&
+        !router_is_first(shard, partition) && !leader_serves(shard, partition)) {
         return; /* an election here would only take the partition from its usual leader */
     }
     if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {

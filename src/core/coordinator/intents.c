@@ -37,7 +37,8 @@ struct intent *intent_find(const struct shard *shard, uint64_t id) {
 }
 
 struct intent *intent_next(const struct leader *leader, const struct intent *previous) {
-    const struct list_node *node = previous == NULL ? list_first(&leader->intents) : list_next(&leader->intents, &previous->listed.link);
+    const struct list_node *node =
+        previous == NULL ? list_first(&leader->intents) : list_next(&leader->intents, &previous->listed.link);
     return node != NULL ? CONTAINER_OF(node, struct intent, listed.link) : NULL;
 }
 
@@ -138,7 +139,8 @@ void intents_end_term(struct shard *shard, struct partition partition) {
 static void on_merged(struct shard *shard, uint64_t token, bool is_overdue);
 static void on_stored(struct shard *shard, uint64_t token, const struct result *result);
 
-static const struct requester merger = {.answer = on_stored, .resume = on_merged, .traits = REQUESTER_IS_UNCOUNTED | REQUESTER_MERGES_INTENTS};
+static const struct requester merger = {
+    .answer = on_stored, .resume = on_merged, .traits = REQUESTER_IS_UNCOUNTED | REQUESTER_MERGES_INTENTS};
 
 static void submit_merge(struct shard *shard, const struct intent *intent, uint32_t index) {
     const struct intent_key *key = &keys_of(intent)[index];
@@ -181,7 +183,8 @@ static void check_recovered(struct shard *shard, struct partition partition) {
     if (leader->role != LEADER_RECOVERS) {
         return;
     }
-    for (const struct intent *intent = intent_next(leader, NULL); intent != NULL; intent = intent_next(leader, intent)) {
+    for (const struct intent *intent = intent_next(leader, NULL); intent != NULL;
+         intent = intent_next(leader, intent)) {
         if (intent->body.kind == INTENT_WRITE && intent->unmerged > 0 && !MUTANT(LEADER_SKIPS_REPLAY)) {
             return;
         }
@@ -259,7 +262,8 @@ void intents_tick(struct shard *shard) {
         if (intent->state != INTENT_COMMITTED || intent->merging > 0) {
             continue;
         }
-        if (intent->unmerged > 0 && shard_now(shard).ns > instant_after_ms(intent->since, shard->options.deadline_ms).ns) {
+        if (intent->unmerged > 0 &&
+            shard_now(shard).ns > instant_after_ms(intent->since, shard->options.deadline_ms).ns) {
             leader_step_aside(shard, intent->partition);
         }
         ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
@@ -288,7 +292,8 @@ static void on_round(struct shard *shard, struct round_waiter *waiter, enum roun
     }
 }
 
-struct intent *intent_propose(struct shard *shard, struct leader *leader, struct view bytes, const uint64_t *holders, struct hybrid_time latest) {
+struct intent *intent_propose(struct shard *shard, struct leader *leader, struct view bytes, const uint64_t *holders,
+                              struct hybrid_time latest) {
     struct intent *intent = add(shard, leader, bytes, latest);
     ENSURE(intent != NULL);
     for (uint32_t i = 0; i < intent->key_count; i++) {
@@ -301,11 +306,16 @@ struct intent *intent_propose(struct shard *shard, struct leader *leader, struct
 
 /* No request of an earlier term is left, so only another prepared intent could have the key. */
 static uint64_t lock_again(struct shard *shard, const struct intent *intent, struct view key) {
-    const struct operation operation = {.kind = OPERATION_LOCK, .flags = OPERATION_LINEARIZABLE, .key = key, .deadline_ms = shard->options.deadline_ms, .lock.age = INT64_MAX};
+    const struct operation operation = {.kind = OPERATION_LOCK,
+                                        .flags = OPERATION_LINEARIZABLE,
+                                        .key = key,
+                                        .deadline_ms = shard->options.deadline_ms,
+                                        .lock.age = INT64_MAX};
     if (key_lock_find(shard, key) != NULL || MUTANT(PREPARED_NOT_LOCKED)) {
         return 0;
     }
-    struct request *request = request_new(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, intent->partition);
+    struct request *request =
+        request_new(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, intent->partition);
     key_lock_acquire(shard, request);
     request->state = REQUEST_AGREEING;
     request->write.round = 1;

@@ -28,8 +28,12 @@ struct request;
 /* A list is sent in one message, and is written again in each round. */
 enum { INTENT_BYTES_MAX = 32 * 1024 * 1024, INTENT_LIST_BYTES_MAX = 48 * 1024 * 1024 };
 
-#define INTENT_TOO_LARGE_ERROR "ERR a write to linearizable keys can change at most 32 MiB in each partition; nothing was written. Write less at a time"
-#define INTENT_LIST_FULL_ERROR "BUSY too many large writes to linearizable keys are in progress in this partition; nothing was written. Retry shortly"
+#define INTENT_TOO_LARGE_ERROR                                                                                         \
+    "ERR a write to linearizable keys can change at most 32 MiB in each partition; nothing was written. Write less "   \
+    "at a time"
+#define INTENT_LIST_FULL_ERROR                                                                                         \
+    "BUSY too many large writes to linearizable keys are in progress in this partition; nothing was written. Retry "   \
+    "shortly"
 
 enum intent_state { INTENT_PROPOSED, INTENT_UNDECIDED, INTENT_COMMITTED };
 
@@ -54,9 +58,9 @@ struct intent {
     uint32_t key_count;
     uint32_t unmerged;
     uint32_t unstored;
-    uint32_t next_key; /* to be merged in this pass over the keys */
-    uint32_t merging;  /* requests in progress */
-    bool is_submitting; /* further up the stack */
+    uint32_t next_key;    /* to be merged in this pass over the keys */
+    uint32_t merging;     /* requests in progress */
+    bool is_submitting;   /* further up the stack */
     struct instant since; /* when it got its state */
     /* For transactions/participant.c. */
     struct instant due;
@@ -83,7 +87,8 @@ void intents_end_term(struct shard *shard, struct partition partition);
 const char *intents_room_problem(const struct leader *leader, size_t bytes);
 /* Adds a valid intent to the list of a leader that serves. `holders` has an AGREEING request for each of its writes.
  * Those requests end with the intent's outcome. */
-struct intent *intent_propose(struct shard *shard, struct leader *leader, struct view bytes, const uint64_t *holders, struct hybrid_time latest);
+struct intent *intent_propose(struct shard *shard, struct leader *leader, struct view bytes, const uint64_t *holders,
+                              struct hybrid_time latest);
 /* NULL if the intent has left the list. */
 struct intent *intent_find(const struct shard *shard, uint64_t id);
 /* The first intent of a leader's list if `previous` is NULL. Returns NULL after the last. */

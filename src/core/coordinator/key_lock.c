@@ -50,7 +50,8 @@ bool key_lock_holder_is_idle(const struct request *request) {
 
 /* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
-    return (holder->state == REQUEST_LOCKED && (!request_is_linearizable(holder) || MUTANT(READ_PASSES_LOCK))) || holder->write.length != WRITE_SHORT;
+    return (holder->state == REQUEST_LOCKED && (!request_is_linearizable(holder) || MUTANT(READ_PASSES_LOCK))) ||
+           holder->write.length != WRITE_SHORT;
 }
 
 /* A client that is about to block must wait, or it could miss the transaction's push. */

@@ -353,7 +353,8 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
 
 /* A lock is confirmed when its transaction commits, and a blocked client that is woken runs its command again. */
 static bool needs_confirming(const struct request *request, const struct result *result) {
-    return request->agreement.phase == AGREEMENT_STARTED && (is_success(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
+    return request->agreement.phase == AGREEMENT_STARTED &&
+           (is_success(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
            request->operation.kind != OPERATION_LOCK && !operation_is(&request->operation, TRAIT_SLEEPS) &&
            request->origin.kind != ORIGIN_NOBODY && !MUTANT(ANSWER_UNCONFIRMED);
 }
@@ -384,7 +385,8 @@ static void confirm(struct shard *shard, struct request *request, struct result 
     request->agreement.waiter.on_end = on_confirmed;
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (!timer_is_scheduled(&request->deadline.timer)) {
-        timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(request->begun, request->operation.deadline_ms));
+        timers_schedule(&shard->timers, &request->deadline.timer,
+                        instant_after_ms(request->begun, request->operation.deadline_ms));
     }
     leader_await_round(shard, leader_find(shard, request->partition), NEEDS_CONFIRM, &request->agreement.waiter);
     if (request->holds_key) {

@@ -137,13 +137,14 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     /* The transaction may commit, and so end the request, before origin_answer() returns. */
     struct origin origin = request->origin;
     const uint8_t obstacle = (uint8_t)obstacle_of(shard, request);
-    struct result result = {.outcome = OUTCOME_DONE,
-                            .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
-                            .absent_since = absences_since(shard, request->operation.key),
-                            .judged_at_ms = request_is_linearizable(request) ? leader_find(shard, request->partition)->list.time.ms : 0,
-                            .sole_holders = request->read.sole_holder,
-                            .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
-                            .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
+    struct result result = {
+        .outcome = OUTCOME_DONE,
+        .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
+        .absent_since = absences_since(shard, request->operation.key),
+        .judged_at_ms = request_is_linearizable(request) ? leader_find(shard, request->partition)->list.time.ms : 0,
+        .sole_holders = request->read.sole_holder,
+        .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
+        .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     origin_answer(shard, &origin, &result);
     request_start_passing_reads(shard, key);
@@ -221,7 +222,8 @@ void locks_linger(struct shard *shard, struct request *request) {
         enter_locked(shard, request);
     }
     request->origin = (struct origin){.kind = ORIGIN_NOBODY};
-    timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), request_is_linearizable(request) ? 0 : LINGER_MS));
+    timers_schedule(&shard->timers, &request->deadline.timer,
+                    instant_after_ms(shard_now(shard), request_is_linearizable(request) ? 0 : LINGER_MS));
 }
 
 /* The delta comes here only if this node is still the key's coordinator. */

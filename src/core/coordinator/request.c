@@ -21,7 +21,8 @@ uint32_t request_left_ms(const struct shard *shard, const struct request *reques
 }
 
 struct wall_time request_wall(const struct shard *shard, const struct request *request) {
-    return request_is_linearizable(request) ? expiry_time_now(shard, leader_find(shard, request->partition)) : shard_wall(shard);
+    return request_is_linearizable(request) ? expiry_time_now(shard, leader_find(shard, request->partition))
+                                            : shard_wall(shard);
 }
 
 void request_set_ring(struct request *request, struct ring *ring) {

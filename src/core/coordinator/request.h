@@ -173,8 +173,8 @@ struct request_agreement {
     enum agreement_phase phase;
     struct round_waiter waiter;
     struct wall_time judged_at; /* PROPOSED: when it was applied */
-    size_t bytes;       /* of its intent */
-    struct blob result; /* CONFIRMING: encoded */
+    size_t bytes;               /* of its intent */
+    struct blob result;         /* CONFIRMING: encoded */
 };
 
 struct request {

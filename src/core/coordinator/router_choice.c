@@ -28,8 +28,8 @@ bool operation_is_repeatable_write(const struct operation *operation) {
 /* The delta of a redo record goes where its key's lock most likely is. Keyspace events are raised at the replica that
  * announces expiries, so that `expired` comes before the `set` that follows it. */
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation) {
-    return operation_is_conditional(operation) || operation_is_linearizable(operation) || operation->kind == OPERATION_MERGE ||
-           (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
+    return operation_is_conditional(operation) || operation_is_linearizable(operation) ||
+           operation->kind == OPERATION_MERGE || (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
            (operation_is(operation, TRAIT_WRITES_VALUE) && shard->notify_flags != 0);
 }
 
@@ -82,7 +82,8 @@ static bool reaches_quorum(const struct shard *shard, const struct operation *op
  * the key, and would miss what is written here and at a fallback node. This replica therefore leaves the key to the
  * next one, for its own clients as for those of other nodes. */
 static bool awaits_links(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return lanes_are_coming_up(shard) && !operation_is_linearizable(operation) && !reaches_quorum(shard, operation, partition);
+    return lanes_are_coming_up(shard) && !operation_is_linearizable(operation) &&
+           !reaches_quorum(shard, operation, partition);
 }
 
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
@@ -124,9 +125,9 @@ static bool stays_to_deliver_hints(const struct shard *shard) {
 }
 
 bool router_may_stand_in(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return !operation_is(operation, TRAIT_INSPECTS) && !operation_is_linearizable(operation) && !ring_is_owner(shard->ring, partition, shard->self) &&
-           stays_to_deliver_hints(shard) && replica_role(shard, partition) != ROLE_FORMER &&
-           may_coordinate(shard, operation, partition);
+    return !operation_is(operation, TRAIT_INSPECTS) && !operation_is_linearizable(operation) &&
+           !ring_is_owner(shard->ring, partition, shard->self) && stays_to_deliver_hints(shard) &&
+           replica_role(shard, partition) != ROLE_FORMER && may_coordinate(shard, operation, partition);
 }
 
 static bool is_last_of_several(const struct shard *shard, struct partition partition) {

@@ -231,6 +231,22 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     }
 }
 
+void waits_wake_partition(struct shard *shard, struct partition partition) {
+    struct view *keys = NULL;
+    size_t count = 0;
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&shard->waits->crowds, &cursor)) != NULL;) {
+        const struct view key = blob_view(&CONTAINER_OF(node, struct crowd, node)->key);
+        if (ring_partition_of_key(shard->ring, key).value == partition.value) {
+            keys = arena_grow(&shard->scratch, keys, count, sizeof(*keys));
+            keys[count++] = arena_copy(&shard->scratch, key);
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        waits_wake(shard, keys[i], UINT32_MAX);
+    }
+}
+
 void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
     for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
         for (struct list_node *node = list_first(&crowd->waits); node != NULL; node = list_next(&crowd->waits, node)) {

@@ -12,6 +12,7 @@
 #include "base/pool.h"
 #include "base/view.h"
 #include "queues/held_replies.h"
+#include "ring/ring.h"
 
 struct operation;
 struct origin;
@@ -37,5 +38,7 @@ bool waits_has_any(const struct shard *shard, struct view key);
 /* Wakes up to `count` clients for each question that the key was asked, and all clients of XREAD. Clients that must
  * await their turn (woken_clients.h) are woken by a later call, whose `count` may be 0. */
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
+/* Wakes every client of the partition, so that it asks the next leader. */
+void waits_wake_partition(struct shard *shard, struct partition partition);
 
 #endif

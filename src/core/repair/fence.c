@@ -80,8 +80,8 @@ void fence_want(struct shard *shard, uint64_t number, struct hybrid_time time) {
 
 /* ---- draining ---- */
 
-/* A shard takes redo records and intents from before an epoch that it has drained, because their writes could not finish
- * otherwise. It takes back its report for as long as it keeps one. */
+/* A shard takes redo records and intents from before an epoch that it has drained, because their writes could not
+ * finish otherwise. It takes back its report for as long as it keeps one. */
 static uint64_t oldest_redo_label(const struct shard *shard) {
     const uint64_t of_records = MUTANT(FENCE_IGNORES_REDO) ? UINT64_MAX : redo_log_oldest_label(shard);
     const uint64_t of_intents = acceptors_oldest_epoch(shard);

@@ -6,6 +6,7 @@
 #include "wire/two_phase_message.h"
 
 /* The origin is answered once, perhaps before this returns. */
-void leader_question_send(struct shard *shard, struct partition partition, enum two_phase_step step, struct transaction_id transaction, uint32_t deadline_ms, const struct origin *origin);
+void leader_question_send(struct shard *shard, struct partition partition, enum two_phase_step step,
+                          struct transaction_id transaction, uint32_t deadline_ms, const struct origin *origin);
 
 #endif

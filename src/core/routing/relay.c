@@ -195,7 +195,8 @@ static struct relay *relay_find(const struct shard *shard, uint64_t id) {
 
 /* A read may be at several replicas at once, unless it blocks a client there or only a leader can serve it. */
 static bool may_hedge(const struct relay *relay) {
-    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS) && !operation_is_linearizable(&relay->operation);
+    return !relay->by_mail && operation_is_read(&relay->operation) && !operation_is(&relay->operation, TRAIT_SLEEPS) &&
+           !operation_is_linearizable(&relay->operation);
 }
 
 static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
@@ -317,7 +318,8 @@ static bool relay_expects_leader(const struct shard *shard, const struct relay *
     const struct member_index *replicas = ring_preference(relay->ring, relay->partition);
     const uint32_t count = ring_replica_count(relay->ring);
     uint32_t reachable = 0;
-    if (!operation_is_linearizable(&relay->operation) || relay->met_full_disk || (relay->is_uncertain && operation_is_write(&relay->operation))) {
+    if (!operation_is_linearizable(&relay->operation) || relay->met_full_disk ||
+        (relay->is_uncertain && operation_is_write(&relay->operation))) {
         return false;
     }
     for (uint32_t place = 0; place < count; place++) {
@@ -572,7 +574,8 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
         relay_finish(shard, relay, result);
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
-    } else if (result->outcome == OUTCOME_NOREPLICAS && (!relay->is_uncertain || may_hedge(relay) || (operation_is_linearizable(&operation) && !is_write))) {
+    } else if (result->outcome == OUTCOME_NOREPLICAS &&
+               (!relay->is_uncertain || may_hedge(relay) || (operation_is_linearizable(&operation) && !is_write))) {
         relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
         if (relay_takes_later_ring(shard, relay)) {
             relay->tries = 1; /* whom it asked may be an owner no more */
@@ -659,7 +662,8 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
  * does next, a DEL behind a SET. A write that follows a redo record has its version, so it may arrive at any time. */
 static bool may_be_done_yet(const struct shard *shard, const struct relay *relay, struct member_index member) {
     struct operation operation = relay->operation;
-    bool is_hold = operation.kind == OPERATION_LOCK || (operation.kind == OPERATION_COMMIT_STEP && operation.value.data[0] != TWO_PHASE_COMMIT);
+    bool is_hold = operation.kind == OPERATION_LOCK ||
+                   (operation.kind == OPERATION_COMMIT_STEP && operation.value.data[0] != TWO_PHASE_COMMIT);
     bool is_decided =
         operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
     return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&

@@ -127,7 +127,8 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
-void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition) {
+void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                        struct partition partition) {
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
@@ -139,7 +140,8 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (operation_is_linearizable(operation) || (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition))) {
+    } else if (operation_is_linearizable(operation) ||
+               (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition))) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (load_fits_disk(shard, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
@@ -179,8 +181,9 @@ static bool has_come_too_far(const struct shard *shard, const struct operation *
 }
 
 static struct partition partition_of(const struct shard *shard, const struct operation *operation) {
-    return operation->kind == OPERATION_ASK_LEADER ? (struct partition){(uint16_t)(operation->ask_leader.partition % ring_partition_count(shard->ring))}
-        : ring_partition_of_key(shard->ring, operation->key);
+    return operation->kind == OPERATION_ASK_LEADER
+               ? (struct partition){(uint16_t)(operation->ask_leader.partition % ring_partition_count(shard->ring))}
+               : ring_partition_of_key(shard->ring, operation->key);
 }
 
 /* `hopped`: the operation came over a link, and may not go over another. */

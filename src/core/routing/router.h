@@ -47,7 +47,8 @@ void router_route(struct shard *shard, const struct operation *operation, const 
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped);
 /* For an operation on a linearizable key that this replica has taken, but cannot serve. */
-void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition);
+void router_route_again(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                        struct partition partition);
 
 /* Sends the operation to that replica of the partition, and to no other. */
 void router_forward_to(struct shard *shard, const struct operation *operation, const struct origin *origin,

@@ -52,8 +52,8 @@ static bool is_for_threads(const struct operation *operation) {
 bool load_admits(struct shard *shard, const struct operation *operation) {
     bool fits_memory = !shard->load.memory_is_short || !brings_values(operation);
     /* Finishing a commit makes room. */
-    bool is_always =
-        operation_place(operation) == PLACE_TARGET || operation->kind == OPERATION_MERGE || operation->kind == OPERATION_ASK_LEADER || is_for_threads(operation);
+    bool is_always = operation_place(operation) == PLACE_TARGET || operation->kind == OPERATION_MERGE ||
+                     operation->kind == OPERATION_ASK_LEADER || is_for_threads(operation);
     bool is_admitted = is_always || (has_room(shard, operation) && fits_memory);
     shard->load.turned_away += is_admitted ? 0 : 1;
     return is_admitted;

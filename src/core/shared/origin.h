@@ -31,7 +31,8 @@ enum requester_trait {
     REQUESTER_TAKES_PAGES = 1 << 3,   /* they work on this replica's records of release 0.2.0, as those are */
     REQUESTER_IS_BARRIER = 1 << 4,    /* they only wait for the key's lock (routing/delegation.h) */
     REQUESTER_COMMITS_LOCKS = 1 << 5, /* they are locks that it has taken over to commit, and it has a `resume` */
-    REQUESTER_MERGES_INTENTS = 1 << 6, /* they are merges, and its `resume` is called once this node's copy has the delta */
+    REQUESTER_MERGES_INTENTS =
+        1 << 6, /* they are merges, and its `resume` is called once this node's copy has the delta */
 };
 
 /* A module that sends operations. Each is a constant of that module. */

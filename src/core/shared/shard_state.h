@@ -51,7 +51,8 @@ struct shard_calls {
     /* Serves an operation that is not one request at a coordinator (core/dispatch.c). */
     void (*serve)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* Routes an operation again that this replica has not served, because it does not lead the partition. */
-    void (*route_again)(struct shard *shard, const struct operation *operation, const struct origin *origin, struct partition partition);
+    void (*route_again)(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                        struct partition partition);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);

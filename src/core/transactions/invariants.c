@@ -62,7 +62,8 @@ static bool has_valid_round(const struct request *request) {
 }
 
 static bool needs_lock(const struct request *request) {
-    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED && request->state != REQUEST_CONFIRMING;
+    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED &&
+           request->state != REQUEST_CONFIRMING;
 }
 
 static const char *request_problem(const struct shard *shard, const struct request *request, bool is_among_locked) {

@@ -36,9 +36,11 @@ void participants_release(struct shard *shard) {
     pool_release(&shard->participants->question_pool);
 }
 
-static struct intent *find_intent(const struct leader *leader, enum intent_kind kind, struct transaction_id transaction) {
+static struct intent *find_intent(const struct leader *leader, enum intent_kind kind,
+                                  struct transaction_id transaction) {
     struct intent *intent = intent_next(leader, NULL);
-    while (intent != NULL && (intent->body.kind != kind || !transaction_id_equal(intent->body.transaction, transaction))) {
+    while (intent != NULL &&
+           (intent->body.kind != kind || !transaction_id_equal(intent->body.transaction, transaction))) {
         intent = intent_next(leader, intent);
     }
     return intent;
@@ -48,7 +50,8 @@ static struct intent *find_intent(const struct leader *leader, enum intent_kind 
 
 /* The prepared intent must leave the stored list before the participant acknowledges the outcome. */
 static void resolve_committed(struct shard *shard, struct intent *prepared) {
-    leader_await_round(shard, leader_find(shard, prepared->partition), MUTANT(OUTCOME_UNSAVED) ? NEEDS_CONFIRM : NEEDS_ACCEPT, NULL);
+    leader_await_round(shard, leader_find(shard, prepared->partition),
+                       MUTANT(OUTCOME_UNSAVED) ? NEEDS_CONFIRM : NEEDS_ACCEPT, NULL);
     intent_commit(shard, prepared);
 }
 
@@ -80,7 +83,8 @@ static void on_acknowledgement(struct shard *shard, uint64_t id, const struct re
         return;
     }
     record->has_failed_answer = record->has_failed_answer || result->outcome != OUTCOME_DONE;
-    if ((--record->awaited == 0 && !record->has_failed_answer) || (MUTANT(RECORD_DROPPED_EARLY) && result->outcome == OUTCOME_DONE)) {
+    if ((--record->awaited == 0 && !record->has_failed_answer) ||
+        (MUTANT(RECORD_DROPPED_EARLY) && result->outcome == OUTCOME_DONE)) {
         intent_drop(shard, record);
     }
 }
@@ -125,7 +129,9 @@ void participants_tick(struct shard *shard) {
 
 /* ---- answers ---- */
 
-static struct question *question_new(struct shard *shard, const struct two_phase_message *message, struct partition partition, const struct operation *operation, const struct origin *origin) {
+static struct question *question_new(struct shard *shard, const struct two_phase_message *message,
+                                     struct partition partition, const struct operation *operation,
+                                     const struct origin *origin) {
     struct question *question = pool_take(&shard->participants->question_pool);
     question->origin = *origin;
     question->partition = partition;
@@ -149,7 +155,8 @@ static void redirect(struct shard *shard, struct question *question) {
         return;
     }
     pool_give(&shard->participants->question_pool, question);
-    leader_question_send(shard, kept.partition, kept.step, kept.transaction, (uint32_t)((kept.until.ns - shard_now(shard).ns) / NS_PER_MS), &kept.origin);
+    leader_question_send(shard, kept.partition, kept.step, kept.transaction,
+                         (uint32_t)((kept.until.ns - shard_now(shard).ns) / NS_PER_MS), &kept.origin);
 }
 
 static void on_round(struct shard *shard, struct round_waiter *waiter, enum round_end end) {
@@ -161,7 +168,8 @@ static void on_round(struct shard *shard, struct round_waiter *waiter, enum roun
         }
         answer(shard, question, question->outcome);
     } else if (question->step == TWO_PHASE_COMMIT || question->step == TWO_PHASE_PREPARE) {
-        answer(shard, question, question->step == TWO_PHASE_COMMIT && end == ROUND_FAILED ? OUTCOME_INDOUBT : OUTCOME_UNCHANGED);
+        answer(shard, question,
+               question->step == TWO_PHASE_COMMIT && end == ROUND_FAILED ? OUTCOME_INDOUBT : OUTCOME_UNCHANGED);
     } else {
         redirect(shard, question);
     }
@@ -176,23 +184,28 @@ static void answer_after_round(struct shard *shard, struct question *question, e
 /* ---- questions ---- */
 
 /* NULL unless this very lock is still held. */
-static struct request *find_lock(const struct shard *shard, struct partition partition, uint64_t id, struct hybrid_time locked_at) {
+static struct request *find_lock(const struct shard *shard, struct partition partition, uint64_t id,
+                                 struct hybrid_time locked_at) {
     struct request *request = request_find(shard, id);
     const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
-        request->partition.value == partition.value && request->write.version.stamp.time.value == locked_at.value;
+                         request->partition.value == partition.value &&
+                         request->write.version.stamp.time.value == locked_at.value;
     return is_held ? request : NULL;
 }
 
 static void check_barrier(struct shard *shard, struct question *barrier) {
     struct leader *leader = leader_find(shard, barrier->partition);
-    if (!leader_serves(shard, barrier->partition) || leader->list.term.counter != barrier->term || barrier->until.ns <= shard_now(shard).ns) {
+    if (!leader_serves(shard, barrier->partition) || leader->list.term.counter != barrier->term ||
+        barrier->until.ns <= shard_now(shard).ns) {
         redirect(shard, barrier);
         return;
     }
-    for (const struct intent *intent = intent_next(leader, NULL); intent != NULL; intent = intent_next(leader, intent)) {
+    for (const struct intent *intent = intent_next(leader, NULL); intent != NULL;
+         intent = intent_next(leader, intent)) {
         if (intent->id <= barrier->intent && intent->key_count > 0) {
             list_push_back(&shard->participants->barriers, &barrier->waiter.link);
-            timers_schedule(&shard->timers, &shard->participants->barrier_check.timer, instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
+            timers_schedule(&shard->timers, &shard->participants->barrier_check.timer,
+                            instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
             return;
         }
     }
@@ -227,7 +240,8 @@ static void serve_question(struct shard *shard, struct question *question) {
         }
     } else {
         struct request *lock = find_lock(shard, question->partition, transaction.lock, transaction.locked_at);
-        answer_after_round(shard, question, find_intent(leader, INTENT_RECORD, transaction) != NULL ? OUTCOME_DONE : OUTCOME_UNCHANGED);
+        answer_after_round(shard, question,
+                           find_intent(leader, INTENT_RECORD, transaction) != NULL ? OUTCOME_DONE : OUTCOME_UNCHANGED);
         if (lock != NULL && !MUTANT(QUERY_KEEPS_LOCKS)) {
             request_leave(shard, lock);
         }
@@ -248,7 +262,8 @@ static void on_term(struct shard *shard, struct round_waiter *waiter, enum round
 void participant_take_question(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     const struct partition partition = {(uint16_t)operation->ask_leader.partition};
     struct two_phase_message message;
-    if (!two_phase_message_decode(operation->value, &message) || message.step < TWO_PHASE_COMMITTED || operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
+    if (!two_phase_message_decode(operation->value, &message) || message.step < TWO_PHASE_COMMITTED ||
+        operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
     } else if (leader_serves(shard, partition)) {
         serve_question(shard, question_new(shard, &message, partition, operation, origin));
@@ -262,7 +277,8 @@ void participant_take_question(struct shard *shard, const struct operation *oper
 }
 
 void participant_wake_leader(struct shard *shard, struct partition partition) {
-    leader_question_send(shard, partition, TWO_PHASE_BARRIER, (struct transaction_id){0}, shard->options.deadline_ms, &(struct origin){.kind = ORIGIN_NOBODY});
+    leader_question_send(shard, partition, TWO_PHASE_BARRIER, (struct transaction_id){0}, shard->options.deadline_ms,
+                         &(struct origin){.kind = ORIGIN_NOBODY});
 }
 
 /* ---- preparing and committing ---- */
@@ -277,7 +293,8 @@ struct step_locks {
 };
 
 /* Returns false if a lock has ended, or is named twice. */
-static bool check_locks(struct shard *shard, struct partition partition, struct view locks, struct step_locks *ret_locks) {
+static bool check_locks(struct shard *shard, struct partition partition, struct view locks,
+                        struct step_locks *ret_locks) {
     struct step_locks found = {.epoch = UINT64_MAX};
     struct two_phase_lock lock;
     struct object delta;
@@ -285,7 +302,9 @@ static bool check_locks(struct shard *shard, struct partition partition, struct 
     for (struct reader reader = reader_of(locks); two_phase_lock_read(&reader, &lock);) {
         struct request *request = find_lock(shard, partition, lock.id, lock.locked_at);
         if (request == NULL || request->lock.visit == visit || locks_is_broken(shard, request) ||
-            (lock.change.size > 0 && (!object_decode(two_phase_change_decode(lock.change).delta, &shard->scratch, &delta) || object_is_absent(&delta) || !object_is_whole(&delta)))) {
+            (lock.change.size > 0 &&
+             (!object_decode(two_phase_change_decode(lock.change).delta, &shard->scratch, &delta) ||
+              object_is_absent(&delta) || !object_is_whole(&delta)))) {
             return false;
         }
         uint64_t **ids = lock.change.size > 0 ? &found.written : &found.read;
@@ -299,12 +318,17 @@ static bool check_locks(struct shard *shard, struct partition partition, struct 
     return found.written_count + found.read_count > 0;
 }
 
-static void encode_intent(const struct shard *shard, const struct two_phase_message *message, uint64_t epoch, struct buffer *intent) {
+static void encode_intent(const struct shard *shard, const struct two_phase_message *message, uint64_t epoch,
+                          struct buffer *intent) {
     struct two_phase_lock lock;
-    intent_body_begin(intent, &(struct intent_body){.kind = message->step == TWO_PHASE_COMMIT ? INTENT_WRITE : INTENT_PREPARED, .epoch = epoch, .transaction = message->transaction});
+    intent_body_begin(intent,
+                      &(struct intent_body){.kind = message->step == TWO_PHASE_COMMIT ? INTENT_WRITE : INTENT_PREPARED,
+                                            .epoch = epoch,
+                                            .transaction = message->transaction});
     for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
         if (lock.change.size > 0) {
-            intent_write_add(intent, &(struct intent_write){request_find(shard, lock.id)->operation.key, two_phase_change_decode(lock.change).delta});
+            intent_write_add(intent, &(struct intent_write){request_find(shard, lock.id)->operation.key,
+                                                            two_phase_change_decode(lock.change).delta});
         }
     }
 }
@@ -325,14 +349,17 @@ static void take_written_locks(struct shard *shard, struct view locks) {
     }
 }
 
-static uint64_t add_record(struct shard *shard, struct leader *leader, const struct two_phase_message *message, uint64_t epoch) {
+static uint64_t add_record(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
+                           uint64_t epoch) {
     buffer_clear(&shard->encoded);
-    intent_body_begin(&shard->encoded, &(struct intent_body){INTENT_RECORD, epoch, message->transaction, message->participants, {0}});
+    intent_body_begin(&shard->encoded,
+                      &(struct intent_body){INTENT_RECORD, epoch, message->transaction, message->participants, {0}});
     return intent_propose(shard, leader, buffer_view(&shard->encoded), NULL, message->latest)->id;
 }
 
 /* Returns NULL, or the error if nothing was added. */
-static const char *add_intent(struct shard *shard, struct leader *leader, const struct two_phase_message *message, const struct step_locks *locks) {
+static const char *add_intent(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
+                              const struct step_locks *locks) {
     struct buffer encoded = {0};
     encode_intent(shard, message, locks->epoch, &encoded);
     const char *problem = intents_room_problem(leader, buffer_size(&encoded));
@@ -349,10 +376,13 @@ static const char *add_intent(struct shard *shard, struct leader *leader, const 
 }
 
 /* The transaction had all its locks at one time, so the keys that it has only read need them no longer. */
-static void prepare_or_commit(struct shard *shard, const struct two_phase_message *message, struct partition partition, const struct operation *operation, const struct origin *origin) {
+static void prepare_or_commit(struct shard *shard, const struct two_phase_message *message, struct partition partition,
+                              const struct operation *operation, const struct origin *origin) {
     struct leader *leader = leader_find(shard, partition);
     struct step_locks locks;
-    if (!check_locks(shard, partition, message->locks, &locks) || (message->step == TWO_PHASE_COMMIT && locks.written_count == 0) || !expiry_time_raise(shard, leader, message->time)) {
+    if (!check_locks(shard, partition, message->locks, &locks) ||
+        (message->step == TWO_PHASE_COMMIT && locks.written_count == 0) ||
+        !expiry_time_raise(shard, leader, message->time)) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }

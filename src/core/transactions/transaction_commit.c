@@ -391,7 +391,8 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
         refuse(shard, transaction, OUTCOME_REFUSED,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
     } else if (commit->obstacle == OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
-               flush_was_under_way(shard, transaction->flush_words) || (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
+               flush_was_under_way(shard, transaction->flush_words) ||
+               (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
         transaction->must_restart = true;
     } else if (transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / COMMIT_TIME_DIVISOR) {
         refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
@@ -538,8 +539,9 @@ static enum commit_state advance_linearizable(struct shard *shard, struct transa
 
 enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
     transaction->is_asking = true;
-    enum commit_state state = transaction->is_linearizable ? advance_linearizable(shard, transaction) :
-        is_decided(transaction) ? advance_recorded(shard, transaction) : advance_unrecorded(shard, transaction);
+    enum commit_state state = transaction->is_linearizable ? advance_linearizable(shard, transaction)
+                              : is_decided(transaction)    ? advance_recorded(shard, transaction)
+                                                           : advance_unrecorded(shard, transaction);
     transaction->is_asking = false;
     return state;
 }

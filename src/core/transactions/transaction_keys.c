@@ -53,7 +53,8 @@ static void note_consistency(const struct shard *shard, struct transaction *tran
     if (transaction->key_count == 0) {
         transaction->is_linearizable = is_linearizable;
     } else if (is_linearizable != transaction->is_linearizable ||
-               (is_linearizable && region_choose_for_lock(shard, name) != region_choose_for_lock(shard, blob_view(&first->name)))) {
+               (is_linearizable &&
+                region_choose_for_lock(shard, name) != region_choose_for_lock(shard, blob_view(&first->name)))) {
         transaction->is_mixed = true;
     }
 }

@@ -122,8 +122,8 @@ struct transaction {
     struct blob events;    /* the keyspace events of that run */
     bool is_asking;        /* answers that come now are looked at when all requests have been sent */
     bool must_restart;     /* a lock has ended */
-    bool is_linearizable; /* its first key is */
-    bool is_mixed;        /* another key has a different consistency or home, so it must be refused */
+    bool is_linearizable;  /* its first key is */
+    bool is_mixed;         /* another key has a different consistency or home, so it must be refused */
     bool has_written;
     bool is_in_doubt;
     uint8_t regions; /* in which it has locked or written keys, as in `struct result` */

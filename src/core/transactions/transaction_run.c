@@ -99,7 +99,8 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                               shard_of_partition(shard, locked->partition) == shard->options.shard_index},
     };
     execution_add_key(execution, &used->key);
-    if (was_flushed(shard, name, &object) || (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object))) {
+    if (was_flushed(shard, name, &object) ||
+        (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object))) {
         run->state = RUN_IS_OUTDATED;
     }
     return used;

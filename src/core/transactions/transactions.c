@@ -29,7 +29,9 @@ enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3 };
 enum { LOCK_WINDOW = 256 };
 enum { KEYS_FREED_AT_ONCE = 1024 };
 
-#define MIXED_KEYS_ERROR "ERR linearizable keys cannot be used atomically with eventually consistent keys, or with keys of another home region; nothing was written. Put all the keys into linearizable keyspaces with one home"
+#define MIXED_KEYS_ERROR                                                                                               \
+    "ERR linearizable keys cannot be used atomically with eventually consistent keys, or with keys of another home "   \
+    "region; nothing was written. Put all the keys into linearizable keyspaces with one home"
 
 static alarm_handler take_turn;
 static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result);
@@ -100,7 +102,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
     transaction->awaited++;
     const struct operation operation = {
         .kind = OPERATION_LOCK,
-        .flags = transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM),
+        .flags = transaction->operation.flags & (OPERATION_MAY_SKIP_READ | OPERATION_ALLOWS_OOM | OPERATION_FOR_MOVE),
         .read_quorum = read_quorum,
         .primary_read_quorum = read_quorum,
         .write_quorum = transaction->operation.write_quorum,
@@ -383,7 +385,8 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.logged_bytes == 0 && transaction->published.size == 0 && (!transaction->is_linearizable || MUTANT(READS_NOT_CONFIRMED))) {
+    if (execution->run.logged_bytes == 0 && transaction->published.size == 0 &&
+        (!transaction->is_linearizable || MUTANT(READS_NOT_CONFIRMED))) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);

@@ -18,7 +18,8 @@ enum { PATIENCE_MS = 300, PATIENCE_DOUBLINGS_MAX = 5, PATIENCE_KEYS_PER_MS = 10 
 
 static void rely_on(struct transaction_key *key, const struct object *object, struct arena *arena) {
     struct key_commit *commit = &key->commit;
-    const struct wall_time relied = expiry_time_between(object, commit->judged_at, key->transaction->chance.wall, arena);
+    const struct wall_time relied =
+        expiry_time_between(object, commit->judged_at, key->transaction->chance.wall, arena);
     commit->relied_on = relied.ms > commit->relied_on.ms ? relied : commit->relied_on;
 }
 
@@ -27,7 +28,8 @@ bool two_phase_use_key(struct shard *shard, struct transaction_key *key, const s
     return expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
 }
 
-bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after, struct arena *arena) {
+bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
+                           struct arena *arena) {
     struct transaction_commit *commit = &key->transaction->commit;
     struct object delta = after->object;
     if (delta.collection != NULL && !part_delta(&after->object, after->trees, arena, &delta)) {
@@ -44,9 +46,11 @@ bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, con
 /* ---- partitions ---- */
 
 /* A partition is represented by its first key. Returns the first one after `previous`, or NULL. */
-static struct transaction_key *next_partition(const struct transaction *transaction, const struct transaction_key *previous) {
+static struct transaction_key *next_partition(const struct transaction *transaction,
+                                              const struct transaction_key *previous) {
     const struct list *keys = &transaction->keys;
-    for (const struct list_node *node = previous == NULL ? list_first(keys) : list_next(keys, &previous->link); node != NULL; node = list_next(keys, node)) {
+    for (const struct list_node *node = previous == NULL ? list_first(keys) : list_next(keys, &previous->link);
+         node != NULL; node = list_next(keys, node)) {
         struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, link);
         if (key->first_in_partition == key) {
             return key;
@@ -71,12 +75,14 @@ static bool is_participant_with_writes(const struct transaction_key *first) {
 static bool choose_primary(const struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     const struct node_id self = ring_member(shard->ring, shard->self)->id;
-    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL; first = next_partition(transaction, first)) {
+    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL;
+         first = next_partition(transaction, first)) {
         const size_t bytes = written_bytes(first);
         if (bytes > INTENT_BYTES_MAX) {
             return false;
         }
-        if (bytes > 0 && (commit->primary == NULL || (node_id_equal(first->holder, self) && !node_id_equal(commit->primary->holder, self)))) {
+        if (bytes > 0 && (commit->primary == NULL ||
+                          (node_id_equal(first->holder, self) && !node_id_equal(commit->primary->holder, self)))) {
             commit->primary = first;
         }
         commit->written_bytes += bytes;
@@ -87,14 +93,18 @@ static bool choose_primary(const struct shard *shard, struct transaction *transa
 /* The patience doubles with each failure, so that slow disks cannot abort a transaction for ever. */
 static uint32_t patience_ms(const struct shard *shard, const struct transaction_key *first) {
     const struct transaction *transaction = first->transaction;
-    const uint32_t doublings = transaction->failed_attempts < PATIENCE_DOUBLINGS_MAX ? transaction->failed_attempts : PATIENCE_DOUBLINGS_MAX;
+    const uint32_t doublings =
+        transaction->failed_attempts < PATIENCE_DOUBLINGS_MAX ? transaction->failed_attempts : PATIENCE_DOUBLINGS_MAX;
     const struct region home = region_serving(region_choose_for_lock(shard, blob_view(&first->name)));
-    return ((uint32_t)PATIENCE_MS << doublings) + transaction->key_count / PATIENCE_KEYS_PER_MS + 2 * (uint32_t)progress_pace_ms(transaction->commit.written_bytes) + 2 * region_round_trip_ms(shard, home, first->partition);
+    return ((uint32_t)PATIENCE_MS << doublings) + transaction->key_count / PATIENCE_KEYS_PER_MS +
+           2 * (uint32_t)progress_pace_ms(transaction->commit.written_bytes) +
+           2 * region_round_trip_ms(shard, home, first->partition);
 }
 
 /* ---- messages ---- */
 
-static void encode_step(const struct shard *shard, const struct transaction_key *first, enum two_phase_step step, struct buffer *encoded) {
+static void encode_step(const struct shard *shard, const struct transaction_key *first, enum two_phase_step step,
+                        struct buffer *encoded) {
     const struct transaction *transaction = first->transaction;
     const struct transaction_key *primary = transaction->commit.primary;
     struct two_phase_message message = {.step = step, .latest = transaction->commit.latest};
@@ -106,7 +116,8 @@ static void encode_step(const struct shard *shard, const struct transaction_key 
     for (const struct transaction_key *key = first; key != NULL; key = key->next_in_partition) {
         message.time = key->commit.relied_on.ms > message.time.ms ? key->commit.relied_on : message.time;
     }
-    for (const struct transaction_key *other = step == TWO_PHASE_COMMIT ? next_partition(transaction, NULL) : NULL; other != NULL; other = next_partition(transaction, other)) {
+    for (const struct transaction_key *other = step == TWO_PHASE_COMMIT ? next_partition(transaction, NULL) : NULL;
+         other != NULL; other = next_partition(transaction, other)) {
         if (is_participant_with_writes(other)) {
             write_u16(&participants, other->partition.value);
         }
@@ -114,24 +125,29 @@ static void encode_step(const struct shard *shard, const struct transaction_key 
     message.participants = buffer_view(&participants);
     two_phase_message_begin(encoded, &message);
     buffer_release(&participants);
-    for (const struct transaction_key *key = first; key != NULL && step != TWO_PHASE_ABORT; key = key->next_in_partition) {
-        two_phase_lock_add(encoded, &(struct two_phase_lock){key->hold, key->commit.locked_at, buffer_view(&key->changes)});
+    for (const struct transaction_key *key = first; key != NULL && step != TWO_PHASE_ABORT;
+         key = key->next_in_partition) {
+        two_phase_lock_add(encoded,
+                           &(struct two_phase_lock){key->hold, key->commit.locked_at, buffer_view(&key->changes)});
     }
 }
 
 static void send_step(struct shard *shard, struct transaction_key *first, enum two_phase_step step) {
     struct transaction *transaction = first->transaction;
     const struct instant until = lock_leases_commit_deadline(transaction);
-    const uint32_t left_ms = until.ns > shard_now(shard).ns ? (uint32_t)((until.ns - shard_now(shard).ns) / NS_PER_MS) : 0;
+    const uint32_t left_ms =
+        until.ns > shard_now(shard).ns ? (uint32_t)((until.ns - shard_now(shard).ns) / NS_PER_MS) : 0;
     struct buffer encoded = {0};
     encode_step(shard, first, step, &encoded);
     const uint32_t pace_ms = 2 * (uint32_t)progress_pace_ms(buffer_size(&encoded));
-    const struct operation operation = {.kind = OPERATION_COMMIT_STEP,
-                                        .key = blob_view(&first->name),
-                                        .value = buffer_view(&encoded),
-                                        .target = first->holder,
-                                        .deadline_ms = (step == TWO_PHASE_ABORT ? shard->options.deadline_ms : left_ms + 1) + pace_ms};
-    const struct origin origin = step == TWO_PHASE_ABORT ? (struct origin){.kind = ORIGIN_NOBODY} : origin_of(shard->transactions->of_keys, first->id);
+    const struct operation operation = {
+        .kind = OPERATION_COMMIT_STEP,
+        .key = blob_view(&first->name),
+        .value = buffer_view(&encoded),
+        .target = first->holder,
+        .deadline_ms = (step == TWO_PHASE_ABORT ? shard->options.deadline_ms : left_ms + 1) + pace_ms};
+    const struct origin origin = step == TWO_PHASE_ABORT ? (struct origin){.kind = ORIGIN_NOBODY}
+                                                         : origin_of(shard->transactions->of_keys, first->id);
     transaction->awaited += step == TWO_PHASE_ABORT ? 0 : 1;
     if (pace_ms > 0) {
         router_ask_for_time(shard, &transaction->origin, pace_ms);
@@ -149,8 +165,10 @@ static enum commit_state prepare(struct shard *shard, struct transaction *transa
         return COMMIT_REFUSED;
     }
     transaction->commit.two_phase = TWO_PHASE_PREPARING;
-    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL; first = next_partition(transaction, first)) {
-        if (first != transaction->commit.primary && !(MUTANT(READS_NOT_VOTED) && written_bytes(first) == 0 && transaction->commit.primary != NULL)) {
+    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL;
+         first = next_partition(transaction, first)) {
+        if (first != transaction->commit.primary &&
+            !(MUTANT(READS_NOT_VOTED) && written_bytes(first) == 0 && transaction->commit.primary != NULL)) {
             send_step(shard, first, TWO_PHASE_PREPARE);
         }
     }
@@ -159,7 +177,9 @@ static enum commit_state prepare(struct shard *shard, struct transaction *transa
 
 /* The transaction then unlocks the keys that no prepared intent has taken, as after any failure. */
 static enum commit_state abort_all(struct shard *shard, struct transaction *transaction) {
-    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL && transaction->commit.two_phase != TWO_PHASE_PLANNED; first = next_partition(transaction, first)) {
+    for (struct transaction_key *first = next_partition(transaction, NULL);
+         first != NULL && transaction->commit.two_phase != TWO_PHASE_PLANNED;
+         first = next_partition(transaction, first)) {
         if (is_participant_with_writes(first)) {
             send_step(shard, first, TWO_PHASE_ABORT);
         }
@@ -187,7 +207,8 @@ enum commit_state two_phase_advance(struct shard *shard, struct transaction *tra
         return COMMIT_UNDER_WAY;
     }
     commit->two_phase = TWO_PHASE_DONE;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL; node = list_next(&transaction->keys, node)) {
+    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
+         node = list_next(&transaction->keys, node)) {
         CONTAINER_OF(node, struct transaction_key, link)->state = KEY_FREE; /* their leaders unlock them */
     }
     return COMMIT_DONE;

@@ -55,8 +55,12 @@ static void keyspaces(void *self, int protocol, struct buffer *reply) {
     cluster_reply_keyspaces(core_of(self), protocol, reply);
 }
 
+static const struct keyspace_table *keyspace_table(void *self) {
+    return core_cluster(core_of(self)).keyspaces;
+}
+
 static uint8_t least_write_quorum(void *self) {
-    const struct keyspace_table *table = core_cluster(core_of(self)).keyspaces;
+    const struct keyspace_table *table = keyspace_table(self);
     uint8_t least = LIMIT_REPLICAS;
     for (size_t index = 0; index < table->count; index++) {
         uint8_t quorum = table->keyspaces[index].write_quorum;
@@ -80,6 +84,7 @@ struct front_port binding_port(struct binding *binding, const struct front_drive
         .placement = placement,
         .information = information,
         .all_speak = all_speak,
+        .keyspace_table = keyspace_table,
         .keyspaces = keyspaces,
         .least_write_quorum = least_write_quorum,
     };

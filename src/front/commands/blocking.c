@@ -2,6 +2,8 @@
 
 #include "base/float_text.h"
 #include "base/mutant.h"
+#include "front/joint.h"
+#include "front/key_consistency.h"
 #include "types/type_call.h"
 #include "wire/message.h"
 
@@ -11,6 +13,7 @@ struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum val
     return (struct blocking){
         /* Nobody waits inside EXEC. */
         .may_wait = !call->session->is_on_copies && (batch == NULL || !batch->is_running),
+        .has_linearizable_key = call_has_linearizable_key(call),
         .kind = kind,
         .own_keys = call->session->filled_keys,
         .until = {is_for_ever ? 0 : call->turn->now.ns + time_ns},
@@ -50,6 +53,34 @@ uint32_t blocking_step_flags(const struct answer *answer, bool has_lease) {
     const struct blocking *blocking = blocking_of(answer->pending);
     const bool has_key = has_lease && answer->front->options.ordering == ORDERING_STRICT;
     return has_key || blocking->must_report || blocking->woken_by != 0 ? OPERATION_FOR_MOVE : 0;
+}
+
+/* ---- joint commands ---- */
+
+/* The pending command keeps the encoded operation in `rest`. */
+void blocking_make_joint(struct call *call, struct pending *pending) {
+    const struct transaction_request request = joint_request(call);
+    const struct operation operation = transaction_plan(&request).operation;
+    struct buffer encoded = {0};
+    operation_encode(&encoded, &operation);
+    blob_give(&call->front->blobs, &pending->rest);
+    pending->rest = blob_copy(&call->front->blobs, buffer_view(&encoded));
+    buffer_release(&encoded);
+    blocking_of(pending)->is_joint = true;
+}
+
+struct operation blocking_joint_attempt(const struct answer *answer) {
+    struct reader reader = reader_of(arena_copy(answer->arena, blob_view(&answer->pending->rest)));
+    struct operation operation;
+    const bool is_valid = operation_decode(&reader, &operation);
+    ENSURE(is_valid);
+    operation.flags |= blocking_step_flags(answer, false);
+    return operation;
+}
+
+bool blocking_found_nothing(const struct answer *answer) {
+    const struct view reply = answer->result->object;
+    return view_equal(reply, VIEW("*-1\r\n")) || view_equal(reply, VIEW("$-1\r\n")) || view_equal(reply, VIEW("_\r\n"));
 }
 
 /* ---- clients that have left ---- */
@@ -138,6 +169,12 @@ static void gather_told(struct answer *answer) {
     if (went_on) {
         return;
     }
+    if (!blocking->has_linearizable_key && key_is_linearizable(front, blob_view(&answer->pending->key))) {
+        /* The keyspace has been switched, and the command's steps are not safe there. */
+        answer_count_failure(&(struct answer){.front = front, .pending = pending}, OUTCOME_BUSY, (struct view){0});
+        blocking->is_over = true;
+        is_there = true;
+    }
     blocking->left--;
     blocking->must_report = blocking->must_report || is_reply(answer->result, WAIT_WOKEN_FOR_MOVE);
     blocking->has_place = blocking->has_place || has_place;
@@ -148,7 +185,7 @@ static void gather_told(struct answer *answer) {
     } else if (is_there || blocking->left == 0) {
         blocking->turn++;
         blocking->is_renewing = !is_there && blocking->has_place && !blocking->has_failed;
-        blocking->is_over = blocking->is_abandoned || (!is_there && is_late(front, blocking));
+        blocking->is_over = blocking->is_over || blocking->is_abandoned || (!is_there && is_late(front, blocking));
         go_on(front, pending, answer);
     }
 }

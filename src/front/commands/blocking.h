@@ -9,6 +9,8 @@
  * From its first sleep on the session is blocked, as CLIENT LIST and INFO tell it. It begins no other command. A
  * command whose node has no room for its questions ends with -BUSY.
  *
+ * A command on several linearizable keys is *joint*: each of its attempts is one transaction on all of them.
+ *
  * A command is *abandoned* if its client has hung up and it has blocked, or might have blocked had it run on arrival.
  * So is the last command of a client that is gone. It then takes nothing and has no reply, and the commands behind it
  * never run. */
@@ -22,10 +24,12 @@ enum { BLOCKING_TURN_MS = 2000 };
 /* Kept with the pending command. */
 struct blocking {
     bool may_wait;
-    bool must_report;       /* a key's coordinator may hold the reply to a push until this command is done */
-    bool has_place;         /* a key's coordinator keeps its place in line until it asks again */
-    bool is_renewing;       /* its waits have ended without news, so it need not try the keys before it asks again */
-    bool is_move;           /* BLMOVE or BRPOPLPUSH */
+    bool must_report; /* a key's coordinator may hold the reply to a push until this command is done */
+    bool has_place;   /* a key's coordinator keeps its place in line until it asks again */
+    bool is_renewing; /* its waits have ended without news, so it need not try the keys before it asks again */
+    bool is_move;     /* BLMOVE or BRPOPLPUSH */
+    bool has_linearizable_key;
+    bool is_joint;
     bool is_over;           /* its time, or somebody ended it (CLIENT UNBLOCK), ... */
     bool is_refused;        /* ... with an error */
     bool is_abandoned;      /* ... or without a reply */
@@ -54,6 +58,12 @@ struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum val
 static inline struct blocking *blocking_of(struct pending *pending) {
     return (struct blocking *)(void *)pending->extra.data;
 }
+
+/* Makes the command joint. Call it before the first attempt, and again if the arguments have changed. */
+void blocking_make_joint(struct call *call, struct pending *pending);
+struct operation blocking_joint_attempt(const struct answer *answer);
+/* Whether the reply of an attempt is a null. */
+bool blocking_found_nothing(const struct answer *answer);
 
 /* From a chain's next(), when nothing was there under any key. False: try again at once. True: next() ends now, and is
  * called once more when there may be something, or when the time is over; then `is_over` says so. */

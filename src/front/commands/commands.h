@@ -12,7 +12,9 @@ void run_reset(struct call *call);
 void run_select(struct call *call);
 /* SELECT, COPY DB, MOVE: false, with an error written, when there is no such database for this session. */
 bool session_may_select(struct call *call, int64_t database);
-void run_nothing(struct call *call); /* READONLY, READWRITE, ASKING: true already */
+void run_readonly(struct call *call);
+void run_readwrite(struct call *call);
+void run_nothing(struct call *call); /* ASKING */
 
 /* wait.c */
 void run_wait(struct call *call);

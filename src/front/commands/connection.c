@@ -45,9 +45,20 @@ void run_reset(struct call *call) {
     call->session->database = 0;
     call->session->never_evict = false;
     call->session->never_touch = false;
+    call->session->reads_stale = false;
     call->session->replies = REPLIES_ON;
     session_begin_as_default(call->front, call->session);
     resp_write_raw(call->reply, VIEW("+RESET\r\n"));
+}
+
+void run_readonly(struct call *call) {
+    call->session->reads_stale = true;
+    call_ok(call);
+}
+
+void run_readwrite(struct call *call) {
+    call->session->reads_stale = false;
+    call_ok(call);
 }
 
 void run_nothing(struct call *call) {

@@ -11,7 +11,8 @@
  * A step that fails is repeated once, except PUSH, which is not idempotent. If TAKE still fails, the item is in both
  * lists and can be moved again, so delivery is at least once.
  *
- * LMOVE and RPOPLPUSH take the same steps inside a transaction (front/joint.h), which makes them atomic. */
+ * LMOVE and RPOPLPUSH take the same steps inside a transaction (front/joint.h), which makes them atomic. So does each
+ * attempt of a blocking move on linearizable keys. */
 #include "front/call_apply.h"
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
@@ -123,8 +124,21 @@ static void take_failure(struct answer *answer, struct move *move) {
     move->state = is_left ? MOVE_LEAVE : MOVE_OVER;
 }
 
+static void take_joint_attempt(struct answer *answer, struct move *move) {
+    answer_count(answer);
+    const bool has_failed = answer->pending->tally.failed > 0;
+    move->state = !has_failed && blocking_found_nothing(answer) ? MOVE_EMPTY : MOVE_OVER;
+    if (!has_failed && move->state == MOVE_OVER) {
+        keep(answer, answer->result->object, (struct view){0}, (struct view){0});
+    }
+}
+
 static void gather_move(struct answer *answer) {
     struct move *move = move_of(answer->pending);
+    if (move->blocking.is_joint) {
+        take_joint_attempt(answer, move);
+        return;
+    }
     const bool has_failed = !outcome_is_good(answer->result->outcome);
     if (has_failed && !move->was_repeated && move->state != MOVE_PUSH) {
         move->was_repeated = true;
@@ -196,6 +210,10 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
         blocking_report_done(answer, arena_copy(answer->arena, names_of(answer).from));
         return false;
     }
+    if (move->blocking.is_joint) {
+        *ret_operation = blocking_joint_attempt(answer);
+        return true;
+    }
     *ret_operation = next_step(answer, move);
     ret_operation->flags |= blocking_step_flags(answer, move->state != MOVE_OFFER);
     if (move->state == MOVE_OFFER) {
@@ -243,6 +261,9 @@ static void begin_move(struct call *call, const struct move *move) {
     struct pending *pending = pending_begin(call->front, call->session, &move_kind, 0);
     pending->extra = blob_copy(&call->front->blobs, buffer_view(kept));
     blocking_of(pending)->is_move = true;
+    if (move->blocking.has_linearizable_key) {
+        blocking_make_joint(call, pending);
+    }
     pending_begin_chain(call->front, pending, call->turn);
 }
 

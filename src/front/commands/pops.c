@@ -8,9 +8,12 @@
  *      OFFER   the item at the end of the list; nobody else is given it for a while (queues/item_leases.h)
  *      TAKE    it from the list. Where the answer is lost it is given to the client all the same
  *
- * A node that dies between them costs no item: it may be given out once more. */
+ * A node that dies between them costs no item: it may be given out once more. A linearizable key must never give an
+ * item out twice, so it is popped in one step. */
 #include "front/commands/blocking.h"
+#include "base/mutant.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "ring/database.h"
 #include "types/type_call.h"
 
@@ -129,9 +132,13 @@ static void gather_pop(struct answer *answer) {
         gather_step(answer, pops);
         return;
     }
+    if (pops->blocking.is_joint && pops->blocking.turn > 0 && view_starts_with(reply, VIEW("-WRONGTYPE"))) {
+        pops->blocking.is_joint = false; /* a key of another type now counts as empty, so each is tried by itself */
+        pops->next = 0;
+        return;
+    }
     answer_count(answer);
-    if (answer->pending->tally.failed > 0 || view_equal(reply, VIEW("*-1\r\n")) || view_equal(reply, VIEW("_\r\n")) ||
-        blocking_skips_reply(answer)) {
+    if (answer->pending->tally.failed > 0 || blocking_found_nothing(answer) || blocking_skips_reply(answer)) {
         return;
     }
     pops->state = POP_OVER;
@@ -172,6 +179,11 @@ static bool next_pop(struct answer *answer, struct operation *ret_operation) {
         return true;
     }
     while (pops->state == POP_ASK && !pops->blocking.is_over && pending->tally.failed == 0) {
+        if (pops->next < pops->count && !pops->blocking.is_renewing && pops->blocking.is_joint) {
+            pops->next = pops->count;
+            *ret_operation = blocking_joint_attempt(answer);
+            return true;
+        }
         if (pops->next < pops->count && !pops->blocking.is_renewing) {
             struct pop_key key = key_at(answer, pops->next++);
             *ret_operation = operation_on(answer, key.key, key.command);
@@ -219,7 +231,9 @@ static const struct pending_kind pop_kind = {
 static void begin_pops(struct call *call, const struct blocking *blocking, struct view end, struct view count) {
     struct buffer *kept = &call->front->encoding;
     struct buffer command;
-    struct pops pops = {.blocking = *blocking, .offers = blocking->kind == VALUE_ITEM && count.size == 0};
+    const enum key_mix mix = MUTANT(POP_USES_LEASE) ? KEYS_NONE : call_key_mix(call);
+    struct pops pops = {.blocking = *blocking,
+                        .offers = blocking->kind == VALUE_ITEM && count.size == 0 && (mix & KEYS_LINEARIZABLE) == 0};
     pops.take_event = view_equal(end, VIEW("left")) ? KEY_EVENT_LPOP : KEY_EVENT_RPOP;
     for (size_t key = command_next_key(call->command, call->arguments, call->count, 0); key != 0;
          key = command_next_key(call->command, call->arguments, call->count, key)) {
@@ -252,6 +266,9 @@ static void begin_pops(struct call *call, const struct blocking *blocking, struc
     buffer_release(&command);
     struct pending *pending = pending_begin(call->front, call->session, &pop_kind, 0);
     pending->extra = blob_copy(&call->front->blobs, buffer_view(kept));
+    if (mix == KEYS_LINEARIZABLE && pops.count > 1) {
+        blocking_make_joint(call, pending);
+    }
     pending_begin_chain(call->front, pending, call->turn);
 }
 

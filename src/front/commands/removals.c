@@ -4,6 +4,7 @@
  */
 #include "base/decimal.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "types/element_cost.h"
 #include "types/range_removal.h"
 #include "wire/message.h"
@@ -44,10 +45,10 @@ static uint64_t members_per_write(const struct front *front) {
     return fit < 1 ? 1 : fit < RANGE_REMOVAL_MEMBERS_MAX ? fit : RANGE_REMOVAL_MEMBERS_MAX;
 }
 
-/* A script or a transaction is one write in any case. */
+/* A script, a transaction, and a command on a linearizable key are one write in any case. */
 void run_range_removal(struct call *call) {
     struct front *front = call->front;
-    if (call->session->is_on_copies) {
+    if (call->session->is_on_copies || call_has_linearizable_key(call)) {
         run_on_type(call);
         return;
     }

@@ -3,15 +3,20 @@
  *
  *      CHECKING --> READING --nothing new--> blocked --> CHECKING ...
  *
- * Only XREADGROUP on several keys checks first. An error at one key must not leave entries of another pending. */
+ * Only XREADGROUP on several keys checks first. An error at one key must not leave entries of another pending.
+ *
+ * Several linearizable keys are read in one transaction. Before the command blocks, it resolves ids such as `$`:
+ *
+ *      JOINT --nothing new--> RESOLVING --> blocked --> JOINT ... */
 #include "types/stream_reads.h"
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "ring/database.h"
 #include "types/stream_id.h"
 #include "wire/limit_errors.h"
 
-enum read_phase { READS_CHECKING, READS_READING, READS_REFUSED, READS_CUT_SHORT };
+enum read_phase { READS_CHECKING, READS_READING, READS_JOINT, READS_RESOLVING, READS_ANSWERED, READS_CUT_SHORT };
 
 struct read_key {
     struct view key; /* in `extra` */
@@ -20,7 +25,7 @@ struct read_key {
     bool has_nothing; /* by the last check */
 };
 
-/* The start of the command's `extra`. Its pieces are what was found, or an error. */
+/* The start of the command's `extra`. Its pieces are what was found, or in READS_ANSWERED the whole reply. */
 struct reads {
     struct blocking blocking;
     struct stream_read options;
@@ -42,6 +47,7 @@ static bool has_group(const struct reads *reads) {
 
 static void begin_round(struct reads *reads) {
     reads->phase = has_group(reads) && reads->options.key_count > 1 ? READS_CHECKING : READS_READING;
+    reads->phase = reads->blocking.is_joint ? READS_JOINT : reads->phase;
     reads->next = 0;
 }
 
@@ -91,6 +97,49 @@ static struct view read_command(struct answer *answer, const struct read_key *ke
     return encode(answer, deliver, 8, answer->pending->protocol);
 }
 
+static struct operation joint_attempt(struct answer *answer, const struct reads *reads) {
+    enum { OPTION_WORDS_MAX = 8 };
+    const size_t key_count = reads->options.key_count;
+    struct view *words = ARENA_ARRAY(answer->arena, struct view, OPTION_WORDS_MAX + 2 * key_count);
+    uint8_t digits[DECIMAL_BYTES_MOST];
+    size_t count = 0;
+    words[count++] = view_of_string(answer->pending->command->name);
+    if (has_group(reads)) {
+        words[count++] = VIEW("group");
+        words[count++] = reads->group;
+        words[count++] = reads->consumer;
+    }
+    if (reads->options.skips_pending) {
+        words[count++] = VIEW("noack");
+    }
+    const uint64_t limit = reads->options.limit > 0 ? (uint64_t)reads->options.limit : 0;
+    words[count++] = VIEW("count");
+    words[count++] = view_of(digits, (size_t)(decimal_store(digits, limit) - digits));
+    words[count++] = VIEW("streams");
+    for (size_t i = 0; i < key_count; i++) {
+        words[count + i] = reads->keys[i].key;
+        words[count + key_count + i] = view_of(reads->keys[i].after, reads->keys[i].after_size);
+    }
+    struct call call = {.front = answer->front,
+                        .session = answer->pending->session,
+                        .command = answer->pending->command,
+                        .arguments = words,
+                        .count = count + 2 * key_count,
+                        .turn = &(struct turn){.arena = answer->arena},
+                        .has_stored_keys = true};
+    blocking_make_joint(&call, answer->pending);
+    return blocking_joint_attempt(answer);
+}
+
+static void take_joint_attempt(struct answer *answer, struct reads *reads) {
+    answer_count(answer);
+    reads->phase = blocking_found_nothing(answer) ? READS_RESOLVING : READS_ANSWERED;
+    if (answer->pending->tally.failed == 0 && reads->phase == READS_ANSWERED) {
+        reads->found++;
+        pending_add_piece(answer->front, answer->pending, answer->result->object);
+    }
+}
+
 /* Entries that a group has delivered must reach the client, so a full reply or a later failure only ends the command.
  */
 static void keep_entries(struct answer *answer, struct reads *reads, struct view entries) {
@@ -107,6 +156,10 @@ static void keep_entries(struct answer *answer, struct reads *reads, struct view
 
 static void gather_read(struct answer *answer) {
     struct reads *reads = reads_of(answer->pending);
+    if (reads->phase == READS_JOINT) {
+        take_joint_attempt(answer, reads);
+        return;
+    }
     struct read_key *key = &reads->keys[reads->next++];
     const struct view reply = answer->result->object;
     const bool is_error = view_starts_with(reply, VIEW("-"));
@@ -119,7 +172,7 @@ static void gather_read(struct answer *answer) {
         return;
     }
     if (is_error) {
-        reads->phase = READS_REFUSED;
+        reads->phase = READS_ANSWERED;
         answer->pending->pieces_bytes = 0;
         pending_add_piece(answer->front, answer->pending, reply);
     } else if (reads->phase == READS_CHECKING) {
@@ -129,19 +182,30 @@ static void gather_read(struct answer *answer) {
         reads->next--;
     } else if (reply.size > 3 && reply.data[0] == '+') {
         set_after(key, view_slice(reply, 1, reply.size - 3));
-    } else if (!view_equal(reply, VIEW(":0\r\n"))) {
+    } else if (reads->phase == READS_READING && !view_equal(reply, VIEW(":0\r\n"))) {
         keep_entries(answer, reads, reply);
     }
 }
 
+static bool may_skip_key(const struct reads *reads, const struct read_key *key) {
+    if (reads->phase == READS_RESOLVING) {
+        return has_group(reads) || !reads->blocking.may_wait || key->after_size > 1;
+    }
+    return reads->phase == READS_READING && key->has_nothing;
+}
+
 /* Returns false if the round has asked all keys. */
 static bool ask_next_key(struct answer *answer, struct reads *reads, struct operation *ret_operation) {
+    if (reads->phase == READS_JOINT) {
+        *ret_operation = joint_attempt(answer, reads);
+        return true;
+    }
     if (reads->phase == READS_CHECKING && reads->next == reads->options.key_count) {
         reads->phase = READS_READING;
         reads->next = 0;
     }
     const bool is_checking = reads->phase == READS_CHECKING;
-    while (!is_checking && reads->next < reads->options.key_count && reads->keys[reads->next].has_nothing) {
+    while (reads->next < reads->options.key_count && may_skip_key(reads, &reads->keys[reads->next])) {
         reads->next++;
     }
     if (reads->next == reads->options.key_count) {
@@ -179,7 +243,7 @@ static bool next_step(struct answer *answer, struct operation *ret_operation) {
     if (reads->found == 0 && blocking_check_abandoned(answer->front, answer->pending)) {
         return false;
     }
-    while ((reads->phase == READS_CHECKING || reads->phase == READS_READING) && !reads->blocking.is_over &&
+    while (reads->phase != READS_ANSWERED && reads->phase != READS_CUT_SHORT && !reads->blocking.is_over &&
            answer->pending->tally.failed == 0) {
         if (ask_next_key(answer, reads, ret_operation)) {
             return true;
@@ -214,7 +278,7 @@ static void finish_read(struct answer *answer) {
     if (!answer_all_good(answer)) {
         return;
     }
-    if (reads->phase == READS_REFUSED) {
+    if (reads->phase == READS_ANSWERED) {
         answer_relay(answer, read_sized(&pieces));
         return;
     }
@@ -300,6 +364,7 @@ void run_xread(struct call *call) {
     reads->blocking =
         blocking_for(call, time_ms > UINT64_MAX / NS_PER_MS ? UINT64_MAX : time_ms * NS_PER_MS, VALUE_ENTRY);
     reads->blocking.may_wait = reads->blocking.may_wait && options.blocks;
+    reads->blocking.is_joint = options.key_count > 1 && call_key_mix(call) == KEYS_LINEARIZABLE;
     begin_round(reads);
     pending_begin_chain(call->front, pending, call->turn);
 }
