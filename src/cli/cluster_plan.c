@@ -2,6 +2,7 @@
 #include "cli/cluster_state.h"
 #include "cli/information.h"
 #include "cli/login.h"
+#include "cli/remote/remote.h"
 #include "cli/units.h"
 #include "ring/plan.h"
 
@@ -73,6 +74,10 @@ static int64_t integer_of(const struct resp_reply *map, struct view name) {
     return 0;
 }
 
+static bool is_linearizable(const struct resp_reply *keyspace) {
+    return view_equal(reply_field(keyspace, "consistency")->text, VIEW("linearizable"));
+}
+
 /* Keyspaces whose reads and writes would not meet in one replica of the ring to be, R + W <= n. */
 static void find_keyspaces(struct planning *planning) {
     struct cluster_state *state = &planning->state;
@@ -87,7 +92,7 @@ static void find_keyspaces(struct planning *planning) {
         const struct resp_reply *keyspace = &reply->items[i];
         int64_t reads = integer_of(keyspace, VIEW("read-quorum"));
         int64_t writes = integer_of(keyspace, VIEW("write-quorum"));
-        if (reads + writes <= owners && keyspace->count > 1) {
+        if (reads + writes <= owners && keyspace->count > 1 && !is_linearizable(keyspace)) {
             json_array_append_new(planning->keyspaces,
                                   json_pack("{s:s%, s:I, s:I}", "prefix", (const char *)keyspace->items[1].text.data,
                                             keyspace->items[1].text.size, "read-quorum", (json_int_t)reads,

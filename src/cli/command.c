@@ -211,7 +211,7 @@ static void print_small_regions(const struct config *config) {
 static void print_notes(const struct config *config) {
     for (size_t i = 0; i < config->keyspaces.count; i++) {
         const struct keyspace *keyspace = &config->keyspaces.keyspaces[i];
-        if (keyspace->read_quorum + keyspace->write_quorum <= config->replicas) {
+        if (!keyspace_is_linearizable(keyspace) && keyspace->read_quorum + keyspace->write_quorum <= config->replicas) {
             printf("note: keyspace '%.*s': read-quorum %u and write-quorum %u need not overlap among %u replicas, so a "
                    "read may miss an acknowledged write for a while\n",
                    (int)keyspace->prefix_bytes, (const char *)keyspace->prefix, keyspace->read_quorum,

@@ -126,6 +126,7 @@ enum {
     BASE_PORT,
     STORAGE,
     DURABILITY,
+    CONSISTENCY,
     SHARDS,
     REPLICAS,
     READ_QUORUM,
@@ -152,7 +153,9 @@ static bool one_of(const struct command *command, const struct option *option, c
 static bool read_shape(const struct command *command, const struct option *options, struct dev_shape *shape) {
     static const char *const storages[] = {"rocksdb", "memory", NULL};
     const uint32_t last_port = UINT16_MAX - DEV_PEER_PORT_STEP - DEV_NODES_MOST;
-    *shape = (struct dev_shape){.storage = options[STORAGE].value, .durability = options[DURABILITY].value};
+    *shape = (struct dev_shape){.storage = options[STORAGE].value,
+                                .durability = options[DURABILITY].value,
+                                .consistency = options[CONSISTENCY].value};
     if (options[DATA].value == NULL || options[DATA].value[0] == '\0') {
         command_usage_error(command, "--data DIR is missing");
         return false;
@@ -165,7 +168,8 @@ static bool read_shape(const struct command *command, const struct option *optio
            option_number(command, &options[READ_QUORUM], 1, LIMIT_REPLICAS, &shape->read_quorum) &&
            option_number(command, &options[WRITE_QUORUM], 1, LIMIT_REPLICAS, &shape->write_quorum) &&
            one_of(command, &options[STORAGE], storages, "rocksdb or memory") &&
-           one_of(command, &options[DURABILITY], durability_names, "sync, interval or none");
+           one_of(command, &options[DURABILITY], durability_names, "sync, interval or none") &&
+           one_of(command, &options[CONSISTENCY], consistency_names, "eventual or linearizable");
 }
 
 static int run_cluster(const struct command *command, const char *folder, const struct dev_shape *shape,
@@ -216,6 +220,7 @@ static int run_dev(const struct command *command, int argc, char **argv) {
         [BASE_PORT] = {"--base-port", NULL},
         [STORAGE] = {"--storage", NULL},
         [DURABILITY] = {"--durability", NULL},
+        [CONSISTENCY] = {"--consistency", NULL},
         [SHARDS] = {"--shards", NULL},
         [REPLICAS] = {"--replicas", NULL},
         [READ_QUORUM] = {"--read-quorum", NULL},
@@ -272,6 +277,9 @@ const struct command command_dev = {
             "  --durability D    when a replica acknowledges a write: sync (default) after\n"
             "                    fsync, interval once the operating system has it, none once\n"
             "                    it is in memory\n"
+            "  --consistency C   eventual (default), or linearizable, which makes locks and\n"
+            "                    counters safe but needs a majority of a key's replicas. With\n"
+            "                    --regions, east is then the home region of all keys.\n"
             "  --shards S        shards (threads) per node (default: 1)\n"
             "  --replicas N      copies of each key (default: 3)\n"
             "  --read-quorum R   replicas that must answer a read (default: N/2+1)\n"

@@ -166,6 +166,12 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     fprintf(file, "durability %s\n", shape->durability != NULL ? shape->durability : "sync");
     fprintf(file, "shards %u\n", shape->shards != 0 ? shape->shards : 1);
     write_regions(file, cluster, shape->replicas != 0 ? shape->replicas : 3, own);
+    if (shape->consistency != NULL && strcmp(shape->consistency, consistency_names[CONSISTENCY_LINEARIZABLE]) == 0) {
+        fprintf(file, "consistency linearizable\n");
+        if (cluster->region_count > 0) {
+            fprintf(file, "home-region %s\n", cluster->nodes[0].region);
+        }
+    }
     if (shape->read_quorum != 0) {
         fprintf(file, "read-quorum %u\n", shape->read_quorum);
     }
@@ -358,6 +364,7 @@ static int compare_shape(struct dev_cluster *cluster, const struct config *confi
         compare_text(cluster, "storage", shape->storage,
                      config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb"),
         compare_text(cluster, "durability", shape->durability, durability_names[defaults->durability]),
+        compare_text(cluster, "consistency", shape->consistency, consistency_names[defaults->consistency]),
     };
     return first_failure(codes, sizeof(codes) / sizeof(codes[0]));
 }

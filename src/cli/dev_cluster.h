@@ -27,6 +27,7 @@ struct dev_shape {
     uint32_t write_quorum;
     const char *storage;
     const char *durability;
+    const char *consistency;
 };
 
 struct dev_node {

@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, OPTION_COUNT };
+enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, OPTION_COUNT };
 
 /* --- What to do next --------------------------------------------------------------------------------------------- */
 
@@ -196,8 +196,13 @@ static int make(const struct command *command, struct new_nodes *nodes, const ch
 
 static int run_init(const struct command *command, int argc, char **argv) {
     struct option options[OPTION_COUNT + 1] = {
-        [FOLDER] = {"--folder", NULL}, [PORT] = {"--port", NULL}, [DATA] = {"--data", NULL},
-        [ZONE] = {"--zone", NULL},     [JOIN] = {"--join", NULL}, [AUTHORITY] = {"--authority", NULL},
+        [FOLDER] = {"--folder", NULL},
+        [PORT] = {"--port", NULL},
+        [DATA] = {"--data", NULL},
+        [ZONE] = {"--zone", NULL},
+        [JOIN] = {"--join", NULL},
+        [AUTHORITY] = {"--authority", NULL},
+        [CONSISTENCY] = {"--consistency", NULL},
     };
     const char *words[NEW_NODES_MOST];
     size_t count;
@@ -221,6 +226,14 @@ static int run_init(const struct command *command, int argc, char **argv) {
                                    "--data cannot be used with --service, which keeps its data in " SERVICE_DATA
                                    ": mount a disk there");
     }
+    const char *consistency = options[CONSISTENCY].value != NULL ? options[CONSISTENCY].value : "eventual";
+    const bool is_linearizable = strcmp(consistency, "linearizable") == 0;
+    if (!is_linearizable && strcmp(consistency, "eventual") != 0) {
+        return command_usage_error(command, "--consistency must be eventual or linearizable, not '%s'", consistency);
+    }
+    if (options[CONSISTENCY].value != NULL && options[JOIN].value != NULL) {
+        return command_usage_error(command, "--consistency cannot be used with --join, which copies the cluster's");
+    }
     if (options[AUTHORITY].value != NULL && options[JOIN].value == NULL) {
         command_complain(command, "warning: --authority has no effect without --join; this creates a new cluster");
     }
@@ -232,6 +245,7 @@ static int run_init(const struct command *command, int argc, char **argv) {
     nodes->data = options[DATA].value;
     nodes->member = options[JOIN].value;
     nodes->authority = options[AUTHORITY].value;
+    nodes->is_linearizable = is_linearizable;
     nodes->is_service = is_service;
     nodes->is_insecure = is_insecure;
     nodes->speaks_tls = speaks_tls;
@@ -280,6 +294,9 @@ const struct command command_init = {
             "  --data DIR       an empty folder for the data, such as a dedicated disk\n"
             "  --authority DIR  with --join: the certificate authority that signs the node's\n"
             "                   certificate, if it is not next to FILE\n"
+            "  --consistency C  eventual (default), or linearizable, which makes locks and\n"
+            "                   counters safe but needs a majority of a key's replicas. The\n"
+            "                   first address's region is then the home region of all keys.\n"
             "  --tls            use TLS even on loopback\n"
             "  --insecure       serve other machines without passwords or encryption. Anyone\n"
             "                   who can reach the ports has full access and can become a\n"

@@ -74,6 +74,7 @@ bool new_node_set_region(struct new_node *node, struct view name) {
 
 /* Lines that must be the same on all nodes, or that a new one does well to have as the others do. */
 static const char *const shared_settings[] = {
+    "consistency",
     "read-quorum",
     "write-quorum",
     "primary-read-quorum",
@@ -217,6 +218,12 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
     if (nodes->speaks_tls) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);
+    }
+    if (nodes->is_linearizable) {
+        (void)fprintf(to, "consistency linearizable\n");
+    }
+    if (nodes->is_linearizable && nodes->nodes[0].region[0] != '\0') {
+        (void)fprintf(to, "home-region %s\n", nodes->nodes[0].region);
     }
     write_regions(nodes, to);
     for (size_t i = 0; i < nodes->count; i++) {

@@ -33,6 +33,7 @@ struct new_nodes {
     const char *data;      /* of a single one; NULL: in its folder */
     const char *member;    /* configuration of a member of the cluster that it is to join; NULL: it is a new one */
     const char *authority; /* folder of the one that signs for it; NULL: to be found beside the member's */
+    bool is_linearizable;  /* the default keyspace of a new cluster */
     bool is_service;       /* each is that of the installed package */
     bool is_insecure;      /* everything that can reach them is trusted */
     bool speaks_tls;       /* as wished; then as it became */

@@ -131,6 +131,24 @@ def test_keyspaces_fit_a_cluster_with_fewer_members_than_replicas():
             assert new.nodes[0].ask("GRAMME.KEYSPACES")[1:] == old.nodes[0].ask("GRAMME.KEYSPACES")[1:]
 
 
+def test_a_restore_carries_the_consistency_and_weakens_it_only_with_settings():
+    def linearizable(cluster):
+        return {each[1] for each in cluster.nodes[0].ask("GRAMME.KEYSPACES")[1:] if b"linearizable" in each}
+
+    with (Folder() as folder, Cluster(1, settings={**ALONE, "keyspace pay:": "consistency linearizable"}) as old,
+          Cluster(1, settings={**ALONE, "durability": "interval"}) as eventual,
+          Cluster(1, settings={**ALONE, "consistency": "linearizable"}) as strong):
+        assert old.nodes[0].ask("GRAMME.KEYSPACES")[-1][-4:] == [b"consistency", b"linearizable", b"switching", b"no"]
+        old.nodes[0].ask("GRAMME.KEYSPACE", "SET", "page:", "conflict", "lww")
+        old.nodes[0].ask("SET", "pay:1", "v")
+        collect(old, folder)
+        for new, expected in (eventual, {b"pay:"}), (strong, {b"", b"pay:"}):
+            restore(new, folder)
+            assert linearizable(new) == expected and new.nodes[0].ask("GET", "pay:1") == b"v"
+        restore(strong, folder, "--settings")
+        assert strong.nodes[0].ask("GRAMME.KEYSPACES")[1] == old.nodes[0].ask("GRAMME.KEYSPACES")[1]
+
+
 def test_backups_on_any_disk_have_the_table_format_of_rocksdb_7():
     with Cluster(1, settings=ALONE) as cluster, Folder() as near, tempfile.TemporaryDirectory(dir="/var/tmp") as far:
         run(cluster.nodes[0], [["SET", "key", "v"], ["SET", "large", "x" * 500000]])

@@ -70,6 +70,17 @@ def test_a_cluster_by_copy_and_paste():
             assert other.command("GET", "a") == b"b"
 
 
+def test_a_linearizable_cluster_has_its_home_in_the_first_region():
+    with Desk() as desk:
+        west, east = addresses(2)
+        desk.run("init", f"west/{west}", f"east/{east}", "--consistency", "linearizable")
+        path = desk.path("gramme", "node2", "gramme.conf")
+        with open(path, encoding="utf-8") as file:
+            assert "consistency linearizable\nhome-region west\n" in file.read()
+        assert "eventual or linearizable" in desk.run("init", "--consistency", "strong", code=2)
+        assert "--join" in desk.run("init", "--join", path, "--consistency", "linearizable", code=2)
+
+
 def let_in(desk, printed):
     """The node that waits, by the commands that were printed when it was made."""
     def log():

@@ -74,7 +74,10 @@ static void find_write_quorum(struct backup_coverage *coverage, const struct key
         quorum = by_default;
     }
     for (size_t i = 0; keyspaces != NULL && i < keyspaces->count; i++) {
-        quorum = keyspaces->keyspaces[i].write_quorum < quorum ? keyspaces->keyspaces[i].write_quorum : quorum;
+        const struct keyspace *keyspace = &keyspaces->keyspaces[i];
+        const uint32_t majority = ring_replica_count(coverage->ring) / 2 + 1;
+        const uint32_t copies = keyspace_is_linearizable(keyspace) ? majority : keyspace->write_quorum;
+        quorum = copies < quorum ? copies : quorum;
     }
     coverage->write_quorum = quorum;
 }

@@ -18,10 +18,9 @@ static const struct resp_reply *ask_for_list(struct restore *restore, const stru
     return restore_ask(restore, words, count, &reply) && reply->kind == RESP_REPLY_ARRAY ? reply : &empty;
 }
 
-/* Sends a command that starts with `head` and continues with the words of `rest`. Reports a refusal by `kind` and
- * `name`. */
-static void change(struct restore *sender, const char *kind, struct view name, struct view rest,
-                   const struct view *head, size_t count) {
+/* Sends a command that starts with `head` and continues with the words of `rest`. Returns NULL if no reply comes. */
+static const struct resp_reply *try_change(struct restore *sender, struct view rest, const struct view *head,
+                                           size_t count) {
     enum { ATTEMPTS = 20, PAUSE_MS = 500 };
     const struct resp_reply *reply = &reply_null;
     struct buffer words = {0};
@@ -37,13 +36,20 @@ static void change(struct restore *sender, const char *kind, struct view name, s
             break;
         }
     }
-    if (!is_answered || reply_is_error(reply)) {
+    buffer_release(&words);
+    return is_answered ? reply : NULL;
+}
+
+/* Like try_change(), and reports a refusal by `kind` and `name`. */
+static void change(struct restore *sender, const char *kind, struct view name, struct view rest,
+                   const struct view *head, size_t count) {
+    const struct resp_reply *reply = try_change(sender, rest, head, count);
+    if (reply == NULL || reply_is_error(reply)) {
         finding_add_item(restore_report_add(sender->report, FINDING_MISSING, kind,
                                             "one of the %s could not be set (%s)", kind,
-                                            is_answered ? quote(reply->text).text : sender->client.error),
+                                            reply != NULL ? quote(reply->text).text : sender->client.error),
                          finding_text(name));
     }
-    buffer_release(&words);
 }
 
 /* What a configuration file had set is only worth a note, because the new cluster has its own file. */
@@ -253,7 +259,12 @@ static bool has_region_options(const struct resp_reply *found, const struct regi
     return are_equal || (region_options_are_default(options) && !lists_region_options(found));
 }
 
-/* Higher quorums will do, and so will any maxmemory, because the new machines may have another size. */
+static bool is_linearizable(const struct resp_reply *found) {
+    return has_text(found, "consistency", consistency_names[CONSISTENCY_LINEARIZABLE]);
+}
+
+/* Higher quorums and stronger consistency will do. So will any maxmemory, because the new machines may have another
+ * size. */
 static bool is_equivalent(const struct resp_reply *found, const struct keyspace *keyspace, enum keyspace_part part) {
     if (part == KEYSPACE_REGIONS) {
         return has_region_options(found, &keyspace->regions);
@@ -262,6 +273,9 @@ static bool is_equivalent(const struct resp_reply *found, const struct keyspace 
         return !keyspace_limits_memory(keyspace) ||
                (has_text(found, "maxmemory-policy", policy_names[keyspace->policy]) &&
                 (keyspace->max_bytes == 0 || reply_field(found, "maxmemory")->integer != 0));
+    }
+    if (keyspace_is_linearizable(keyspace) || is_linearizable(found)) {
+        return is_linearizable(found) && keyspace->conflict == CONFLICT_SIBLINGS;
     }
     return has_text(found, "conflict", conflict_names[keyspace->conflict]) &&
            has_text(found, "durability", durability_names[keyspace->durability]) &&
@@ -285,6 +299,22 @@ static int print_quorum(char *text, const char *name, uint8_t quorum, const stru
     return stays ? 0 : snprintf(text, OPTION_SIZE, "%s %u ", name, quorum);
 }
 
+/* A cluster with several regions needs the home in the same command, and a cluster without that region refuses it. One
+ * command also replaces the options that the keyspace may have had, and that a linearizable one cannot have. */
+static void make_linearizable(struct restore *sender, const struct keyspace *keyspace) {
+    static const char options[] = "consistency linearizable conflict siblings durability sync maxmemory-policy "
+                                  "noeviction write-scope local home-unreachable refuse";
+    const struct resp_reply *reply = NULL;
+    if (keyspace->regions.home[0] != '\0') {
+        reply = try_change(sender, view_of_string(options),
+                           WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace), VIEW("home-region"),
+                                 view_of_string(keyspace->regions.home)));
+    }
+    if (reply == NULL || reply_is_error(reply)) {
+        change_keyspace(sender, keyspace, options);
+    }
+}
+
 /* `inherited` has the options that the keyspace keeps or gets if a command leaves them out. */
 static void set_keyspace(struct restore *sender, const struct keyspace *keyspace, enum keyspace_part part,
                          const struct resp_reply *inherited, uint64_t replicas) {
@@ -300,8 +330,13 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
     } else if (part == KEYSPACE_BUDGET) {
         (void)snprintf(text, sizeof(text), "maxmemory %llu maxmemory-policy %s",
                        (unsigned long long)keyspace->max_bytes, policy_names[keyspace->policy]);
+    } else if (keyspace_is_linearizable(keyspace)) {
+        make_linearizable(sender, keyspace);
+        return;
     } else {
-        int size = print_quorum(text, "read-quorum", keyspace->read_quorum, inherited, replicas);
+        /* Release 0.3.0 does not know the option. */
+        int size = snprintf(text, sizeof(text), "%s", is_linearizable(inherited) ? "consistency eventual " : "");
+        size += print_quorum(text + size, "read-quorum", keyspace->read_quorum, inherited, replicas);
         size += print_quorum(text + size, "write-quorum", keyspace->write_quorum, inherited, replicas);
         (void)snprintf(text + size, sizeof(text) - (size_t)size,
                        "primary-read-quorum %u primary-write-quorum %u conflict %s durability %s",
@@ -312,11 +347,12 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
 }
 
 /* The default keyspace always exists. It is taken from the backup if only the old cluster's table was changed by
- * command. */
+ * command. Only --settings may weaken a linearizable keyspace. */
 static bool is_lacking(const struct resp_reply *present, const struct keyspace_table *table, size_t index,
                        enum keyspace_part part) {
     const struct resp_reply *found = find_keyspace(present, &table->keyspaces[index]);
-    if (present->count == 0 || (index == 0 && table->version == 0)) {
+    if (present->count == 0 || (index == 0 && table->version == 0) ||
+        (is_linearizable(found) && !keyspace_is_linearizable(&table->keyspaces[index]))) {
         return false;
     }
     if (part == KEYSPACE_REGIONS) {

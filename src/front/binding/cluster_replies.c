@@ -293,9 +293,12 @@ static void describe_number(struct buffer *reply, struct view name, uint64_t num
     resp_write_integer(reply, (int64_t)number);
 }
 
+/* Programs may expect the first seven options at fixed places, so the others appear only where they are used. */
 static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
     size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
-    resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9 : 7) + region_options, protocol);
+    const bool has_consistency = keyspace_is_linearizable(keyspace) || keyspace->is_switching;
+    resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9U : 7U) + region_options + (has_consistency ? 2U : 0U),
+                   protocol);
     resp_write_bulk(reply, VIEW("prefix"));
     resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
     describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
@@ -314,6 +317,12 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
     for (size_t option = 0; option < region_options; option++) {
         resp_write_bulk(reply, view_of_string(region_option_names[option]));
         resp_write_bulk(reply, view_of_string(region_option_text(&keyspace->regions, option)));
+    }
+    if (has_consistency) {
+        resp_write_bulk(reply, VIEW("consistency"));
+        resp_write_bulk(reply, view_of_string(consistency_names[keyspace->consistency]));
+        resp_write_bulk(reply, VIEW("switching"));
+        resp_write_bulk(reply, keyspace->is_switching ? VIEW("yes") : VIEW("no"));
     }
 }
 

@@ -4,11 +4,20 @@
 #include "server/config/values.h"
 #include "server/config_text.h"
 
-const char *const keyspace_option_names[] = {
-    "read-quorum", "write-quorum", "primary-read-quorum", "primary-write-quorum",
-    "conflict",    "durability",   "maxmemory",           "maxmemory-policy",
-    "write-scope", "home-region",  "home-unreachable",    "region-failover",
-    NULL};
+const char *const keyspace_option_names[] = {"read-quorum",
+                                             "write-quorum",
+                                             "primary-read-quorum",
+                                             "primary-write-quorum",
+                                             "conflict",
+                                             "durability",
+                                             "maxmemory",
+                                             "maxmemory-policy",
+                                             "consistency",
+                                             "write-scope",
+                                             "home-region",
+                                             "home-unreachable",
+                                             "region-failover",
+                                             NULL};
 
 /* The index in keyspace_option_names, which is that of its NULL for an unknown name. */
 static int option_of(struct view name) {
@@ -60,6 +69,10 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
         return keyspace->policy != NOT_SAID
                    ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
                    : parse_choice(parser, "maxmemory-policy", value, policy_names, &keyspace->policy);
+    case QUORUM_COUNT + 4:
+        return keyspace->consistency != NOT_SAID
+                   ? parser_fail(parser, "'%.*s' is set twice", SHOWN(name))
+                   : parse_choice(parser, "consistency", value, consistency_names, &keyspace->consistency);
     default:
         break;
     }
@@ -77,9 +90,9 @@ static bool parse_keyspace_option(struct parser *parser, struct keyspace_line *k
 bool parse_keyspace(struct parser *parser) {
     const struct words *words = &parser->words;
     if (words->count < 2 || words->count % 2 != 0) {
-        return parser_fail(
-            parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
-                    "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] [maxmemory-policy p]'");
+        return parser_fail(parser, "expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
+                                   "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] "
+                                   "[maxmemory-policy p] [consistency c]'");
     }
     struct view prefix = parser_name(parser, "the prefix of a keyspace", &words->word[1]);
     if (prefix.size == 0 || prefix.size > KEYSPACE_PREFIX_SIZE) {
@@ -95,8 +108,12 @@ bool parse_keyspace(struct parser *parser) {
         return parser_fail(parser, "too many keyspaces; the limit is %d", LIMIT_KEYSPACES - 1);
     }
     struct keyspace_line *keyspace = &parser->keyspaces[parser->keyspace_count++];
-    *keyspace = (struct keyspace_line){
-        .line = parser->line, .prefix = prefix, .conflict = NOT_SAID, .durability = NOT_SAID, .policy = NOT_SAID};
+    *keyspace = (struct keyspace_line){.line = parser->line,
+                                       .prefix = prefix,
+                                       .conflict = NOT_SAID,
+                                       .durability = NOT_SAID,
+                                       .policy = NOT_SAID,
+                                       .consistency = NOT_SAID};
     for (size_t i = 2; i < words->count; i += 2) {
         if (!parse_keyspace_option(parser, keyspace, words->word[i].text, words->word[i + 1].text)) {
             return false;
@@ -139,13 +156,19 @@ static struct keyspace keyspace_from_line(const struct parser *parser, const str
         .write_quorum = quorum_of(parser, line, QUORUM_WRITE),
         .primary_read_quorum = primary_of(parser, line, QUORUM_PRIMARY_READ),
         .primary_write_quorum = primary_of(parser, line, QUORUM_PRIMARY_WRITE),
-        .conflict = (enum conflict_rule)(line->conflict != NOT_SAID ? line->conflict : defaults->conflict),
-        .durability = (enum durability)(line->durability != NOT_SAID ? line->durability : defaults->durability),
+        .conflict = (enum conflict_rule)defaults->conflict,
+        .durability = (enum durability)defaults->durability,
         .policy = line->policy != NOT_SAID ? (enum eviction_policy)line->policy : EVICT_NOTHING,
         .max_bytes = line->max_bytes,
         .regions = defaults->regions,
     };
-    region_options_take(&keyspace.regions, &line->regions, line->region_options);
+    if ((line->consistency != NOT_SAID ? line->consistency : defaults->consistency) == CONSISTENCY_LINEARIZABLE) {
+        keyspace_make_linearizable(&keyspace);
+    }
+    keyspace.conflict = line->conflict != NOT_SAID ? (enum conflict_rule)line->conflict : keyspace.conflict;
+    keyspace.durability = line->durability != NOT_SAID ? (enum durability)line->durability : keyspace.durability;
+    /* The default keyspace has no record of which of these settings the file has. */
+    region_options_take(&keyspace.regions, &line->regions, line == defaults ? ~0U : line->region_options);
     if (line->prefix.size > 0) {
         memcpy(keyspace.prefix, line->prefix.data, line->prefix.size);
     }
@@ -180,6 +203,29 @@ static bool check_home(struct parser *parser, const struct keyspace *keyspace, s
     return is_valid || parser_fail(parser, "home-region %s is not defined by a region line", keyspace->regions.home);
 }
 
+static const char *consistency_problem(const struct parser *parser, const struct keyspace *keyspace,
+                                       const struct keyspace_line *line) {
+    for (size_t which = 0; which < QUORUM_COUNT; which++) {
+        if (line->quorums[which] != 0) {
+            return "a linearizable keyspace always uses a majority of the replicas; remove its quorums, or use "
+                   "consistency eventual";
+        }
+    }
+    if (parser->config.region_count > 1 && keyspace->regions.home[0] == '\0') {
+        return "in a cluster with several regions, a linearizable keyspace needs a home-region, whose replicas agree "
+               "on its writes; add one, or use consistency eventual";
+    }
+    const char *error = keyspace_consistency_problem(keyspace);
+    return error != NULL ? error + strlen("ERR ") : NULL;
+}
+
+static bool check_consistency(struct parser *parser, const struct keyspace *keyspace, const struct keyspace_line *line,
+                              size_t line_number) {
+    const char *problem = keyspace_is_linearizable(keyspace) ? consistency_problem(parser, keyspace, line) : NULL;
+    parser->line = problem == NULL ? parser->line : line_number;
+    return problem == NULL || parser_fail(parser, "%s", problem);
+}
+
 bool finish_keyspaces(struct parser *parser) {
     struct keyspace_table *table = &parser->config.keyspaces;
     keyspace_table_init(table);
@@ -187,7 +233,8 @@ bool finish_keyspaces(struct parser *parser) {
     const size_t lines[QUORUM_COUNT] = {
         settings_line_of(parser, "read-quorum"), settings_line_of(parser, "write-quorum"),
         settings_line_of(parser, "primary-read-quorum"), settings_line_of(parser, "primary-write-quorum")};
-    if (!check_quorums(parser, &table->keyspaces[0], lines) ||
+    if (!check_consistency(parser, &table->keyspaces[0], &parser->defaults, settings_line_of(parser, "consistency")) ||
+        !check_quorums(parser, &table->keyspaces[0], lines) ||
         !check_home(parser, &table->keyspaces[0], settings_line_of(parser, "home-region"))) {
         return false;
     }
@@ -195,7 +242,8 @@ bool finish_keyspaces(struct parser *parser) {
         const struct keyspace_line *line = &parser->keyspaces[i];
         struct keyspace keyspace = keyspace_from_line(parser, line);
         const size_t own[QUORUM_COUNT] = {line->line, line->line, line->line, line->line};
-        if (!check_quorums(parser, &keyspace, own) || !check_home(parser, &keyspace, line->line)) {
+        if (!check_consistency(parser, &keyspace, line, line->line) || !check_quorums(parser, &keyspace, own) ||
+            !check_home(parser, &keyspace, line->line)) {
             return false;
         }
         bool added = keyspace_table_add(table, &keyspace);

@@ -25,6 +25,7 @@ struct keyspace_line {
     int conflict;
     int durability;
     int policy;
+    int consistency;
     uint64_t max_bytes;
     struct region_options regions;
     unsigned region_options; /* a bit for each one that the line sets */

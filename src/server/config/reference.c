@@ -80,6 +80,14 @@ static const struct description replication[] = {
 };
 
 static const struct description consistency[] = {
+    {"consistency",
+     .text =
+         "With `eventual`, keys stay writable during a network partition, and concurrent writes are merged. With "
+         "`linearizable`, commands, scripts and transactions take effect in one order, as on a single server, and "
+         "fail unless a majority of the key's replicas is reachable.\n"
+         "A linearizable keyspace cannot have quorum settings, `conflict lww`, a `durability` other than `sync`, an "
+         "eviction policy, `write-scope all-regions` or `home-unreachable local`. In a cluster with several "
+         "regions it needs a `home-region`."},
     {"read-quorum", .default_text = "a majority, N/2+1",
      .text = "R, the number of nodes that must answer a read. R cannot be greater than N."},
     {"write-quorum", .default_text = "a majority, N/2+1",
@@ -333,7 +341,8 @@ static void append_paragraphs(struct buffer *page, const char *text) {
 
 static void append_keyspace_options(struct buffer *page) {
     append_paragraphs(page, "Each option means the same as the setting of that name, and defaults to that setting's "
-                            "value. Only `maxmemory` and `maxmemory-policy` are not inherited.");
+                            "value. Only `maxmemory` and `maxmemory-policy` are not inherited. A linearizable keyspace "
+                            "also does not inherit the settings that it cannot have.");
     append(page, "\n| option | values |\n|---|---|\n");
     for (const char *const *name = keyspace_option_names; *name != NULL; name++) {
         struct setting_facts facts = settings_facts(*name);

@@ -297,6 +297,7 @@ static const struct setting settings[] = {
     {"partitions", .read = read_power_of_two, .show = show_number,
      RANGE(config.partitions, PARTITION_COUNT_LEAST, PARTITION_COUNT_MOST, PARTITION_COUNT_DEFAULT)},
     {"replicas", NUMBER(config.replicas, 1, LIMIT_REPLICAS, 3)},
+    {"consistency", CHOICE(defaults.consistency, consistency_names, CONSISTENCY_EVENTUAL), AS_BECAME(consistency)},
     {"read-quorum", QUORUM(QUORUM_READ, read_quorum)},
     {"write-quorum", QUORUM(QUORUM_WRITE, write_quorum)},
     {"primary-read-quorum", QUORUM(QUORUM_PRIMARY_READ, primary_read_quorum)},

@@ -73,10 +73,10 @@ void config_watch_free(struct config_watch *watch) {
 
 static void add_setting(void *list, struct view name, struct view value) {
     /* The first two act only during a start. The others belong to the cluster, so a restart would not apply them. */
-    static const char *const skipped[] = {"empty-folder", "accept-older-data",   "read-quorum",
-                                          "write-quorum", "primary-read-quorum", "primary-write-quorum",
-                                          "conflict",     "durability",          "write-scope",
-                                          "home-region",  "home-unreachable",    "region-failover"};
+    static const char *const skipped[] = {
+        "empty-folder",         "accept-older-data", "read-quorum", "write-quorum", "primary-read-quorum",
+        "primary-write-quorum", "conflict",          "durability",  "write-scope",  "home-region",
+        "home-unreachable",     "region-failover",   "consistency"};
     for (size_t i = 0; i < sizeof(skipped) / sizeof(skipped[0]); i++) {
         if (view_equal(name, view_of_string(skipped[i]))) {
             return;

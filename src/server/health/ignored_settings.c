@@ -80,6 +80,7 @@ static const char *keyspace_difference(const struct keyspace *a, const struct ke
         const char *name;
         bool differs;
     } settings[] = {
+        {"consistency", a->consistency != b->consistency},
         {"read-quorum", a->read_quorum != b->read_quorum},
         {"write-quorum", a->write_quorum != b->write_quorum},
         {"primary-read-quorum", a->primary_read_quorum != b->primary_read_quorum},

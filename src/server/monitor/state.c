@@ -122,6 +122,8 @@ static void write_keyspaces(struct json *json, const struct overview *overview) 
             json_number(json, VIEW("write"), keyspace->write_quorum);
             json_text(json, VIEW("conflict"), view_of_string(conflict_names[keyspace->conflict]));
             json_text(json, VIEW("durability"), view_of_string(durability_names[keyspace->durability]));
+            json_text(json, VIEW("consistency"), view_of_string(consistency_names[keyspace->consistency]));
+            json_bool(json, VIEW("switching"), keyspace->is_switching);
             if (ring_has_regions(overview->ring)) {
                 json_text(json, VIEW("scope"), view_of_string(write_scope_names[keyspace->regions.scope]));
                 json_text(json, VIEW("home"), view_of_string(keyspace->regions.home));

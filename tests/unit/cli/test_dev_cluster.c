@@ -53,6 +53,8 @@ static void test_life(void **state) {
     uint32_t port = free_port();
     expect_open(folder, (struct dev_shape){.nodes = 2, .base_port = port, .write_quorum = 4}, EXIT_CODE_USAGE,
                 "write-quorum 4 must not be greater than replicas, which is 3");
+    expect_open(folder, (struct dev_shape){.base_port = port, .durability = "none", .consistency = "linearizable"},
+                EXIT_CODE_USAGE, "use durability sync");
     struct dev_shape shape = {.nodes = 2, .base_port = port, .storage = "memory", .durability = "none", .shards = 2};
     assert_int_equal(dev_cluster_open(&cluster, folder, &shape), EXIT_CODE_OK);
     assert_true(cluster.is_new);
@@ -86,6 +88,8 @@ static void test_life(void **state) {
     expect_open(folder, (struct dev_shape){.base_port = port + 1}, EXIT_CODE_USAGE, "--base-port");
     expect_open(folder, (struct dev_shape){.storage = "rocksdb"}, EXIT_CODE_USAGE, "has --storage memory, not rocksdb");
     expect_open(folder, (struct dev_shape){.durability = "sync"}, EXIT_CODE_USAGE, "has --durability none, not sync");
+    expect_open(folder, (struct dev_shape){.consistency = "linearizable"}, EXIT_CODE_USAGE,
+                "has --consistency eventual, not linearizable");
     expect_open(folder, (struct dev_shape){.shards = 1}, EXIT_CODE_USAGE, "has --shards 2, not 1");
     expect_open(folder, (struct dev_shape){.read_quorum = 1}, EXIT_CODE_USAGE, "has --read-quorum 2, not 1");
     remove_folder(folder);

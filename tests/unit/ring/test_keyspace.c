@@ -203,9 +203,120 @@ static void a_budget_is_encoded_only_if_there_is_one_and_is_not_inherited(void *
     buffer_release(&bytes);
 }
 
+static struct keyspace_change consistency_change(const char *prefix, enum consistency consistency) {
+    struct keyspace_change change = keyspace_change_none();
+    change.keyspace.prefix_bytes = (uint8_t)strlen(prefix);
+    memcpy(change.keyspace.prefix, prefix, strlen(prefix));
+    change.keyspace.consistency = consistency;
+    return change;
+}
+
+/* Sends the change through its encoding, and leaves the table as it is after a refusal. */
+static const char *apply(struct keyspace_table *table, struct keyspace_change change) {
+    struct keyspace_table changed = *table;
+    struct buffer bytes = {0};
+    keyspace_change_encode(&bytes, &change);
+    assert_true(keyspace_change_decode(buffer_view(&bytes), &change));
+    buffer_release(&bytes);
+    const char *error = keyspace_table_change(&changed, &change, 3);
+    *table = error == NULL ? changed : *table;
+    return error != NULL ? error : "";
+}
+
+static void consistency_is_encoded_only_if_a_keyspace_is_linearizable_or_switching(void **state) {
+    (void)state;
+    struct keyspace_table table;
+    struct keyspace_table decoded;
+    struct digest digests[4];
+    size_t sizes[4];
+    keyspace_table_init(&table);
+    assert_string_equal(apply(&table, consistency_change("pay:", CONSISTENCY_EVENTUAL)), "");
+    for (size_t i = 0; i < 4; i++) {
+        struct buffer bytes = {0};
+        table.keyspaces[1].consistency = i % 2 == 1 ? CONSISTENCY_LINEARIZABLE : CONSISTENCY_EVENTUAL;
+        table.keyspaces[1].is_switching = i >= 2;
+        keyspace_table_encode(&bytes, &table);
+        assert_true(keyspace_table_decode(buffer_view(&bytes), &decoded));
+        assert_false(keyspace_is_linearizable(&decoded.keyspaces[0]));
+        assert_int_equal(decoded.keyspaces[1].consistency, table.keyspaces[1].consistency);
+        assert_int_equal(decoded.keyspaces[1].is_switching, i >= 2);
+        assert_int_equal(keyspace_table_has_leaders(&decoded), i > 0);
+        sizes[i] = buffer_size(&bytes);
+        digests[i] = keyspace_table_digest(&table);
+        for (size_t earlier = 0; earlier < i; earlier++) {
+            assert_false(digest_equal(digests[earlier], digests[i]));
+        }
+        buffer_release(&bytes);
+    }
+    assert_true(sizes[0] < sizes[1]);
+}
+
+static void a_table_with_an_impossible_consistency_is_malformed(void **state) {
+    (void)state;
+    struct keyspace_table table;
+    struct buffer bytes = {0};
+    keyspace_table_init(&table);
+    keyspace_make_linearizable(&table.keyspaces[0]);
+    keyspace_table_encode(&bytes, &table);
+    bytes.data[bytes.end - 1] = CONSISTENCY_LINEARIZABLE + 1;
+    assert_false(keyspace_table_decode(buffer_view(&bytes), &table));
+    bytes.data[bytes.end - 1] = CONSISTENCY_EVENTUAL;
+    assert_false(keyspace_table_decode(buffer_view(&bytes), &table));
+    buffer_clear(&bytes);
+    table.keyspaces[0].conflict = CONFLICT_LWW;
+    keyspace_table_encode(&bytes, &table);
+    assert_false(keyspace_table_decode(buffer_view(&bytes), &table));
+    buffer_release(&bytes);
+}
+
+static void a_new_linearizable_keyspace_inherits_only_what_it_can_have(void **state) {
+    (void)state;
+    struct keyspace_table table;
+    keyspace_table_init(&table);
+    table.keyspaces[0].conflict = CONFLICT_LWW;
+    table.keyspaces[0].durability = DURABILITY_INTERVAL;
+    table.keyspaces[0].regions = (struct region_options){WRITE_SCOPE_ALL_REGIONS, HOME_OUTAGE_LOCAL, .home = "east"};
+    assert_string_equal(apply(&table, consistency_change("pay:", CONSISTENCY_LINEARIZABLE)), "");
+    assert_true(keyspace_is_linearizable(&table.keyspaces[1]));
+    assert_null(keyspace_consistency_problem(&table.keyspaces[1]));
+    assert_string_equal(table.keyspaces[1].regions.home, "east");
+    assert_non_null(strstr(apply(&table, consistency_change("", CONSISTENCY_LINEARIZABLE)), "conflict siblings"));
+}
+
+static void a_linearizable_keyspace_refuses_what_would_weaken_it(void **state) {
+    (void)state;
+    static const char *const remedies[] = {"noeviction",        "conflict siblings",       "durability sync",
+                                           "write-scope local", "home-unreachable refuse", "majority"};
+    enum { CASES = sizeof(remedies) / sizeof(remedies[0]) };
+    struct keyspace_change changes[CASES];
+    for (size_t i = 0; i < CASES; i++) {
+        changes[i] = keyspace_change_none();
+    }
+    changes[0].keyspace.policy = EVICT_ALLKEYS_LRU;
+    changes[1].keyspace.conflict = CONFLICT_LWW;
+    changes[2].keyspace.durability = DURABILITY_INTERVAL;
+    changes[3].keyspace.regions.scope = WRITE_SCOPE_ALL_REGIONS;
+    changes[3].region_options = 1U << REGION_OPTION_SCOPE;
+    changes[4].keyspace.regions.outage = HOME_OUTAGE_LOCAL;
+    changes[4].region_options = 1U << REGION_OPTION_OUTAGE;
+    changes[5].keyspace.read_quorum = 1;
+    for (size_t i = 0; i < CASES; i++) {
+        struct keyspace_table table;
+        keyspace_table_init(&table);
+        assert_string_equal(apply(&table, consistency_change("", CONSISTENCY_LINEARIZABLE)), "");
+        assert_non_null(strstr(apply(&table, changes[i]), remedies[i]));
+        changes[i].keyspace.consistency = CONSISTENCY_EVENTUAL;
+        assert_string_equal(apply(&table, changes[i]), "");
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_budget_is_encoded_only_if_there_is_one_and_is_not_inherited),
+        cmocka_unit_test(consistency_is_encoded_only_if_a_keyspace_is_linearizable_or_switching),
+        cmocka_unit_test(a_table_with_an_impossible_consistency_is_malformed),
+        cmocka_unit_test(a_new_linearizable_keyspace_inherits_only_what_it_can_have),
+        cmocka_unit_test(a_linearizable_keyspace_refuses_what_would_weaken_it),
         cmocka_unit_test(test_default),
         cmocka_unit_test(test_longest_prefix_wins),
         cmocka_unit_test(test_refusals),

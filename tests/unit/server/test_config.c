@@ -243,10 +243,11 @@ static void test_shapes(void **state) {
            "gramme.conf:5: 'shards' takes one value, not 2 (put a value that contains spaces in double quotes)");
     refuse(HEAD "keyspace\n" TAIL, "gramme.conf:5: expected 'keyspace PREFIX [read-quorum n] [write-quorum n] "
                                    "[primary-read-quorum n] [primary-write-quorum n] [conflict c] [durability d] "
-                                   "[maxmemory size] [maxmemory-policy p]'");
-    refuse(HEAD "keyspace a conflict\n" TAIL,
-           "gramme.conf:5: expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
-           "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] [maxmemory-policy p]'");
+                                   "[maxmemory size] [maxmemory-policy p] [consistency c]'");
+    refuse(
+        HEAD "keyspace a conflict\n" TAIL,
+        "gramme.conf:5: expected 'keyspace PREFIX [read-quorum n] [write-quorum n] [primary-read-quorum n] "
+        "[primary-write-quorum n] [conflict c] [durability d] [maxmemory size] [maxmemory-policy p] [consistency c]'");
     refuse(HEAD "keyspace a write-quorum 2 primary-write-quorum 3\n" TAIL,
            "gramme.conf:5: primary-write-quorum 3 must not be greater than write-quorum, which is 2");
     refuse(HEAD "keyspace \"\"\n" TAIL, "gramme.conf:5: the prefix of a keyspace must be 1 to 128 bytes long");

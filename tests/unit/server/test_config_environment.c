@@ -119,6 +119,11 @@ static void a_node_needs_no_file(void **state) {
     assert_string_equal(config.data, "/srv/my data #1");
     assert_int_equal(config.seed_count, 3);
     assert_string_equal(config.seeds[1], "b:2");
+    set("GRAMME_CONSISTENCY", "linearizable");
+    accepts("");
+    assert_true(keyspace_is_linearizable(&config.keyspaces.keyspaces[0]));
+    set("GRAMME_DURABILITY", "none");
+    refuses("", "GRAMME_CONSISTENCY: a linearizable keyspace must not forget");
 }
 
 static void a_secret_file_is_read_as_editors_save_it(void **state) {

@@ -353,13 +353,16 @@ function showSlow(state) {
 function showKeyspaces(state) {
     const durabilities = /** @type {Record<string, string>} */ (
         {sync: 'synced to disk', interval: 'written; synced within a second', none: 'in memory'});
-    const quorum = (/** @type {number} */ count, /** @type {string | undefined} */ place) =>
+    const quorum = (/** @type {number | string} */ count, /** @type {string | undefined} */ place) =>
         place ? `${count} in ${place}` : `${count} of ${state.cluster.replicas}`;
     fillRows('keyspaces', state.keyspaces.map((keyspace) => [
         keyspace.prefix !== '' ? keyspace.prefix : state.keyspaces.length > 1 ? 'all other keys' : 'all keys',
-        quorum(keyspace.read, keyspace.home),
-        quorum(keyspace.write, keyspace.scope === 'all-regions' ? 'every region' : keyspace.home),
-        keyspace.conflict === 'lww' ? 'last write wins' : 'kept as siblings',
+        keyspace.switching ? `${keyspace.consistency}, switching` : keyspace.consistency,
+        ...keyspace.consistency === 'linearizable' ?
+            [quorum('a majority', keyspace.home), quorum('a majority', keyspace.home), 'ordered by a leader'] :
+            [quorum(keyspace.read, keyspace.home),
+                quorum(keyspace.write, keyspace.scope === 'all-regions' ? 'every region' : keyspace.home),
+                keyspace.conflict === 'lww' ? 'last write wins' : 'kept as siblings'],
         durabilities[keyspace.durability] ?? keyspace.durability]));
 }
 
