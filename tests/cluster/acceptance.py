@@ -11,7 +11,7 @@ KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000
 `moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
 the queue of `backlog` and the stream of `consumer_group` are, KILLS (100) how often `all_killed` kills.
 FAULTS (200) is the number of faults in `bank`, which draws them from SEED. JOBS also replaces the number of jobs in
-`bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000).
+`bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000). `linearizable` also uses ACCEPTANCE_SECONDS and SEED.
 """
 
 import collections
@@ -34,6 +34,7 @@ from growing import growing
 from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
 from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
 from killing import killing
+from linearizable import linearizable
 from links import LinkedCluster
 from long_regions import region_added_and_lost, regions_separated
 from moving_from_redis import live_import, redis_versions, there_and_back
@@ -428,6 +429,11 @@ def bank_under_faults():
     bank(number_of("FAULTS", 200), number_of("SEED", 1))
 
 
+def linearizable_under_faults():
+    """Locks, ids, jobs and balances in a linearizable keyspace stay safe under faults, and leaders fail over quickly."""
+    linearizable(number_of("ACCEPTANCE_SECONDS", 600), number_of("SEED", 1))
+
+
 def consumer_group():
     """Four consumers of one group work off a million entries, once undisturbed and once with the coordinator killed."""
     count = number_of("JOBS", 1_000_000)
@@ -469,6 +475,7 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
         "consumer_group": consumer_group, "backup_and_flush": backup_and_flush,
+        "linearizable": linearizable_under_faults,
         "regions_separated": regions_separated, "region_added_and_lost": region_added_and_lost}
 
 
