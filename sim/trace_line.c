@@ -52,6 +52,9 @@ static const char *const kind_texts[] = {
     [TRACE_REDO_MERGE] = "merges a delta",
     [TRACE_DRAFTED] = "drafts",
     [TRACE_EXPIRY_SET] = "sets an expiry",
+    [TRACE_VOTED] = "votes",
+    [TRACE_AGREED] = "has a majority",
+    [TRACE_PREPARED] = "prepares",
 };
 
 /* What does not fit is left out. */

@@ -27,7 +27,8 @@ _Static_assert(ROUND_CALLS + MODEL_ROWS * MODEL_FIELDS + MODEL_ITEMS + 2 * MODEL
                "the final reads and pops must fit");
 
 /* Faults strike just after a node has traced one of these steps of a write. */
-static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED};
+static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED, TRACE_VOTED, TRACE_AGREED,
+                                                 TRACE_PREPARED};
 
 /* These errors promise that the call has had no effect. */
 static const char *const refusals[] = {"NOREPLICAS ", "NOQUORUM ", "BUSY ", "IOERR ", "OOM "};

@@ -27,6 +27,7 @@
 #include "tracking/tracking.h"
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
+#include "wire/vote_message.h"
 
 /* ---- HELLO ---- */
 
@@ -119,6 +120,9 @@ static const char *hello_refusal(const struct shard *shard, const struct message
         !digest_equal(hello->keyspaces, keyspace_table_digest(shard->options.keyspaces))) {
         return "keyspace tables differ: every node needs the same keyspaces in its configuration; use GRAMME.KEYSPACE "
                "to change them on all nodes";
+    }
+    if (shard->has_leaders && common_version(shard, hello) < PROTOCOL_WITH_LEADERS) {
+        return "the peer runs release 0.3.0, which has no linearizable keyspaces: upgrade it";
     }
     if (collections_have_ttl_claims(shard) && common_version(shard, hello) < PROTOCOL_WITH_TTL_CLAIMS) {
         return "the peer runs release 0.3.0, which cannot read this cluster's collections: upgrade it";

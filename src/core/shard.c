@@ -6,7 +6,9 @@
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/intents.h"
+#include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
+#include "repair/equalizing.h"
 #include "replica/change_times.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
@@ -103,6 +105,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
 static void partition_lost(struct shard *shard, struct partition partition) {
     leader_depose(shard, partition);
     vote_copies_lost(shard, partition);
+    equalizing_reset(shard);
     exchange_on_lost(shard);
     watchers_reset(shard);
     moves_lost(shard, partition);
@@ -115,6 +118,7 @@ static void partition_lost(struct shard *shard, struct partition partition) {
 
 static void update_leaders(struct shard *shard) {
     shard->has_leaders = keyspace_table_has_leaders(shard->options.keyspaces);
+    equalizing_reset(shard);
     acceptors_update(shard);
     vote_copies_adopt(shard);
     leaders_check_fitness(shard);
@@ -216,6 +220,8 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(advance);
     ALLOCATE(fence);
     ALLOCATE(reaper);
+    ALLOCATE(keyspace_switch);
+    ALLOCATE(equalizing);
     ALLOCATE(acceptors);
     ALLOCATE(vote_copies);
     ALLOCATE(leaders);
@@ -274,6 +280,7 @@ static struct shard_calls calls_up(void) {
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,
                                 .keyspaces_changed = keyspaces_changed,
+                                .switch_has_reached = equalizing_has_reached,
                                 .expiry_changed = expiry_queue_changed,
                                 .adopt = adopt};
 }

@@ -335,17 +335,20 @@ static const char *set(struct keyspace_table *table, const struct keyspace_chang
             _Static_assert(LIMIT_KEYSPACES == 64, "the error below names the limit");
             return "ERR too many keyspaces: the limit is 64, including the default one; remove one first";
         }
+        const struct keyspace *around = keyspace_of_name(table, keyspace_prefix(said));
+        const bool is_like_default =
+            !keyspace_is_linearizable(around) && !keyspace_is_linearizable(&table->keyspaces[0]);
         keyspace = &table->keyspaces[table->count++];
-        *keyspace = table->keyspaces[0];
+        *keyspace = is_like_default ? table->keyspaces[0] : *around;
         memcpy(keyspace->prefix, said->prefix, sizeof(keyspace->prefix));
         keyspace->prefix_bytes = said->prefix_bytes;
         keyspace->policy = EVICT_NOTHING;
         keyspace->max_bytes = 0;
-        keyspace->is_switching = false;
         if (keyspace_is_linearizable(said)) {
             keyspace_make_linearizable(keyspace);
         }
     }
+    keyspace->is_switching = false;
     keyspace->consistency =
         (uint8_t)said->consistency == KEYSPACE_UNCHANGED ? keyspace->consistency : said->consistency;
     if (keyspace_is_linearizable(keyspace) && changes_quorum(keyspace, said)) {
@@ -394,6 +397,19 @@ static const char *remove_one(struct keyspace_table *table, struct view prefix) 
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas) {
     return change->removes ? remove_one(table, keyspace_prefix(&change->keyspace)) : set(table, change, replicas);
+}
+
+bool keyspace_table_plan_switch(const struct keyspace_table *before, const struct keyspace_table *after,
+                                struct view prefix, struct keyspace_table *ret_during) {
+    const struct keyspace *from = keyspace_of_name(before, prefix);
+    const struct keyspace *to = keyspace_of_name(after, prefix);
+    if (!from->is_switching && from->consistency == to->consistency &&
+        (!keyspace_is_linearizable(to) || strcmp(from->regions.home, to->regions.home) == 0)) {
+        return false;
+    }
+    *ret_during = view_equal(keyspace_prefix(to), prefix) ? *after : *before;
+    find(ret_during, prefix)->is_switching = true;
+    return true;
 }
 
 struct digest keyspace_table_digest(const struct keyspace_table *table) {

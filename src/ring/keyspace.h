@@ -114,7 +114,8 @@ enum { KEYSPACE_UNCHANGED = 0xff };
 #define KEYSPACE_BYTES_UNCHANGED UINT64_MAX
 
 /* What a command asks of one keyspace: what it doesn't say stays, or is as in the default one where it is new. A
- * new keyspace does not inherit `maxmemory` or its policy. */
+ * new keyspace does not inherit `maxmemory` or its policy. If the default keyspace or the one that has had its keys is
+ * linearizable, it inherits from the latter, so that their consistency changes only on request. */
 struct keyspace_change {
     bool removes;
     struct keyspace keyspace; /* numbers and choices: KEYSPACE_UNCHANGED where they aren't said */
@@ -128,5 +129,9 @@ bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_chang
 /* NULL, or the whole error: then the table may be half changed. `replicas`: N, above which no quorum may be. */
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas);
+/* Compares the keyspaces that have the prefix's keys before and after a change. Returns whether those keys need a
+ * switch (members/keyspace_switch.h), and then sets the table for its duration. */
+bool keyspace_table_plan_switch(const struct keyspace_table *before, const struct keyspace_table *after,
+                                struct view prefix, struct keyspace_table *ret_during);
 
 #endif

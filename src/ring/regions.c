@@ -123,3 +123,8 @@ bool ring_is_first_of_all(const struct ring *ring, struct partition partition, s
     struct member_index all[ALL_REPLICAS_MAX];
     return ring_all_replicas(ring, partition, all) > 0 && member_index_equal(all[0], member);
 }
+
+bool ring_has_serving_region(const struct ring *ring, struct view name) {
+    struct region region;
+    return ring_find_region(ring, name, &region) && ring_region_state(ring, region) == REGION_SERVING;
+}

@@ -37,6 +37,7 @@ enum region_state ring_region_state(const struct ring *ring, struct region regio
 /* N, whether or not the region has that many members. */
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region);
 bool ring_find_region(const struct ring *ring, struct view name, struct region *ret_region);
+bool ring_has_serving_region(const struct ring *ring, struct view name);
 /* False if the zone names no region. */
 bool ring_region_of_zone(const struct ring *ring, const char *zone, struct region *ret_region);
 

@@ -18,6 +18,9 @@ enum question {
     QUESTION_FLUSH_DO,   /* all hold: what was stamped at or below it is gone, after a restart too */
     QUESTION_KEYSPACES,  /* this is the table from now on, after a restart too */
     QUESTION_FLUSH_SOME, /* as FLUSH_DO, of the databases that the payload names alone; from version 3 on */
+    /* Each of these is answered at once, with a time of 1 if it is not so yet. The payload is a table's version. */
+    QUESTION_SWITCH_DRAINED, /* have all writes from before that table ended, and reached the other regions? */
+    QUESTION_SWITCH_EQUAL,   /* do you durably have all that the other replicas had then? */
     QUESTIONS,
 };
 

@@ -347,6 +347,9 @@ void leader_recovered(struct shard *shard, struct partition partition) {
 /* ---- votes ---- */
 
 static void win_round(struct shard *shard, struct leader *leader) {
+    if (leader->round.kind == BALLOT_ACCEPT) {
+        shard_trace_peer(shard, TRACE_AGREED, shard->self, NULL);
+    }
     round_end(&leader->round);
     timers_cancel(&shard->timers, &leader->round_alarm.timer);
     if (leader->role == LEADER_PRE_VOTES) {
@@ -507,6 +510,9 @@ static void answer_ballot(struct shard *shard, const struct source *source, cons
     }
     const bool has_written =
         vote.kind == VOTE_GRANTED && (ballot->kind == BALLOT_ELECT || ballot->kind == BALLOT_ACCEPT);
+    if (has_written) {
+        shard_trace_peer(shard, TRACE_VOTED, source->lane->peer->member, NULL);
+    }
     if (has_written && !MUTANT(VOTE_BEFORE_DURABLE)) {
         buffer_clear(&shard->encoded);
         vote_encode(&shard->encoded, &vote);

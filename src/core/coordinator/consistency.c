@@ -45,17 +45,14 @@ static const char *problem_of(const struct operation *operation) {
 struct result consistency_refusal(const struct shard *shard, const struct operation *operation) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
     if (operation->kind == OPERATION_MERGE) {
-        /* A switch waits for all redo records, so this delta is a late repetition. */
-        return (struct result){.outcome = keyspace_is_linearizable(keyspace) ? OUTCOME_NOREPLICAS : OUTCOME_DONE};
+        /* A switch waits for all redo records, so a delta that comes after it is a repetition. */
+        const bool is_late = keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
+        return (struct result){.outcome = is_late ? OUTCOME_NOREPLICAS : OUTCOME_DONE};
     }
     if (keyspace->is_switching && !MUTANT(SWITCH_SERVES_KEYS)) {
         return result_refused(REASON_NONE, VIEW(SWITCHING_ERROR));
     }
     const char *problem = operation_is_linearizable(operation) ? problem_of(operation) : NULL;
-    if (operation_is_linearizable(operation) && ring_has_regions(shard->ring) && keyspace->regions.home[0] == '\0') {
-        problem = "ERR a linearizable keyspace needs a home-region in a cluster with several regions; set one with "
-                  "GRAMME.KEYSPACE SET";
-    }
     return problem != NULL ? result_refused(REASON_NONE, view_of_string(problem))
                            : (struct result){.outcome = OUTCOME_DONE};
 }

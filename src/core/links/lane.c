@@ -8,6 +8,7 @@
 #include "links/progress.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
+#include "wire/vote_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
@@ -124,6 +125,8 @@ static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_u
     bool do_all = shard_protocol(shard) >= version;
     /* A cluster gets regions only after all its members have connected, and admits no older node from then on. */
     trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version == PROTOCOL_VERSION_LEAST);
+    /* The same holds for linearizable keyspaces. */
+    trusts_unheard = trusts_unheard || (shard->has_leaders && version <= PROTOCOL_WITH_LEADERS);
     for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});

@@ -2,6 +2,7 @@
 
 #include "links/lane.h"
 #include "members/flush.h"
+#include "members/keyspace_switch.h"
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
 
@@ -46,6 +47,14 @@ bool everyone_begin(struct shard *shard, struct instant deadline, const struct o
     return true;
 }
 
+void everyone_renew(struct shard *shard, struct instant deadline) {
+    struct everyone *everyone = shard->everyone;
+    everyone->attempt = shard->next_request++;
+    everyone->ends = deadline;
+    timers_schedule(&shard->timers, &everyone->deadline.timer, deadline);
+    shard->up.still_working(shard, &everyone->origin);
+}
+
 void everyone_finish(struct shard *shard, enum outcome outcome, const char *detail) {
     struct everyone *everyone = shard->everyone;
     everyone->attempt = 0;
@@ -59,6 +68,10 @@ void everyone_finish(struct shard *shard, enum outcome outcome, const char *deta
 static void on_deadline(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
     enum question asking = shard->everyone->asking;
+    if (keyspace_switch_is_running(shard)) {
+        keyspace_switch_give_up(shard);
+        return;
+    }
     bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES;
     everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : unreached);
 }
@@ -93,6 +106,8 @@ static void all_answered(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
     if (shard_now(shard).ns >= everyone->ends.ns) {
         on_deadline(shard, &everyone->deadline);
+    } else if (keyspace_switch_is_running(shard)) {
+        keyspace_switch_all_answered(shard, everyone->time.value == 0);
     } else if (everyone->asking == QUESTION_KEYSPACES) {
         everyone_finish(shard, OUTCOME_DONE, "");
     } else {
@@ -119,6 +134,9 @@ static void member_answered(struct shard *shard, struct member_index member, con
 static void act(struct shard *shard, const struct message_question *message, uint64_t id) {
     if (message->question == QUESTION_KEYSPACES) {
         keyspaces_asked(shard, id, message->payload);
+    } else if (message->question == QUESTION_SWITCH_DRAINED || message->question == QUESTION_SWITCH_EQUAL) {
+        const bool is_so = shard->up.switch_has_reached(shard, message);
+        everyone_answer(shard, message->question, id, (struct hybrid_time){is_so ? 0 : 1});
     } else {
         flush_asked(shard, message->question, id, message->time, message->payload);
     }

@@ -64,6 +64,8 @@ static inline bool everyone_is_busy(const struct everyone *everyone) {
 /* False, with an answer given, when something else is under way or a member is out of reach: nothing was done. */
 bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin);
 void everyone_ask(struct shard *shard, enum question question, struct hybrid_time time, struct view payload);
+/* Gives the change more time, and lets it ask a question again. */
+void everyone_renew(struct shard *shard, struct instant deadline);
 void everyone_finish(struct shard *shard, enum outcome outcome, const char *detail);
 /* A shard has done what a question asked of it. */
 void everyone_answer(struct shard *shard, enum question question, uint64_t id, struct hybrid_time time);

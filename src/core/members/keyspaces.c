@@ -1,5 +1,6 @@
 #include "members/keyspaces.h"
 
+#include "members/keyspace_switch.h"
 #include "shared/shard_state.h"
 
 static write_handler on_durable;
@@ -49,6 +50,7 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
 
 void keyspaces_beat(struct shard *shard) {
     keep(shard);
+    keyspace_switch_tick(shard);
 }
 
 bool keyspaces_are_later(const struct shard *shard, uint64_t version, struct digest digest) {
@@ -108,15 +110,27 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
 
 /* ---- a change ---- */
 
+static uint32_t count_regions(const struct ring *ring) {
+    uint32_t count = 0;
+    for (struct region region = {0}; ring_has_regions(ring) && region.value < ring_region_count(ring); region.value++) {
+        count += ring_region_state(ring, region) != REGION_EMPTY ? 1 : 0;
+    }
+    return count;
+}
+
 /* A cluster without regions accepts any home, so that it can be restored from the backup of one that has them. */
-static const char *region_options_problem(const struct shard *shard, const struct keyspace_change *change) {
-    struct view name = view_of_string(change->keyspace.regions.home);
-    struct region home;
-    bool is_valid =
-        name.size == 0 || !ring_has_regions(shard->ring) ||
-        (ring_find_region(shard->ring, name, &home) && ring_region_state(shard->ring, home) == REGION_SERVING);
-    return is_valid ? NULL
-                    : "ERR home-region must be a serving region of this cluster; 'gramme cluster status' lists them";
+static const char *region_options_problem(const struct shard *shard, const struct keyspace_change *change,
+                                          const struct keyspace_table *after) {
+    const struct keyspace *changed = keyspace_of_name(after, keyspace_prefix(&change->keyspace));
+    const struct view name = view_of_string(change->keyspace.regions.home);
+    if (name.size > 0 && ring_has_regions(shard->ring) && !ring_has_serving_region(shard->ring, name)) {
+        return "ERR home-region must be a serving region of this cluster; 'gramme cluster status' lists them";
+    }
+    return keyspace_is_linearizable(changed) && count_regions(shard->ring) > 1 &&
+                   !ring_has_serving_region(shard->ring, view_of_string(changed->regions.home))
+               ? "ERR a linearizable keyspace needs a home-region in a cluster with several regions; add one to the "
+                 "command"
+               : NULL;
 }
 
 /* A region with fewer replicas lowers the quorums to its own number. */
@@ -135,12 +149,20 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     const char *problem = keyspace_change_decode(operation->value, &change)
                               ? keyspace_table_change(&table, &change, most_replicas(shard->ring))
                               : "ERR the keyspace change is malformed, or this version does not support it";
-    problem = problem != NULL ? problem : region_options_problem(shard, &change);
+    problem = problem != NULL ? problem : region_options_problem(shard, &change, &table);
+    struct keyspace_table *during = ARENA_ARRAY(&shard->scratch, struct keyspace_table, 1);
+    const bool is_switch = problem == NULL && keyspace_table_plan_switch(shard->options.keyspaces, &table,
+                                                                         keyspace_prefix(&change.keyspace), during);
+    problem = is_switch ? keyspace_switch_problem(shard) : problem;
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
     }
     if (!everyone_begin(shard, instant_after_ms(shard_now(shard), operation->deadline_ms), origin)) {
+        return;
+    }
+    if (is_switch) {
+        keyspace_switch_begin(shard, during, &table);
         return;
     }
     table.version = shard->options.keyspaces->version + 1;

@@ -141,6 +141,52 @@ static const char *change_problem(const struct shard *shard, const struct member
     return "the membership change is malformed, or this version does not support it";
 }
 
+static bool empties_region(const struct shard *shard, const struct membership *asked, struct region region) {
+    struct region joined;
+    for (size_t index = 0; index < asked->count; index++) {
+        const struct membership_event *event = &asked->events[index];
+        if (event->kind == MEMBERSHIP_JOIN && ring_region_of_zone(shard->ring, event->member.zone, &joined) &&
+            joined.value == region.value) {
+            return false;
+        }
+    }
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        const struct member_index member = ring_nth_by_id(shard->ring, nth);
+        if (ring_region_of(shard->ring, member).value == region.value &&
+            !takes_out(asked, ring_member(shard->ring, member)->id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Only a switch may move the leaders of a linearizable keyspace to another region (keyspace_switch.h). */
+static const char *homes_problem(const struct shard *shard, const struct membership *asked) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    bool adds_region = false;
+    for (const struct membership_event *event = asked->events; event < asked->events + asked->count; event++) {
+        adds_region = adds_region || (event->kind == MEMBERSHIP_REGION &&
+                                      !ring_has_serving_region(shard->ring, view_of_string(event->member.zone)));
+    }
+    for (size_t index = 0; index < table->count && ring_has_regions(shard->ring); index++) {
+        const struct view name = view_of_string(table->keyspaces[index].regions.home);
+        struct region home;
+        if (!keyspace_is_linearizable(&table->keyspaces[index])) {
+            continue;
+        }
+        if (!ring_has_serving_region(shard->ring, name) && adds_region) {
+            return "a linearizable keyspace needs a home-region before there are several regions; set one with "
+                   "GRAMME.KEYSPACE SET";
+        }
+        if (ring_has_serving_region(shard->ring, name) && ring_find_region(shard->ring, name, &home) &&
+            empties_region(shard, asked, home)) {
+            return "the region is the home of a linearizable keyspace; first give that another home-region with "
+                   "GRAMME.KEYSPACE SET";
+        }
+    }
+    return NULL;
+}
+
 static const char *move_problem(const struct shard *shard, const struct membership *asked) {
     const char *problem = NULL;
     if (ring_phase(shard->ring) == RING_SETTLING) {
@@ -159,7 +205,7 @@ static const char *move_problem(const struct shard *shard, const struct membersh
             problem = "a member cannot change its zone while it is removed or replaced";
         }
     }
-    return problem;
+    return problem != NULL ? problem : homes_problem(shard, asked);
 }
 
 const char *rules_problem(const struct shard *shard, const struct membership *asked) {

@@ -1,6 +1,7 @@
 /* Which partitions two owners hold the same of: a round, from summaries to trees (repair/exchange.h). */
 #include "links/lane.h"
 #include "consensus/vote_copies.h"
+#include "repair/equalizing.h"
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "repair/moves.h"
@@ -28,6 +29,7 @@ static void met(struct shard *shard, struct partition partition, struct member_i
         horizons_adopt(shard, partition, horizons);
     }
     recovery_found_equal(shard, partition, peer);
+    equalizing_met(shard, partition, peer);
     if (!vote_copies_have(shard, partition, peer)) {
         return;
     }

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "members/advance.h"
+#include "repair/equalizing.h"
 #include "repair/fence.h"
 #include "replica/collection_work.h"
 #include "replica/collections.h"
@@ -681,7 +682,7 @@ static void settle(struct shard *shard, struct candidates *candidates) {
 void reaper_beat(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     struct list_node *next;
-    uint64_t wanted = 0;
+    uint64_t wanted = equalizing_wanted_epoch(shard);
     struct hybrid_time time = {0};
     for (struct list_node *node = list_first(&reaper->waiting); node != NULL; node = next) {
         next = list_next(&reaper->waiting, node);

@@ -22,6 +22,7 @@
 #include "wire/message.h"
 #include "wire/commit_poll.h"
 
+struct message_question;
 struct copy;
 struct draft;
 struct request;
@@ -38,6 +39,8 @@ struct shard_calls {
     void (*send_result)(struct shard *shard, const struct origin *origin, const struct result *result);
     /* Asks the operation's sender to go on waiting for its result (routing/router.h). */
     void (*still_working)(struct shard *shard, const struct origin *origin);
+    /* Answers a question of a keyspace's switch (repair/equalizing.h). */
+    bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
@@ -185,6 +188,8 @@ struct shard {
     struct readiness *readiness;
     struct fence *fence;
     struct reaper *reaper;
+    struct keyspace_switch *keyspace_switch;
+    struct equalizing *equalizing;
     struct acceptors *acceptors;
     struct vote_copies *vote_copies;
     struct leaders *leaders;

@@ -52,6 +52,10 @@ enum trace_kind {
     TRACE_REDO_MERGE,    /* a coordinator is about to merge a delta: key, object */
     TRACE_DRAFTED,       /* a transaction has incremented its copy of a counter: key, object, dot */
     TRACE_EXPIRY_SET,    /* a coordinator is about to store an EXPIRE, which has no dot: key, object */
+    /* Linearizable keys (consensus/leader.h). */
+    TRACE_VOTED,    /* this replica has granted the peer's ELECT or ACCEPT, which may not be durable yet */
+    TRACE_AGREED,   /* a majority has accepted this leader's list */
+    TRACE_PREPARED, /* a leader has added the intent of a transaction */
 };
 
 struct trace_record {

@@ -368,6 +368,7 @@ static const char *add_intent(struct shard *shard, struct leader *leader, const 
         clock_observe(&shard->clock, shard_wall(shard), message->latest);
         struct intent *intent = intent_propose(shard, leader, buffer_view(&encoded), locks->written, message->latest);
         intent->due = instant_after_ms(shard_now(shard), message->patience_ms);
+        shard_trace_peer(shard, TRACE_PREPARED, shard->self, NULL);
         shard->participants->prepared += message->step == TWO_PHASE_PREPARE ? 1 : 0;
         shard->participants->commits += message->step == TWO_PHASE_COMMIT ? 1 : 0;
     }

@@ -1,0 +1,93 @@
+#include "members/keyspace_switch.h"
+
+#include "base/mutant.h"
+#include "links/lane.h"
+#include "members/advance.h"
+#include "members/everyone.h"
+#include "shared/shard_state.h"
+#include "wire/vote_message.h"
+
+enum { SWITCH_MS_MAX = 60000 };
+
+const char *keyspace_switch_problem(const struct shard *shard) {
+    if (!lanes_all_surely_speak(shard, PROTOCOL_WITH_LEADERS)) {
+        return "ERR linearizable keyspaces need every member to be running, with a release later than 0.3.0";
+    }
+    return ring_phase(shard->ring) == RING_REST && advance_is_over(shard)
+               ? NULL
+               : "BUSY a keyspace cannot change its consistency or its home during a membership change; nothing was "
+                 "done. Retry when that has finished";
+}
+
+static void ask(struct shard *shard, enum question question, struct buffer *payload) {
+    shard->keyspace_switch->is_asking = true;
+    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    everyone_ask(shard, question, (struct hybrid_time){0}, buffer_view(payload));
+    buffer_release(payload);
+}
+
+static void publish(struct shard *shard, const struct keyspace_table *table) {
+    struct buffer payload = {0};
+    keyspace_table_encode(&payload, table);
+    ask(shard, QUESTION_KEYSPACES, &payload);
+}
+
+/* A switch that is repeated keeps its table's version, and with it the progress that the shards have made. */
+void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
+                           const struct keyspace_table *final_table) {
+    struct keyspace_switch *state = shard->keyspace_switch;
+    const struct keyspace_table *present = shard->options.keyspaces;
+    struct keyspace_table announced = *during;
+    announced.version =
+        present->version + (digest_equal(keyspace_table_digest(during), keyspace_table_digest(present)) ? 0 : 1);
+    if (state->final_table == NULL) {
+        state->final_table = ARENA_ARRAY(&shard->permanent, struct keyspace_table, 1);
+    }
+    *state->final_table = *final_table;
+    state->final_table->version = announced.version;
+    state->step = SWITCH_ANNOUNCES;
+    state->ring_version = ring_version(shard->ring);
+    state->gives_up_at = instant_after_ms(shard_now(shard), SWITCH_MS_MAX);
+    publish(shard, &announced);
+}
+
+bool keyspace_switch_is_running(const struct shard *shard) {
+    return shard->keyspace_switch->step != SWITCH_NONE;
+}
+
+void keyspace_switch_give_up(struct shard *shard) {
+    shard->keyspace_switch->step = SWITCH_NONE;
+    everyone_finish(shard, OUTCOME_REFUSED,
+                    "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. Repeat the command "
+                    "when all members are running");
+}
+
+void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
+    struct keyspace_switch *state = shard->keyspace_switch;
+    state->is_asking = false;
+    if (state->step == SWITCH_FINISHES) {
+        state->step = SWITCH_NONE;
+        everyone_finish(shard, OUTCOME_DONE, "");
+    } else if (all_agree) {
+        state->step++;
+    }
+}
+
+void keyspace_switch_tick(struct shard *shard) {
+    struct keyspace_switch *state = shard->keyspace_switch;
+    if (state->step == SWITCH_NONE || state->is_asking) {
+        return;
+    }
+    state->step = MUTANT(SWITCH_SKIPS_REPAIR) ? SWITCH_FINISHES : state->step;
+    if (shard_now(shard).ns >= state->gives_up_at.ns || ring_version(shard->ring) != state->ring_version ||
+        shard->options.keyspaces->version != state->final_table->version) {
+        keyspace_switch_give_up(shard);
+    } else if (state->step == SWITCH_FINISHES) {
+        state->final_table->version++;
+        publish(shard, state->final_table);
+    } else {
+        struct buffer payload = {0};
+        write_varint(&payload, state->final_table->version);
+        ask(shard, state->step == SWITCH_DRAINS ? QUESTION_SWITCH_DRAINED : QUESTION_SWITCH_EQUAL, &payload);
+    }
+}

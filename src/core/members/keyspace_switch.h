@@ -1,0 +1,39 @@
+/* Changes the consistency of some keys, or the home region of linearizable ones. The first member's first shard leads
+ * all shards through these steps (everyone.h):
+ *
+ *      ANNOUNCES   they store a table in which the keyspace is *switching*, and its keys answer BUSY
+ *      DRAINS      garbage-collection epochs pass, so no request, hint, redo record or intent of those keys is left
+ *      EQUALIZES   each replica gets all that the others have, and stores it durably (repair/equalizing.h)
+ *      FINISHES    they store the final table
+ *
+ * Invariant: when the keys are served again, all their replicas are equal, and nothing else can still reach them.
+ *
+ * A switch that is interrupted leaves the keyspace switching. The next change of that keyspace takes all steps again.
+ */
+#ifndef GRAMME_CORE_MEMBERS_KEYSPACE_SWITCH_H
+#define GRAMME_CORE_MEMBERS_KEYSPACE_SWITCH_H
+
+#include "ring/keyspace.h"
+#include "shared/origin.h"
+
+enum switch_step { SWITCH_NONE, SWITCH_ANNOUNCES, SWITCH_DRAINS, SWITCH_EQUALIZES, SWITCH_FINISHES };
+
+struct keyspace_switch {
+    enum switch_step step;
+    bool is_asking;
+    uint64_t ring_version;
+    struct instant gives_up_at;
+    struct keyspace_table *final_table; /* its version is that of the switching table, until the last step */
+};
+
+/* NULL, or the whole error if the cluster cannot begin a switch now. */
+const char *keyspace_switch_problem(const struct shard *shard);
+/* Call it after everyone_begin(). */
+void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
+                           const struct keyspace_table *final_table);
+bool keyspace_switch_is_running(const struct shard *shard);
+void keyspace_switch_all_answered(struct shard *shard, bool all_agree);
+void keyspace_switch_give_up(struct shard *shard);
+void keyspace_switch_tick(struct shard *shard);
+
+#endif

@@ -1,0 +1,127 @@
+#include "repair/equalizing.h"
+
+#include "regions/shipping.h"
+#include "repair/exchange.h"
+#include "repair/fence.h"
+#include "replica/label.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+
+void equalizing_reset(struct shard *shard) {
+    shard->equalizing->state = EQUALIZING_IDLE;
+}
+
+/* ---- draining ---- */
+
+uint64_t equalizing_wanted_epoch(const struct shard *shard) {
+    return shard->equalizing->state == EQUALIZING_DRAINING ? shard->equalizing->epoch : 0;
+}
+
+static bool has_shipped(const struct shard *shard, struct instant until) {
+    for (struct region to = {0}; shipping_is_on(shard) && to.value < ring_region_count(shard->ring); to.value++) {
+        const struct instant since = shipping_progress_to(shard, to).unshipped_since;
+        if (since.ns != 0 && since.ns <= until.ns) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Another shard may be one epoch ahead of this one. */
+static bool has_drained(struct shard *shard) {
+    struct equalizing *equalizing = shard->equalizing;
+    if (equalizing->state == EQUALIZING_IDLE && shard->label->heard != LABEL_UNKNOWN) {
+        equalizing->state = EQUALIZING_DRAINING;
+        equalizing->epoch = shard->label->heard + 1 + FENCE_MARGIN;
+    }
+    if (equalizing->state == EQUALIZING_DRAINING && shard->label->passed >= equalizing->epoch) {
+        equalizing->state = EQUALIZING_SHIPPING;
+        equalizing->drained_at = shard_now(shard);
+    }
+    return equalizing->state > EQUALIZING_SHIPPING ||
+           (equalizing->state == EQUALIZING_SHIPPING && has_shipped(shard, equalizing->drained_at));
+}
+
+/* ---- comparing ---- */
+
+/* A bit for each other replica of this region, or only for `peer` if that is not NULL. */
+static uint8_t places_of(const struct shard *shard, struct partition partition, const struct member_index *peer) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    unsigned places = 0;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        const bool counts = (peer == NULL || member_index_equal(replicas[place], *peer)) &&
+                            !member_index_equal(replicas[place], shard->self) &&
+                            ring_is_awaited(shard->ring, replicas[place]) &&
+                            ring_is_local(shard->ring, replicas[place]);
+        places |= counts ? 1U << place : 0;
+    }
+    return (uint8_t)places;
+}
+
+static void begin_comparing(struct shard *shard) {
+    struct equalizing *equalizing = shard->equalizing;
+    const uint32_t count = ring_partition_count(shard->ring);
+    if (equalizing->lacking == NULL) {
+        equalizing->lacking = ARENA_ARRAY(&shard->permanent, uint8_t, count);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct partition partition = {(uint16_t)i};
+        equalizing->lacking[i] = replica_role(shard, partition) == ROLE_HOLDER ? places_of(shard, partition, NULL) : 0;
+    }
+    equalizing->state = EQUALIZING_COMPARING;
+    exchange_ask_anew(shard);
+}
+
+bool equalizing_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
+    return shard->equalizing->state == EQUALIZING_COMPARING &&
+           (shard->equalizing->lacking[partition.value] & places_of(shard, partition, &peer)) != 0;
+}
+
+void equalizing_met(struct shard *shard, struct partition partition, struct member_index peer) {
+    if (shard->equalizing->state == EQUALIZING_COMPARING) {
+        shard->equalizing->lacking[partition.value] &= (uint8_t)~places_of(shard, partition, &peer);
+    }
+}
+
+static bool has_met_all(const struct shard *shard) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        if (shard->equalizing->lacking[i] != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void on_durable(struct shard *shard, uint64_t attempt, bool is_durable) {
+    struct equalizing *equalizing = shard->equalizing;
+    if (equalizing->state == EQUALIZING_SYNCING && equalizing->attempt == attempt) {
+        equalizing->state = is_durable ? EQUALIZING_EQUAL : EQUALIZING_COMPARING;
+    }
+}
+
+static bool is_equal(struct shard *shard) {
+    struct equalizing *equalizing = shard->equalizing;
+    const struct storage *storage = &shard->options.storage;
+    if (equalizing->state < EQUALIZING_COMPARING) {
+        begin_comparing(shard);
+    }
+    if (equalizing->state == EQUALIZING_COMPARING && !has_met_all(shard)) {
+        exchange_hurry(shard);
+    } else if (equalizing->state == EQUALIZING_COMPARING) {
+        equalizing->state = EQUALIZING_SYNCING;
+        const enum storage_status status =
+            storage->barrier(storage->self, DURABILITY_SYNC, write_token(shard, on_durable, ++equalizing->attempt));
+        if (status != STORAGE_PENDING) {
+            on_durable(shard, equalizing->attempt, status == STORAGE_FOUND);
+        }
+    }
+    return equalizing->state == EQUALIZING_EQUAL;
+}
+
+bool equalizing_has_reached(struct shard *shard, const struct message_question *message) {
+    struct reader reader = reader_of(message->payload);
+    if (read_varint(&reader) != shard->options.keyspaces->version) {
+        return false;
+    }
+    return message->question == QUESTION_SWITCH_DRAINED ? has_drained(shard) : is_equal(shard);
+}
