@@ -36,12 +36,19 @@ static bool open_record(enum leaf_family family, struct view leaf_key, struct vi
     return family == LEAF_HINTS ? hint_record_decode(bytes, &owners, ret_record) : record_decode(bytes, ret_record);
 }
 
+static bool is_record_of_key(struct view leaf_key) {
+    struct partition partition;
+    struct view key;
+    uint64_t place;
+    return !object_place_read(leaf_key, &partition, &place, &key) || storage_holds_keys(partition);
+}
+
 static bool visit_record(void *self, struct view key, struct view value) {
     struct visit *visit = self;
     struct record record;
     struct object object;
-    if (parts_is_node_record(key) || redo_is_piece(key)) {
-        return false; /* these follow all keys */
+    if (!is_record_of_key(key)) {
+        return false; /* the other records follow all keys */
     }
     if (!open_record(visit->family, key, value, &record)) {
         return true;
@@ -385,8 +392,8 @@ struct survey {
 static bool survey_record(void *self, struct view leaf_key, struct view value) {
     struct survey *survey = self;
     struct view name = view_slice(leaf_key, LEAF_KEY_PREFIX_BYTES, leaf_key.size - LEAF_KEY_PREFIX_BYTES);
-    if (parts_is_node_record(leaf_key) || redo_is_piece(leaf_key)) {
-        return false; /* these follow all keys */
+    if (!is_record_of_key(leaf_key)) {
+        return false; /* the other records follow all keys */
     }
     size_t key = (size_t)(history_find_key(survey->history, name) - survey->history->keys);
     struct view durable;

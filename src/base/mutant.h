@@ -56,6 +56,9 @@
     X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement")         \
     X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches")                       \
     X(SWITCH_SKIPS_REPAIR, "switch-skips-repair", "a switch does not wait for the replicas to be equal")               \
+    X(READ_OVERLAPS_WRITE, "read-overlaps-write", "a linearizable read does not lock its key")                         \
+    X(BACKUP_IGNORES_INTENTS, "backup-ignores-intents", "a backup does not wait for intents")                          \
+    X(LISTING_SKIPS_BARRIER, "listing-skips-barrier", "KEYS does not wait for intents")                                \
     X(MGET_TAKES_NO_LOCKS, "mget-takes-no-locks", "a read of several linearizable keys reads them one by one")         \
     X(POP_USES_LEASE, "pop-uses-lease", "BLPOP leases an item of a linearizable list")                                 \
     X(LEADERS_SET_REPEATED, "leaders-set-repeated", "a SET of a linearizable key is repeated when it is in doubt")     \

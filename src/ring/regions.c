@@ -128,3 +128,16 @@ bool ring_has_serving_region(const struct ring *ring, struct view name) {
     struct region region;
     return ring_find_region(ring, name, &region) && ring_region_state(ring, region) == REGION_SERVING;
 }
+
+bool ring_find_home(const struct ring *ring, struct view name, struct region *ret_region) {
+    if (ring_has_serving_region(ring, name)) {
+        return ring_find_region(ring, name, ret_region);
+    }
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        if (ring_region_state(ring, region) == REGION_SERVING) {
+            *ret_region = region;
+            return true;
+        }
+    }
+    return false;
+}

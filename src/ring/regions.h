@@ -38,6 +38,8 @@ enum region_state ring_region_state(const struct ring *ring, struct region regio
 uint32_t ring_region_configured_replicas(const struct ring *ring, struct region region);
 bool ring_find_region(const struct ring *ring, struct view name, struct region *ret_region);
 bool ring_has_serving_region(const struct ring *ring, struct view name);
+/* The region of that name if it serves, or else the first one that does. Returns false if none serves. */
+bool ring_find_home(const struct ring *ring, struct view name, struct region *ret_region);
 /* False if the zone names no region. */
 bool ring_region_of_zone(const struct ring *ring, const char *zone, struct region *ret_region);
 

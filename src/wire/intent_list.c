@@ -66,8 +66,11 @@ struct transaction_id transaction_id_read(struct reader *reader) {
     return id;
 }
 
+enum { TRANSACTION_BIT = 1 << 7 };
+
 void intent_body_begin(struct buffer *buffer, const struct intent_body *body) {
-    write_u8(buffer, (uint8_t)body->kind);
+    write_u8(buffer,
+             (uint8_t)(body->kind | (body->kind == INTENT_WRITE && body->is_of_transaction ? TRANSACTION_BIT : 0)));
     write_varint(buffer, body->epoch);
     if (body->kind != INTENT_WRITE) {
         transaction_id_write(buffer, body->transaction);
@@ -79,7 +82,9 @@ void intent_body_begin(struct buffer *buffer, const struct intent_body *body) {
 
 bool intent_body_decode(struct view bytes, struct intent_body *ret_body) {
     struct reader reader = reader_of(bytes);
-    struct intent_body body = {.kind = (enum intent_kind)read_u8(&reader)};
+    const uint8_t kind = read_u8(&reader);
+    struct intent_body body = {.kind = kind == (INTENT_WRITE | TRANSACTION_BIT) ? INTENT_WRITE : (enum intent_kind)kind,
+                               .is_of_transaction = kind != INTENT_WRITE};
     body.epoch = read_varint(&reader);
     if (body.kind != INTENT_WRITE) {
         body.transaction = transaction_id_read(&reader);

@@ -2,8 +2,9 @@
  *
  *     term, varint round, varint time, u64 latest timestamp, varint oldest epoch, sized intents
  *
- * A term is a varint counter, a node id and the u64 incarnation of that node. An intent is a u8 kind, a varint epoch,
- * the fields of its kind, and then a sized key and a sized delta for each key that it writes. */
+ * A term is a varint counter, a node id and the u64 incarnation of that node. An intent is a u8 kind (with the top bit
+ * set for the write of a transaction), a varint epoch, the fields of its kind, and then a sized key and a sized delta
+ * for each key that it writes. */
 #ifndef GRAMME_WIRE_INTENT_LIST_H
 #define GRAMME_WIRE_INTENT_LIST_H
 
@@ -61,6 +62,7 @@ struct transaction_id transaction_id_read(struct reader *reader);
 
 struct intent_body {
     enum intent_kind kind;
+    bool is_of_transaction;            /* on several keys; true for all but a WRITE */
     uint64_t epoch;                    /* the garbage-collection epoch in which its keys were read */
     struct transaction_id transaction; /* PREPARED, RECORD */
     struct view participants;          /* RECORD: a u16 for each partition */

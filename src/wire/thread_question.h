@@ -34,6 +34,7 @@ enum thread_question {
     THREAD_LIBRARY_WANTED, /* likewise */
     THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
     THREAD_MASTER_NAME,    /* a name that a Sentinel client has asked for (front/sentinel.h) */
+    THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
 };
 
 /* Since this protocol, other nodes also ask THREAD_CLIENTS, THREAD_KILL, THREAD_UNBLOCK and THREAD_MASTER_NAME. */

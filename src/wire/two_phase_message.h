@@ -11,9 +11,10 @@ enum two_phase_step {
     TWO_PHASE_COMMIT,
     TWO_PHASE_ABORT,
     /* To whichever replica leads a partition. */
-    TWO_PHASE_COMMITTED, /* from the primary to a participant */
-    TWO_PHASE_QUERY,     /* from a participant to the primary: DONE means committed, and UNCHANGED aborted */
-    TWO_PHASE_BARRIER,   /* DONE means that a majority's stores have every write that was acknowledged before */
+    TWO_PHASE_COMMITTED,     /* from the primary to a participant */
+    TWO_PHASE_QUERY,         /* from a participant to the primary: DONE means committed, and UNCHANGED aborted */
+    TWO_PHASE_BARRIER,       /* DONE means that a majority's stores have every write that was acknowledged before */
+    TWO_PHASE_PASS_EXPIRIES, /* the leader raises its list's time, so that keys which expired long ago can be purged */
 };
 
 struct two_phase_message {

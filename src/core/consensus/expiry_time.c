@@ -1,6 +1,7 @@
 #include "consensus/expiry_time.h"
 
 #include "base/mutant.h"
+#include "consensus/leader.h"
 #include "orset/part.h"
 #include "shared/shard_state.h"
 
@@ -25,13 +26,34 @@ struct wall_time expiry_time_between(const struct object *object, struct wall_ti
     return (struct wall_time){latest.ms > after.ms ? latest.ms : 0};
 }
 
-/* The list's time can never be set back, so one wrong clock must not move it far. */
+void expiry_time_hear(struct shard *shard, struct member_index member, struct wall_time clock) {
+    struct leaders *leaders = shard->leaders;
+    const size_t count = shard_member_capacity(shard);
+    const int64_t offset = (int64_t)(clock.ms % (UINT64_C(1) << 62)) - (int64_t)(shard_now(shard).ns / NS_PER_MS);
+    if (leaders->clock_offsets == NULL) {
+        leaders->clock_offsets = memset(ARENA_ARRAY(&shard->permanent, int64_t, count), 0, count * sizeof(int64_t));
+    }
+    leaders->clock_offsets[member.value] = offset;
+    if (offset >= leaders->greatest_clock_offset - CLOCK_SKEW_LIMIT_MS / 2) {
+        leaders->greatest_clock_offset =
+            offset > leaders->greatest_clock_offset ? offset : leaders->greatest_clock_offset;
+        return;
+    }
+    leaders->greatest_clock_offset = offset;
+    for (size_t i = 0; i < count; i++) {
+        if (leaders->clock_offsets[i] > leaders->greatest_clock_offset) {
+            leaders->greatest_clock_offset = leaders->clock_offsets[i];
+        }
+    }
+}
+
+/* The list's time can never be set back, so one fast clock must not move it far. One slow clock limits nothing. */
 static uint64_t plausible_until_ms(const struct shard *shard) {
     const struct leaders *leaders = shard->leaders;
-    if (leaders->peer_wall_at.ns == 0 || ring_replica_count(shard->ring) == 1) {
+    if (leaders->greatest_clock_offset <= 0 || ring_replica_count(shard->ring) == 1) {
         return UINT64_MAX;
     }
-    return leaders->peer_wall.ms + (shard_now(shard).ns - leaders->peer_wall_at.ns) / NS_PER_MS +
+    return (uint64_t)leaders->greatest_clock_offset + shard_now(shard).ns / NS_PER_MS +
            2 * (uint64_t)CLOCK_SKEW_LIMIT_MS;
 }
 

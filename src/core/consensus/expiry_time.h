@@ -7,7 +7,7 @@
 #define GRAMME_CORE_CONSENSUS_EXPIRY_TIME_H
 
 #include "base/arena.h"
-#include "consensus/leader.h"
+#include "consensus/leader_state.h"
 #include "version/object.h"
 
 /* The latest time in (after, until] by which something in the object expires, or 0. For a large hash this may be a time
@@ -15,6 +15,8 @@
 struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until,
                                      struct arena *arena);
 
+/* Takes the clock that a voter has sent. */
+void expiry_time_hear(struct shard *shard, struct member_index member, struct wall_time clock);
 /* The time by which the leader judges expiry now. */
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader);
 /* Returns false and does nothing if the time is far ahead of the other replicas' clocks. */

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "consensus/acceptor.h"
+#include "consensus/expiry_time.h"
 #include "consensus/pre_vote.h"
 #include "consensus/vote_copies.h"
 #include "links/lane.h"
@@ -389,7 +390,10 @@ static void on_own_vote(struct shard *shard, uint64_t id, bool is_durable) {
     if (!is_durable) {
         shard_note_failed_store(shard);
     }
-    if (leader->round.id != 0 && leader->round.id % (UINT64_C(1) << TOKEN_ROUND_BITS) == id >> TOKEN_PARTITION_BITS) {
+    if (acceptor_of(shard, leader->partition) == NULL) {
+        end_term(shard, leader);
+    } else if (leader->round.id != 0 &&
+               leader->round.id % (UINT64_C(1) << TOKEN_ROUND_BITS) == id >> TOKEN_PARTITION_BITS) {
         round_find(&leader->round, shard->self)->state = is_durable ? VOTER_GRANTED : VOTER_FAILED;
         advance(shard, leader);
     }
@@ -467,8 +471,7 @@ void leaders_on_vote(struct shard *shard, const struct source *source, struct vi
     }
     const struct member_index from = source->lane->peer->member;
     struct leader *leader = leader_find(shard, vote.partition);
-    shard->leaders->peer_wall = vote.wall;
-    shard->leaders->peer_wall_at = shard_now(shard);
+    expiry_time_hear(shard, from, vote.wall);
     progress_peer_moved(shard, source->lane->peer);
     if (vote_copies_take(shard, from, &vote)) {
         end_if_outdated(shard, leader);
@@ -662,11 +665,20 @@ void leaders_release(struct shard *shard) {
     buffer_release(&shard->leaders->encoded);
 }
 
+bool leaders_are_local(const struct shard *shard, const struct keyspace *keyspace) {
+    struct region home;
+    return !ring_has_regions(shard->ring) ||
+           (ring_find_home(shard->ring, view_of_string(keyspace->regions.home), &home) &&
+            home.value == ring_home(shard->ring).value);
+}
+
 void leaders_check_fitness(struct shard *shard) {
     struct leader *leader;
     for (uint32_t i = 0; (leader = next_leader(shard, &i)) != NULL;) {
         leader->equal_places = 0;
-        if (!pre_vote_may_stand(shard, leader->partition)) {
+        if (acceptor_of(shard, leader->partition) == NULL) {
+            end_term(shard, leader);
+        } else if (!pre_vote_may_stand(shard, leader->partition)) {
             hand_over(shard, leader);
         }
     }

@@ -24,6 +24,8 @@
 #include "consensus/leader_state.h"
 #include "shared/origin.h"
 
+struct keyspace;
+
 /* The module that turns requests into intents (coordinator/intents.h). */
 struct leader_host {
     /* Must add all of these intents again, and call leader_recovered() once this replica has merged their writes. */
@@ -45,6 +47,9 @@ void leaders_on_vote(struct shard *shard, const struct source *source, struct vi
 /* The oldest ring version that a round uses, or the present one. */
 uint64_t leaders_oldest_version(const struct shard *shard);
 void leaders_figures(const struct shard *shard, const struct figure_list *list);
+
+/* Whether this node's region has the leaders of the linearizable keyspace. */
+bool leaders_are_local(const struct shard *shard, const struct keyspace *keyspace);
 
 /* Lets the waiting requests begin. */
 void leader_recovered(struct shard *shard, struct partition partition);

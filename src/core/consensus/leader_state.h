@@ -53,8 +53,8 @@ struct leaders {
     struct list ready;  /* those that have something to do in the next step */
     struct alarm next_step;
     struct buffer encoded;
-    struct wall_time peer_wall; /* the clock of the last voter, and when it was heard */
-    struct instant peer_wall_at;
+    int64_t *clock_offsets;        /* by member: its wall clock minus this node's monotonic one, in ms; 0: unknown */
+    int64_t greatest_clock_offset; /* of those */
     uint32_t serving;
     uint32_t current;
     uint64_t elections, failed_elections, accepts, confirms;

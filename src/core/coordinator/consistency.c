@@ -1,6 +1,7 @@
 #include "coordinator/consistency.h"
 
 #include "base/mutant.h"
+#include "consensus/leader.h"
 #include "shared/shard_state.h"
 
 static bool is_on_key(const struct operation *operation) {
@@ -51,6 +52,9 @@ struct result consistency_refusal(const struct shard *shard, const struct operat
     }
     if (keyspace->is_switching && !MUTANT(SWITCH_SERVES_KEYS)) {
         return result_refused(REASON_NONE, VIEW(SWITCHING_ERROR));
+    }
+    if (operation_is_linearizable(operation) && !leaders_are_local(shard, keyspace)) {
+        return (struct result){.outcome = OUTCOME_NOREPLICAS};
     }
     const char *problem = operation_is_linearizable(operation) ? problem_of(operation) : NULL;
     return problem != NULL ? result_refused(REASON_NONE, view_of_string(problem))

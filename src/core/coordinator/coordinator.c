@@ -145,12 +145,14 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
                                         .upkeep.reclaims_until_ms = reclaims_until.ms,
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms};
-    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) &&
-        !router_is_first(shard, partition) && !leader_serves(shard, partition)) {
-        return; /* an election here would only take the partition from its usual leader */
-    }
-    if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
-        coordinator_begin(shard, &operation, &(struct origin){.kind = ORIGIN_NOBODY}, partition);
+    const struct origin nobody = {.kind = ORIGIN_NOBODY};
+    if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key))) {
+        /* Every replica asks for the other upkeep, but only one asks to reclaim. */
+        if (reclaims_until.ms != 0 || leader_serves(shard, partition) || router_is_first(shard, partition)) {
+            shard->up.route(shard, &operation, &nobody);
+        }
+    } else if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {
+        coordinator_begin(shard, &operation, &nobody, partition);
     }
 }
 
@@ -373,7 +375,8 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return phase_makes_progress(shard, request, since_ms);
     case REQUEST_APPLYING: /* a command on many elements may need thousands of tree nodes from the disk */
         return request->wait == WAIT_DISK &&
-               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM) &&
+               (operation_is(&request->operation, TRAIT_COMMAND) || request->operation.kind == OPERATION_PROGRAM ||
+                origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) &&
                request_is_local(request) && progress_disk_reads(shard, deadline_ms);
     case REQUEST_CONFIRMING: /* the round may have a large list to store */
         return phase_makes_progress(shard, request, since_ms);

@@ -1,6 +1,7 @@
 #include "coordinator/intents.h"
 
 #include "base/mutant.h"
+#include "consensus/open_lists.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/merge_write.h"
@@ -64,6 +65,7 @@ static struct intent *add(struct shard *shard, struct leader *leader, struct vie
     intent->body = body;
     intent->bytes = kept;
     intent->since = shard_now(shard);
+    intent->added = leader->role == LEADER_RECOVERS ? (struct instant){1} : shard_now(shard);
     for (struct reader writes = reader_of(body.writes); intent_write_read(&writes, &write);) {
         intent->key_count++;
     }
@@ -276,6 +278,25 @@ void intents_tick(struct shard *shard) {
             merge_some(shard, intent);
         }
     }
+}
+
+struct instant intents_oldest_unmerged(struct shard *shard) {
+    const struct list *all = &shard->intents->all;
+    size_t count;
+    const struct partition *partitions = open_lists_find(shard, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (open_list_is_orphaned(shard, partitions[i])) {
+            return (struct instant){1};
+        }
+    }
+    struct instant oldest = {0};
+    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
+        const struct intent *intent = CONTAINER_OF(node, struct intent, all);
+        if (intent->unmerged > 0 && (oldest.ns == 0 || intent->added.ns < oldest.ns)) {
+            oldest = intent->added;
+        }
+    }
+    return oldest;
 }
 
 /* ---- proposing and inheriting ---- */

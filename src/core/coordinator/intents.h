@@ -62,6 +62,7 @@ struct intent {
     uint32_t merging;     /* requests in progress */
     bool is_submitting;   /* further up the stack */
     struct instant since; /* when it got its state */
+    struct instant added; /* 1 ns if it was inherited */
     /* For transactions/participant.c. */
     struct instant due;
     uint32_t awaited;
@@ -79,6 +80,8 @@ void intents_init(struct shard *shard);
 void intents_release(struct shard *shard);
 /* Repeats the merges that have failed. */
 void intents_tick(struct shard *shard);
+/* Since when a write may have been acknowledged that no store has yet, and that is not being shipped. 0: none has. */
+struct instant intents_oldest_unmerged(struct shard *shard);
 /* These two serve `struct leader_host`. */
 void intents_inherit(struct shard *shard, struct partition partition, struct view encoded);
 void intents_end_term(struct shard *shard, struct partition partition);

@@ -50,8 +50,10 @@ bool key_lock_holder_is_idle(const struct request *request) {
 
 /* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
-    return (holder->state == REQUEST_LOCKED && (!request_is_linearizable(holder) || MUTANT(READ_PASSES_LOCK))) ||
-           holder->write.length != WRITE_SHORT;
+    if (request_is_linearizable(holder)) {
+        return holder->state == REQUEST_LOCKED && MUTANT(READ_PASSES_LOCK);
+    }
+    return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
 }
 
 /* A client that is about to block must wait, or it could miss the transaction's push. */
@@ -69,6 +71,9 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
         !MUTANT(READ_PASSES_COMMIT) && !MUTANT(READ_PASSES_LOCK)) {
         return lock; /* commit_waits.h */
+    }
+    if (request_is_linearizable(holder) && !MUTANT(READ_PASSES_LOCK)) {
+        return lock;
     }
     bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
                       ? key_lock_may_pass_transaction(operation) || MUTANT(HOLD_ENDS_EARLY)

@@ -34,9 +34,13 @@ static bool skips_key_lock(const struct shard *shard, const struct request *requ
 }
 
 /* A read that overlaps with a push could see the item before a blocked client has taken it. A wait that finds an item
- * gives its client the key, so no other pop may begin meanwhile. */
+ * gives its client the key, so no other pop may begin meanwhile. And a linearizable read that overlaps with a write
+ * could find the key expired just before that write renews it. */
 static bool must_exclude_writes(const struct shard *shard, const struct operation *read) {
-    return woken_clients_are_alone(shard) && (operation_is(read, TRAIT_SLEEPS) || waits_has_any(shard, read->key)) &&
+    const bool serves_in_turn = woken_clients_are_alone(shard) &&
+                                !(shard->has_leaders && operation_reads_one_replica(read)) &&
+                                (operation_is(read, TRAIT_SLEEPS) || waits_has_any(shard, read->key));
+    return (serves_in_turn || (operation_is_linearizable(read) && !MUTANT(READ_OVERLAPS_WRITE))) &&
            key_lock_holder(shard, read->key) == NULL;
 }
 
@@ -91,7 +95,8 @@ static void await_next_step(struct shard *shard) {
 
 /* A write locks its key while it is postponed, so that later requests for the key stay behind it. */
 static void postpone(struct shard *shard, struct request *request, enum request_state state, struct list *list) {
-    if (!operation_is_read(&request->operation)) {
+    if (!operation_is_read(&request->operation) ||
+        (request_is_linearizable(request) && must_exclude_writes(shard, &request->operation))) {
         key_lock_acquire(shard, request);
     }
     request->state = state;

@@ -115,15 +115,8 @@ static bool may_fail_over(const struct keyspace *keyspace) {
 /* All nodes choose the same replacement for a home that does not serve, so its keys stay exclusive. */
 static struct ring *home_ring(const struct shard *shard, const struct keyspace *keyspace) {
     struct region home;
-    if (ring_find_region(shard->ring, view_of_string(keyspace->regions.home), &home) && is_serving(shard, home)) {
-        return region_ring(shard, home);
-    }
-    for (home.value = 0; home.value < ring_region_count(shard->ring); home.value++) {
-        if (is_serving(shard, home)) {
-            return region_ring(shard, home);
-        }
-    }
-    return shard->ring;
+    return ring_find_home(shard->ring, view_of_string(keyspace->regions.home), &home) ? region_ring(shard, home)
+                                                                                      : shard->ring;
 }
 
 /* Only the home region knows for certain that a key still has a TTL. Other evictions stay in their region. */

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/region_choice.h"
+#include "queries/barriers.h"
 #include "routing/router.h"
 #include "wire/thread_question.h"
 #include "links/gateway.h"
@@ -11,6 +12,7 @@
 #include "replica/trees.h"
 #include "ring/slot.h"
 #include "shared/shard_state.h"
+#include "wire/vote_message.h"
 
 struct census {
     struct list_node link;
@@ -228,6 +230,7 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_UNBLOCK, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
     {.question = THREAD_MASTER_NAME, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
     {.question = THREAD_SHIPPING},
+    {.question = THREAD_BARRIER, .protocol = PROTOCOL_WITH_LEADERS},
     {.question = THREAD_COMMITS, .protocol = PROTOCOL_WITH_COMMIT_POLLS, .awaits_all_regions = true},
 };
 
@@ -590,7 +593,9 @@ static void answer_question(struct shard *shard, const struct share_ask *ask, co
 }
 
 static void answer_share(struct shard *shard, const struct share_ask *ask, const struct origin *origin) {
-    if (ask->question == SHARE_THREADS) {
+    if (ask->question == SHARE_THREADS && ask->text.size == 1 && ask->text.data[0] == THREAD_BARRIER) {
+        barriers_begin(shard, origin);
+    } else if (ask->question == SHARE_THREADS) {
         answer_question(shard, ask, origin);
     } else {
         listing_begin_share(shard, ask, origin);

@@ -1,6 +1,8 @@
 #include "repair/reaper.h"
 
 #include "base/mutant.h"
+#include "consensus/acceptor.h"
+#include "consensus/leader.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "repair/equalizing.h"
@@ -245,11 +247,25 @@ static void park(struct shard *shard, const struct source *source, uint8_t kind,
     buffer_release(&body);
 }
 
+/* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the list's time. */
+static bool awaits_leaders_time(const struct shard *shard, const struct message_proof *message,
+                                const struct proof_key *key, const struct object *object) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key->key);
+    if (!keyspace_is_linearizable(keyspace) || !leaders_are_local(shard, keyspace) ||
+        (message->aim != PROOF_REAPS && message->aim != PROOF_EXPIRED)) {
+        return false;
+    }
+    const struct acceptor *acceptor = acceptor_of(shard, message->partition);
+    const uint64_t expiry_ms = message->aim == PROOF_REAPS ? due_last_expiry(object).ms : key->what.low - 1;
+    return acceptor == NULL || acceptor->list.time.ms < expiry_ms;
+}
+
 static void on_prove(struct shard *shard, const struct source *source, const struct message_proof *message) {
     struct reader list = reader_of(message->list);
     struct proof_key key;
     struct buffer proven;
     uint32_t count = 0;
+    bool needs_leader = false;
     buffer_init(&proven);
     label_hear(shard, message->number);
     struct message_proof head = {
@@ -270,6 +286,8 @@ static void on_prove(struct shard *shard, const struct source *source, const str
         bool is_informed = replica_is_informed(shard, keyspace, message->partition); /* reading may find damage */
         if (status == STORAGE_PENDING) {
             park(shard, source, MESSAGE_PROVE, message, &key);
+        } else if (status == STORAGE_FOUND && awaits_leaders_time(shard, message, &key, &copy.object)) {
+            needs_leader = true;
         } else if (status == STORAGE_FOUND && is_informed) {
             message_add_proof(&proven, &key);
             count++;
@@ -281,6 +299,9 @@ static void on_prove(struct shard *shard, const struct source *source, const str
         replica_answer_durably(shard, source, buffer_view(&proven));
     }
     buffer_release(&proven);
+    if (needs_leader) {
+        shard->up.pass_expiries(shard, message->partition);
+    }
 }
 
 static void on_proven(struct shard *shard, struct member_index from, const struct message_proof *message) {

@@ -102,6 +102,10 @@ static bool clock_is_beyond(const struct shard *shard, const struct object *obje
     return object_greatest_time(object).value <= shard_time(shard).value;
 }
 
+struct wall_time due_last_expiry(const struct object *object) {
+    return (struct wall_time){reapable_ms(object) > DUE_MARGIN_MS ? reapable_ms(object) - DUE_MARGIN_MS : 0};
+}
+
 bool due_is_reapable(const struct shard *shard, const struct object *object) {
     uint64_t at_ms = reapable_ms(object);
     return at_ms != 0 && at_ms <= shard_wall(shard).ms && clock_is_beyond(shard, object);

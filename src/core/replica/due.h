@@ -123,6 +123,8 @@ void due_expired_key_purged(struct shard *shard, struct partition partition, uin
 
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
+/* For an object that can be purged: when the last of it expired, or 0 if it was deleted. */
+struct wall_time due_last_expiry(const struct object *object);
 /* The object is a collection that still stores elements which its TTL has hidden. */
 bool due_part_has_expired(const struct object *object);
 /* The object is a hash that lives on, and some of its fields have expired on every member's clock. */

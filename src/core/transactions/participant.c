@@ -6,6 +6,7 @@
 #include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
+#include "replica/due.h"
 #include "routing/leader_questions.h"
 #include "version/object_codec.h"
 
@@ -232,6 +233,10 @@ static void serve_question(struct shard *shard, struct question *question) {
         question->intent = shard->intents->next_id;
         question->term = leader->list.term.counter;
         check_barrier(shard, question);
+    } else if (question->step == TWO_PHASE_PASS_EXPIRIES) {
+        (void)expiry_time_raise(shard, leader, (struct wall_time){expiry_time_now(shard, leader).ms - DUE_MARGIN_MS});
+        leader_refresh(shard, leader);
+        answer_after_round(shard, question, OUTCOME_DONE);
     } else if (question->step == TWO_PHASE_COMMITTED) {
         struct intent *prepared = find_intent(leader, INTENT_PREPARED, transaction);
         answer_after_round(shard, question, OUTCOME_DONE);
@@ -281,6 +286,11 @@ void participant_wake_leader(struct shard *shard, struct partition partition) {
                          &(struct origin){.kind = ORIGIN_NOBODY});
 }
 
+void participant_pass_expiries(struct shard *shard, struct partition partition) {
+    leader_question_send(shard, partition, TWO_PHASE_PASS_EXPIRIES, (struct transaction_id){0},
+                         shard->options.deadline_ms, &(struct origin){.kind = ORIGIN_NOBODY});
+}
+
 /* ---- preparing and committing ---- */
 
 /* The locks of one step, once they have been checked. */
@@ -323,6 +333,7 @@ static void encode_intent(const struct shard *shard, const struct two_phase_mess
     struct two_phase_lock lock;
     intent_body_begin(intent,
                       &(struct intent_body){.kind = message->step == TWO_PHASE_COMMIT ? INTENT_WRITE : INTENT_PREPARED,
+                                            .is_of_transaction = true,
                                             .epoch = epoch,
                                             .transaction = message->transaction});
     for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
@@ -352,8 +363,10 @@ static void take_written_locks(struct shard *shard, struct view locks) {
 static uint64_t add_record(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
                            uint64_t epoch) {
     buffer_clear(&shard->encoded);
-    intent_body_begin(&shard->encoded,
-                      &(struct intent_body){INTENT_RECORD, epoch, message->transaction, message->participants, {0}});
+    intent_body_begin(&shard->encoded, &(struct intent_body){.kind = INTENT_RECORD,
+                                                             .epoch = epoch,
+                                                             .transaction = message->transaction,
+                                                             .participants = message->participants});
     return intent_propose(shard, leader, buffer_view(&shard->encoded), NULL, message->latest)->id;
 }
 

@@ -41,5 +41,6 @@ void participant_take_question(struct shard *shard, const struct operation *oper
 
 /* Makes sure that the partition has a leader, which then sends its list to all replicas. */
 void participant_wake_leader(struct shard *shard, struct partition partition);
+void participant_pass_expiries(struct shard *shard, struct partition partition);
 
 #endif

@@ -1,7 +1,9 @@
 /* SCAN, KEYS, DBSIZE and RANDOMKEY: of the whole cluster (queries/census.h), or, to clients that ask each node, of the
  * keys that this one shows (queries/listing.h). Each is a chain of questions, a part of the keys at a time. */
 #include "base/pattern.h"
+#include "base/mutant.h"
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
@@ -26,6 +28,7 @@ struct chain {
     uint64_t count; /* keys that were found, whether they match or not */
     uint64_t most;
     uint32_t asks_left;
+    bool awaits_barrier; /* before its first question (core/queries/barriers.h) */
     bool is_of_cluster;
     uint8_t database;
     bool is_random;
@@ -75,14 +78,20 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     chain->is_of_cluster = call_is_for_cluster(call) || chain->question == LISTING_SLOT;
     chain->database = call->session->database;
     chain->budget = pattern_budget_for(pattern);
-    struct operation operation = ask(front, chain);
+    chain->awaits_barrier = front_has_linearizable_keys(front) && (chain->cursor == 0 || chain->is_random) &&
+                            !MUTANT(LISTING_SKIPS_BARRIER);
     struct pending *pending = pending_begin(front, call->session, kind, 1);
     pending->extra = blob_take(&front->blobs, sizeof(*chain) + pattern.size);
     memcpy(pending->extra.data, chain, sizeof(*chain));
     if (pattern.size > 0) {
         memcpy(pending->extra.data + sizeof(*chain), pattern.data, pattern.size);
     }
-    pending_submit(front, pending, 0, &operation);
+    if (chain->awaits_barrier) {
+        threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
+    } else {
+        const struct operation operation = ask(front, chain);
+        pending_submit(front, pending, 0, &operation);
+    }
 }
 
 /* ---- gathering ---- */
@@ -120,6 +129,9 @@ static void take_keys(struct answer *answer, struct chain *chain, struct view ke
 static void gather(struct answer *answer) {
     struct chain chain = chain_of(answer->pending);
     struct listing_answer told;
+    if (chain.awaits_barrier) {
+        return;
+    }
     if (answer->result->outcome != OUTCOME_DONE || !listing_answer_decode(answer->result->object, &told)) {
         chain.is_failed = true;
     } else {
@@ -151,9 +163,10 @@ static bool next(struct answer *answer, struct operation *ret_operation) {
     struct chain chain = chain_of(answer->pending);
     bool wants_more = chain.cursor != 0 && chain.count < chain.most && chain.asks_left > 0 && !has_all_wanted(&chain);
     bool has_given_up = chain.is_failed || chain.is_too_long || pattern_budget_is_spent(&chain.budget);
-    if (has_given_up || (!looks_on(&chain) && !wants_more)) {
+    if (!chain.awaits_barrier && (has_given_up || (!looks_on(&chain) && !wants_more))) {
         return false;
     }
+    chain.awaits_barrier = false;
     memcpy(answer->pending->extra.data, &chain, sizeof(chain));
     *ret_operation = ask(answer->front, &chain);
     return true;

@@ -1,0 +1,18 @@
+/* A replica's list is *open* while it has intents, whose writes the stores may still lack. Features that read the
+ * stores directly, such as listings, backups and shipping, must allow for that.
+ *
+ * Invariant: an acknowledged write is in the stores of a majority, or in the open lists of a majority. */
+#ifndef GRAMME_CORE_CONSENSUS_OPEN_LISTS_H
+#define GRAMME_CORE_CONSENSUS_OPEN_LISTS_H
+
+#include "ring/ring.h"
+
+struct shard;
+
+/* Returns the partitions of this shard's open lists, in the scratch arena. */
+struct partition *open_lists_find(struct shard *shard, size_t *ret_count);
+/* Whether the list's leader may have gone, so that not even one store is sure to have its committed writes. */
+bool open_list_is_orphaned(const struct shard *shard, struct partition partition);
+bool open_list_has_transaction(const struct shard *shard, struct partition partition);
+
+#endif

@@ -1,0 +1,13 @@
+/* A listing reads the stores, which get a linearizable write only after it was acknowledged. So it first asks all
+ * threads of the region a THREAD_BARRIER. Each passes that on to the leaders of its open lists
+ * (consensus/open_lists.h), and an idle partition costs nothing. A leader that does not answer only delays the listing.
+ */
+#ifndef GRAMME_CORE_QUERIES_BARRIERS_H
+#define GRAMME_CORE_QUERIES_BARRIERS_H
+
+#include "shared/origin.h"
+
+/* Answers the origin as a thread with nothing to tell. */
+void barriers_begin(struct shard *shard, const struct origin *origin);
+
+#endif
