@@ -5,6 +5,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
+#include "wire/intent_list.h"
 
 /* One pass over the keys on a node's disk. */
 struct disk_survey {
@@ -102,13 +103,36 @@ static bool merkle_trees_differ(struct cluster *cluster) {
     return false;
 }
 
+/* A damaged vote counts as lost, and its replica copies the others'. */
+static bool find_pending_write(void *self, struct view leaf_key, struct view sealed) {
+    struct partition partition;
+    struct view key;
+    struct view bytes;
+    uint64_t place;
+    if (!object_place_read(leaf_key, &partition, &place, &key) || !storage_holds_votes(partition)) {
+        *(bool *)self = true;
+    } else if (seal_open(sealed, place, &bytes)) {
+        struct reader reader = reader_of(bytes);
+        (void)read_u8(&reader);
+        (void)term_read(&reader);
+        *(bool *)self = intent_list_read(&reader).intents.size > 0;
+    }
+    return !*(bool *)self;
+}
+
+bool node_keeps_pending_writes(struct node *node) {
+    bool keeps_any = false;
+    memory_leaf_each(node->leaf, LEAF_HINTS, find_pending_write, &keeps_any);
+    return keeps_any;
+}
+
 const char *cluster_divergence(struct cluster *cluster) {
     if (merkle_trees_differ(cluster)) {
         return "G5: the replicas of a partition stay different";
     }
-    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        if (node_takes_part(node) && memory_leaf_record_count(node->leaf, LEAF_HINTS) > 0) {
-            return "G9: a fallback still keeps a hint";
+    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (node_takes_part(node) && node_keeps_pending_writes(node)) {
+            return "G9: a node still keeps a hint or an intent";
         }
     }
     return disk_divergence(cluster);

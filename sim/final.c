@@ -4,6 +4,7 @@
 #include "replica/hint_record.h"
 #include "replica/tree_nodes.h"
 #include "ring/page.h"
+#include "sim/divergence.h"
 #include "sim/parts.h"
 #include "sim/redo_check.h"
 #include "sim/solo.h"
@@ -556,7 +557,7 @@ bool final_is_tidy(struct cluster *cluster, const struct account *account) {
         }
     }
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        if (memory_leaf_record_count(cluster->nodes[i].leaf, LEAF_HINTS) > 0) {
+        if (node_keeps_pending_writes(&cluster->nodes[i])) {
             return false;
         }
     }
@@ -568,7 +569,7 @@ void final_check(struct cluster *cluster, struct history *history, struct elemen
     for (uint32_t index = 0; index < cluster->node_count; index++) {
         struct node *node = &cluster->nodes[index];
         memory_leaf_complete_all(node->leaf);
-        if (memory_leaf_record_count(node->leaf, LEAF_HINTS) > 0) {
+        if (node_keeps_pending_writes(node)) {
             char what[160] = "";
             memory_leaf_each(node->leaf, LEAF_HINTS, name_record, what);
             snprintf(what + strlen(what), sizeof(what) - strlen(what), " kept at node %u", index);

@@ -24,7 +24,8 @@ enum workload_kind {
     BANK,
     GROUPS,
     TTLS,
-    SERIAL_ORDER
+    SERIAL_ORDER,
+    LINEARIZABLE
 };
 
 enum trait {
@@ -82,6 +83,18 @@ static const struct mutant_run {
     [MUTANT_PIPELINE_OVERLAPS] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_MESSAGES_UNSEQUENCED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_POP_SHARES_KEY] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
+    [MUTANT_VOTE_BEFORE_DURABLE] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_CATCHING_UP_VOTES] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_LEADER_KEEPS_OWN_LIST] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_LEADER_SKIPS_REPLAY] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_LEADER_TRUSTS_COPY] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_ANSWER_UNCONFIRMED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_INTENT_KEEPS_ACTOR] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_PREPARED_NOT_LOCKED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_VOTE_BEFORE_ROUND] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_QUERY_KEEPS_LOCKS] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_OUTCOME_NEVER_ASKED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_MGET_TAKES_NO_LOCKS] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_GROUP_IN_PIECES] = {2, TRANSACTIONS, 0, 0, 0},
     [MUTANT_HOLD_OUTLIVES_ITSELF] = {41, TRANSACTIONS, FAULT_BIT(STOP) | FAULT_BIT(SLOW), 3, 0},
     [MUTANT_RIDERS_TOLD_EARLY] = {11, ELEMENTS, FAULT_BIT(SLOW) | FAULT_BIT(LOSS), 3, MANY_FAULTS},
@@ -201,6 +214,27 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_LIVE_FIELDS_RECLAIMED] = "tests/scenarios/ttl/only_expired_fields_are_freed.scenario",
     [MUTANT_GROUP_SKIPS_LATE_ENTRIES] = "tests/scenarios/queues/group_delivers_a_late_entry.scenario",
     [MUTANT_REDO_REUSES_DOTS] = "tests/scenarios/transactions/lock_ends_without_an_outcome.scenario",
+    [MUTANT_SWITCH_SERVES_KEYS] = "tests/scenarios/linearizable/switch_on_and_off.scenario",
+    [MUTANT_SWITCH_SKIPS_REPAIR] = "tests/scenarios/linearizable/switch_waits_for_equal_replicas.scenario",
+    [MUTANT_POP_USES_LEASE] = "tests/scenarios/linearizable/pop_takes_no_lease.scenario",
+    [MUTANT_LEADERS_SET_REPEATED] = "tests/scenarios/linearizable/set_is_not_repeated.scenario",
+    [MUTANT_LISTING_SKIPS_BARRIER] = "tests/scenarios/linearizable/listing_sees_intents.scenario",
+    [MUTANT_BACKUP_IGNORES_INTENTS] = "tests/scenarios/linearizable/backup_has_intents.scenario",
+    [MUTANT_READ_OVERLAPS_WRITE] = "tests/scenarios/linearizable/read_waits_for_a_renewal.scenario",
+    [MUTANT_STAYS_CURRENT] = "tests/scenarios/linearizable/former_leader_reads_a_majority.scenario",
+    [MUTANT_READ_PASSES_LOCK] = "tests/scenarios/linearizable/read_waits_for_the_outcome.scenario",
+    [MUTANT_INTENT_RETIRES_EARLY] = "tests/scenarios/linearizable/intent_stays_until_stored.scenario",
+    [MUTANT_INTENT_RELEASES_EPOCH] = "tests/scenarios/linearizable/switch_waits_for_intents.scenario",
+    [MUTANT_EXPIRY_BY_OWN_CLOCK] = "tests/scenarios/linearizable/expired_key_stays_expired.scenario",
+    [MUTANT_EXPIRY_TIME_UNSAVED] = "tests/scenarios/linearizable/expired_key_stays_expired.scenario",
+    [MUTANT_PREPARED_EXPIRES] = "tests/scenarios/linearizable/participant_waits_for_the_outcome.scenario",
+    [MUTANT_RECORD_DROPPED_EARLY] = "tests/scenarios/linearizable/record_waits_for_every_participant.scenario",
+    [MUTANT_OUTCOME_UNSAVED] = "tests/scenarios/linearizable/participant_stores_the_outcome.scenario",
+    [MUTANT_ABORT_IN_DOUBT] = "tests/scenarios/linearizable/transaction_in_doubt_stays_whole.scenario",
+    [MUTANT_READS_NOT_CONFIRMED] = "tests/scenarios/linearizable/read_only_transaction_is_confirmed.scenario",
+    [MUTANT_READS_NOT_VOTED] = "tests/scenarios/linearizable/transaction_confirms_its_reads.scenario",
+    [MUTANT_VOTES_NOT_COPIED] = "tests/scenarios/linearizable/wiped_replica_copies_the_lists.scenario",
+    [MUTANT_ROUND_IN_ONE_PLACEMENT] = "tests/scenarios/linearizable/round_during_a_move.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 
@@ -230,6 +264,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;
     run.serial_workloads = workload == SERIAL_ORDER ? (1U << SERIAL_WORKLOADS) - 1 : 0;
+    run.is_linearizable = workload == LINEARIZABLE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

@@ -502,6 +502,9 @@ static void audit(struct feature_run *run, void *state) {
     for (uint32_t i = 0; i < ROUNDS_KEPT && checker->rounds[i] != NULL && !run->world.failed; i++) {
         audit_round(checker, checker->rounds[i]);
     }
+    if (!run->world.failed) {
+        feature_run_await_equal_replicas(run); /* and for all intent lists to be empty */
+    }
 }
 
 static void release(struct feature_run *run, void *state) {

@@ -102,8 +102,11 @@ struct transaction_request joint_request(struct call *call) {
 static bool needs_isolation(const struct call *call) {
     const struct command *command = call->command;
     const bool is_read = (command->flags & COMMAND_READONLY) != 0;
-    if (call_key_mix(call) != KEYS_LINEARIZABLE ||
-        (is_read && (call->session->reads_stale || MUTANT(MGET_TAKES_NO_LOCKS)))) {
+    if (MUTANT(MGET_TAKES_NO_LOCKS) && is_read) {
+        call->session->order.read = READ_UNORDERED;
+        return false;
+    }
+    if (call_key_mix(call) != KEYS_LINEARIZABLE || (is_read && call->session->reads_stale)) {
         return false;
     }
     return command_runs_on_copies(command) && (command->flags & COMMAND_BLOCKING) == 0 && command->run != run_mset &&

@@ -73,8 +73,8 @@ static bool is_closed(struct cell_writer writer, uint64_t actor) {
 
 /* Without a writer, every total counts. */
 static bool needs_reset(const struct cell_writer *writer, uint64_t actor) {
-    return writer == NULL ||
-           (actor != writer->actor && !is_closed(*writer, actor) && dot_set_find(writer->known, actor) != NULL);
+    return writer == NULL || (!writer->is_alone && actor != writer->actor && !is_closed(*writer, actor) &&
+                              dot_set_find(writer->known, actor) != NULL);
 }
 
 static struct resets resets_of_cell(struct cell cell, const struct cell_writer *writer, struct arena *arena) {

@@ -95,6 +95,7 @@ struct cell_writer {
     uint64_t actor;
     struct dot_set closed;
     struct dot_set known; /* a writer that has no dots here was closed and then forgotten */
+    bool is_alone;        /* no write is concurrent with this one, so no total needs a reset */
 };
 
 /* A cell stays visible when it has expired. orset/read.h hides it then. */

@@ -28,6 +28,7 @@ struct orset *orset_open(struct view header, const struct orset_options *options
     set->expired_count = 0;
     set->hidden_before = registers_hidden_before(&set->header.state.registers);
     set->keeps_single_ttl = false;
+    set->is_linearizable = false;
     set->arena = arena;
     for (uint32_t tree = 0; tree < ORSET_TREES; tree++) {
         bool has_cells = tree == ORSET_ELEMENTS || tree == ORSET_DELETED || tree >= ORSET_EXPIRED;

@@ -36,6 +36,7 @@ struct orset {
     struct wall_time hidden_before; /* versions born earlier have expired with the collection (orset/expired.h) */
     /* The caller sets it while some member may not support TTL claims (orset/registers.h). */
     bool keeps_single_ttl;
+    bool is_linearizable;
     struct arena *arena;
 };
 

@@ -168,6 +168,7 @@ struct orset *part_open(const struct object *object, struct part_env *env, struc
         return NULL;
     }
     set->keeps_single_ttl = env->keeps_single_ttl;
+    set->is_linearizable = env->is_linearizable;
     if (part == NULL && !object_is_absent(object)) {
         struct update values = update_of_values(object, arena);
         if (orset_uses_claims(set)) {

@@ -20,6 +20,7 @@ struct part_env {
     struct hybrid_time floor;
     size_t step_bytes;
     bool keeps_single_ttl; /* some member may not support TTL claims (orset/registers.h) */
+    bool is_linearizable;  /* each write has seen all earlier ones */
     /* A view that was not complete, for the owner of the environment to look at; NULL at first. */
     const struct orset *failed;
 };

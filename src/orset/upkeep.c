@@ -225,6 +225,13 @@ void orset_forget_damaged(struct orset *set, const struct orset *damaged) {
     }
 }
 
+void orset_drop_owed_writes(struct orset *set) {
+    drop_tree(set, ORSET_DELETED);
+    set->header.jobs[ORSET_JOB_RESETS] = (struct view){0};
+    set->header.jobs[ORSET_JOB_PURGE] = (struct view){0};
+    set->header.jobs[ORSET_JOB_RECLAIM] = (struct view){0};
+}
+
 /* ---- at a stable point ---- */
 
 void orset_settle(struct orset *set, struct dot_set seen_at_proof) {

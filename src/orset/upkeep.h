@@ -31,6 +31,9 @@ void orset_forget_damaged(struct orset *set, const struct orset *damaged);
 /* For when that finds more damage. It reads no node. */
 void orset_forget_all(struct orset *set);
 
+/* A linearizable key stores only deltas, which would never end the jobs that it had before its switch. */
+void orset_drop_owed_writes(struct orset *set);
+
 /* ---- at a stable point ---- */
 
 /* Adds to the context what the replica had seen anywhere at the first proof. A write that is lost for good would

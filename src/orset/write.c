@@ -22,7 +22,8 @@ struct orset_write orset_write_begin(struct orset *set, struct dot first, struct
     bool has_closed = dot_set_covers(state->context, state->registers.closed);
     return (struct orset_write){
         .set = set,
-        .writer = {first.actor, has_closed ? state->registers.closed : (struct dot_set){0}, orset_seen_anywhere(set)},
+        .writer = {first.actor, has_closed ? state->registers.closed : (struct dot_set){0}, orset_seen_anywhere(set),
+                   set->is_linearizable},
         .first = first.n,
         .next = first.n,
         .now = now,
@@ -321,7 +322,7 @@ static void reclaim_fields(struct orset_write *write) {
 static uint32_t open_writer_marks(const struct orset_write *write) {
     const struct writer_table *table = &write->set->header.writers;
     uint32_t marks = 0;
-    for (uint32_t place = 0; place < table->count; place++) {
+    for (uint32_t place = 0; place < table->count && !write->writer.is_alone; place++) {
         uint64_t actor = table->writers[place].actor;
         if (actor != 0 && actor != write->writer.actor && dot_set_find(write->writer.closed, actor) == NULL) {
             marks |= 1U << mark_of_writer(place);

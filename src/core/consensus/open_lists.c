@@ -33,7 +33,7 @@ bool open_list_has_transaction(const struct shard *shard, struct partition parti
     struct intent_body body;
     for (struct reader reader = reader_of(shard->acceptors->of[partition.value].list.intents);
          reader_left(&reader) > 0;) {
-        if (!intent_body_decode(read_sized(&reader), &body) || body.is_of_transaction) {
+        if (!intent_body_decode(read_sized(&reader), &body) || (body.is_of_transaction && body.writes.size > 0)) {
             return true;
         }
     }

@@ -13,6 +13,7 @@ struct shard;
 struct partition *open_lists_find(struct shard *shard, size_t *ret_count);
 /* Whether the list's leader may have gone, so that not even one store is sure to have its committed writes. */
 bool open_list_is_orphaned(const struct shard *shard, struct partition partition);
+/* Whether it has writes of a transaction, whose other partitions may be ahead of this one. */
 bool open_list_has_transaction(const struct shard *shard, struct partition partition);
 
 #endif

@@ -14,6 +14,7 @@
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "replica/cache_index.h"
+#include "replica/collection_work.h"
 #include "replica/hint_count.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
@@ -482,6 +483,13 @@ static void propose(struct shard *shard, struct request *request, const struct c
     if (delta.collection != NULL && !part_delta(&draft->object, draft->trees, &shard->scratch, &delta)) {
         request_finish_with(shard, request, OUTCOME_BUSY, "");
         return;
+    }
+    /* Only the draft remembers that more fields are to be reclaimed. */
+    struct orset_header header;
+    if (request->operation.kind == OPERATION_UPKEEP && draft->object.collection != NULL &&
+        orset_header_decode(draft->object.collection->bytes, &shard->scratch, &header) &&
+        header.jobs[ORSET_JOB_RECLAIM].size > 0) {
+        collection_work_add(shard, request->partition, request->operation.key, WORK_RECLAIM);
     }
     request->write.version.after = copy->record.local;
     agreement_rely_on(shard, request, &draft->object);

@@ -147,8 +147,7 @@ void coordinator_write_upkeep(struct shard *shard, struct partition partition, s
                                         .deadline_ms = shard->options.deadline_ms};
     const struct origin nobody = {.kind = ORIGIN_NOBODY};
     if (shard->has_leaders && keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key))) {
-        /* Every replica asks for the other upkeep, but only one asks to reclaim. */
-        if (reclaims_until.ms != 0 || leader_serves(shard, partition) || router_is_first(shard, partition)) {
+        if (reclaims_until.ms != 0) { /* it needs no other upkeep (orset_drop_owed_writes()) */
             shard->up.route(shard, &operation, &nobody);
         }
     } else if (ring_is_owner(shard->ring, partition, shard->self) && router_may_stamp(shard)) {

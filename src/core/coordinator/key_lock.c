@@ -51,7 +51,7 @@ bool key_lock_holder_is_idle(const struct request *request) {
 /* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
     if (request_is_linearizable(holder)) {
-        return holder->state == REQUEST_LOCKED && MUTANT(READ_PASSES_LOCK);
+        return holder->operation.kind == OPERATION_LOCK && MUTANT(READ_PASSES_LOCK);
     }
     return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
 }

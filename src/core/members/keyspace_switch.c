@@ -68,7 +68,7 @@ void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
     if (state->step == SWITCH_FINISHES) {
         state->step = SWITCH_NONE;
         everyone_finish(shard, OUTCOME_DONE, "");
-    } else if (all_agree) {
+    } else if (all_agree || state->step == SWITCH_ANNOUNCES) {
         state->step++;
     }
 }

@@ -32,6 +32,7 @@ const char *keyspace_switch_problem(const struct shard *shard);
 void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
                            const struct keyspace_table *final_table);
 bool keyspace_switch_is_running(const struct shard *shard);
+/* `all_agree` matters only for the questions that can be answered with no. */
 void keyspace_switch_all_answered(struct shard *shard, bool all_agree);
 void keyspace_switch_give_up(struct shard *shard);
 void keyspace_switch_tick(struct shard *shard);

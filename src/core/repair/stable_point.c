@@ -67,7 +67,7 @@ bool stable_point_forget(struct shard *shard, struct partition partition, struct
     }
     forget_replaced_claims(shard, set);
     bool has_resets = tree_summarise(&set->trees[ORSET_ELEMENTS], ALL_KEYS).hidden > 0;
-    if (has_resets && ring_is_first_of_all(shard->ring, partition, shard->self)) {
+    if (has_resets && !set->is_linearizable && ring_is_first_of_all(shard->ring, partition, shard->self)) {
         orset_begin_purge(set, context);
     }
     if (orset_status(set) != FOREST_COMPLETE) {

@@ -19,6 +19,10 @@ static enum storage_status tidy(struct collection_access *access, const struct c
         (void)orset_prepare(set, shard_wall(access->shard));
         return collections_store_view(access, copy, set);
     }
+    if (set->is_linearizable && orset_header_owes_writes(&set->header)) {
+        orset_drop_owed_writes(set);
+        return collections_store_view(access, copy, set);
+    }
     if (!orset_header_is_untidy(&set->header, set->floor)) {
         if (orset_header_owes_writes(&set->header) && access->family == STORAGE_OBJECTS) {
             collection_work_add(access->shard, access->partition, access->key, WORK_WRITE);

@@ -16,6 +16,11 @@ static enum forest_status load_node(void *self, uint64_t generation, struct tree
                            ret_node);
 }
 
+bool collections_is_linearizable(const struct shard *shard, struct view key) {
+    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
+    return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
+}
+
 struct collection_access *collections_access(struct shard *shard, struct partition partition, struct view key) {
     struct collection_access *access = ARENA_ARRAY(&shard->scratch, struct collection_access, 1);
     *access = (struct collection_access){
@@ -24,7 +29,8 @@ struct collection_access *collections_access(struct shard *shard, struct partiti
                 .limits = shard->options.tree_limits,
                 .floor = floor_of_key(&shard->floor, key),
                 .step_bytes = shard->options.tree_step_bytes,
-                .keeps_single_ttl = collections_keep_single_ttl(shard)},
+                .keeps_single_ttl = collections_keep_single_ttl(shard),
+                .is_linearizable = collections_is_linearizable(shard, key)},
         .shard = shard,
         .family = replica_family(shard, partition),
         .partition = partition,
