@@ -16,6 +16,11 @@ bool collections_have_ttl_claims(const struct shard *shard) {
     return shard->options.has_ttl_claims || shard->collection_work->has_ttl_claims;
 }
 
+bool collections_is_linearizable(const struct shard *shard, struct view key) {
+    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
+    return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
+}
+
 bool collections_keep_single_ttl(const struct shard *shard) {
     return !collections_have_ttl_claims(shard) && !lanes_all_surely_speak(shard, PROTOCOL_WITH_TTL_CLAIMS);
 }

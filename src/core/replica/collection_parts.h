@@ -15,6 +15,8 @@ bool collections_use_trees(const struct shard *shard);
 bool collections_have_ttl_claims(const struct shard *shard);
 /* Whether collections must not get TTL claims yet, because a member may run release 0.3.0. */
 bool collections_keep_single_ttl(const struct shard *shard);
+/* False during a switch, while ordinary writes may still be in progress. */
+bool collections_is_linearizable(const struct shard *shard, struct view key);
 
 /* Whether the encoded object has a part that knows of writes which it has not applied. */
 bool collections_have_gaps(struct shard *shard, struct view object_bytes);

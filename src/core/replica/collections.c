@@ -16,11 +16,6 @@ static enum forest_status load_node(void *self, uint64_t generation, struct tree
                            ret_node);
 }
 
-bool collections_is_linearizable(const struct shard *shard, struct view key) {
-    const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
-    return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
-}
-
 struct collection_access *collections_access(struct shard *shard, struct partition partition, struct view key) {
     struct collection_access *access = ARENA_ARRAY(&shard->scratch, struct collection_access, 1);
     *access = (struct collection_access){
