@@ -148,6 +148,36 @@ static bool check_quorum(struct parser *parser, size_t line, const char *name, u
                        parser->config.replicas);
 }
 
+/* The line whose keyspace would have this line's keys without it. */
+static const struct keyspace_line *enclosing_line(const struct parser *parser, const struct keyspace_line *line) {
+    const struct keyspace_line *found = &parser->defaults;
+    for (size_t i = 0; i < parser->keyspace_count; i++) {
+        const struct view prefix = parser->keyspaces[i].prefix;
+        if (prefix.size < line->prefix.size && prefix.size > found->prefix.size &&
+            view_starts_with(line->prefix, prefix)) {
+            found = &parser->keyspaces[i];
+        }
+    }
+    return found;
+}
+
+static bool line_is_linearizable(const struct parser *parser, const struct keyspace_line *line) {
+    while (line->consistency == NOT_SAID && line != &parser->defaults) {
+        line = enclosing_line(parser, line);
+    }
+    return line->consistency == CONSISTENCY_LINEARIZABLE;
+}
+
+/* As with GRAMME.KEYSPACE (struct keyspace_change), a longer prefix moves linearizable keys only on request. */
+static const struct keyspace_line *line_with_home(const struct parser *parser, const struct keyspace_line *line) {
+    const struct keyspace_line *defaults = &parser->defaults;
+    while (line != defaults && (line->region_options >> REGION_OPTION_HOME & 1) == 0) {
+        line = enclosing_line(parser, line);
+        line = line_is_linearizable(parser, line) || line_is_linearizable(parser, defaults) ? line : defaults;
+    }
+    return line;
+}
+
 static struct keyspace keyspace_from_line(const struct parser *parser, const struct keyspace_line *line) {
     const struct keyspace_line *defaults = &parser->defaults;
     struct keyspace keyspace = {
@@ -162,7 +192,8 @@ static struct keyspace keyspace_from_line(const struct parser *parser, const str
         .max_bytes = line->max_bytes,
         .regions = defaults->regions,
     };
-    if ((line->consistency != NOT_SAID ? line->consistency : defaults->consistency) == CONSISTENCY_LINEARIZABLE) {
+    region_options_take(&keyspace.regions, &line_with_home(parser, line)->regions, 1U << REGION_OPTION_HOME);
+    if (line_is_linearizable(parser, line)) {
         keyspace_make_linearizable(&keyspace);
     }
     keyspace.conflict = line->conflict != NOT_SAID ? (enum conflict_rule)line->conflict : keyspace.conflict;

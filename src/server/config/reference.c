@@ -342,7 +342,9 @@ static void append_paragraphs(struct buffer *page, const char *text) {
 static void append_keyspace_options(struct buffer *page) {
     append_paragraphs(page, "Each option means the same as the setting of that name, and defaults to that setting's "
                             "value. Only `maxmemory` and `maxmemory-policy` are not inherited. A linearizable keyspace "
-                            "also does not inherit the settings that it cannot have.");
+                            "also does not inherit the settings that it cannot have. If the default keyspace or the "
+                            "one with the next shorter prefix is linearizable, `consistency` and `home-region` are "
+                            "inherited from the latter.");
     append(page, "\n| option | values |\n|---|---|\n");
     for (const char *const *name = keyspace_option_names; *name != NULL; name++) {
         struct setting_facts facts = settings_facts(*name);

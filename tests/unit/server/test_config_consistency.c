@@ -47,6 +47,23 @@ static void a_linearizable_keyspace_inherits_only_what_it_can_have(void **state)
     assert_int_equal(keyspace_in(text, "x").regions.scope, WRITE_SCOPE_ALL_REGIONS);
 }
 
+static void a_nested_prefix_keeps_the_consistency_and_home_of_its_keys(void **state) {
+    (void)state;
+    const char *text = REGIONS "keyspace pay:eu:big: maxmemory 2gb\nkeyspace pay:eu: maxmemory 1gb\n"
+                               "keyspace pay: home-region west " LINEARIZABLE "\n"
+                               "keyspace pay:log: consistency eventual\nkeyspace pay:log:old: durability none\n"
+                               "keyspace jobs: home-region east\nkeyspace jobs:low: durability none\n";
+    const struct keyspace big = keyspace_in(text, "pay:eu:big:1");
+    const struct keyspace low = keyspace_in(text, "jobs:low:1");
+    assert_true(keyspace_is_linearizable(&big));
+    assert_string_equal(big.regions.home, "west");
+    assert_int_equal(keyspace_in(text, "pay:log:old:1").consistency, CONSISTENCY_EVENTUAL);
+    assert_string_equal(low.regions.home, "");
+
+    text = NODE LINEARIZABLE "\nkeyspace cache: consistency eventual\nkeyspace cache:big: durability none\n";
+    assert_int_equal(keyspace_in(text, "cache:big:1").consistency, CONSISTENCY_EVENTUAL);
+}
+
 static void mistakes_are_named(void **state) {
     (void)state;
     static const char *const cases[][2] = {
@@ -78,6 +95,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_keyspace_inherits_the_default_consistency),
         cmocka_unit_test(a_linearizable_keyspace_inherits_only_what_it_can_have),
+        cmocka_unit_test(a_nested_prefix_keeps_the_consistency_and_home_of_its_keys),
         cmocka_unit_test(mistakes_are_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
