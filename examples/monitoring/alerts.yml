@@ -8,7 +8,7 @@
 # Severity `page` means that clients are affected. `ticket` means that they are not yet: look during working hours.
 #
 # The nodes judge the cluster's health themselves. gramme_finding lists the same findings as 'gramme cluster check' and
-# the status page, so these rules need no thresholds of their own.
+# the status page, so most of these rules need no thresholds of their own.
 groups:
   - name: gramme
     rules:
@@ -70,6 +70,33 @@ groups:
         annotations:
           summary: "{{ or $labels.member $labels.job }}: {{ $labels.name }}"
           description: "'gramme cluster check' explains the problem and what to do."
+
+      # A new leader inherits the transaction and counts from zero, so the rule looks at all nodes and bridges the gap.
+      - alert: GrammeTransactionsStuck
+        expr: max by (job) (max_over_time(gramme_stuck_transactions[1m])) > 0
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: "Transactions in {{ $labels.job }} keep linearizable keys locked"
+          description: "The partition that decides them needs a majority. Bring back the members that 'gramme cluster status' misses."
+
+      # A few elections fail whenever a node stops or returns.
+      - alert: GrammeElectionsFailing
+        expr: increase(gramme_failed_elections_total[3m]) > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to become a leader of linearizable keys"
+          description: "It reaches too few in-sync replicas, or competes with another leader. See 'gramme cluster check'."
+
+      # A switch gives up after a minute.
+      - alert: GrammeKeyspaceSwitching
+        expr: max by (job) (gramme_keyspaces_switching) > 0
+        for: 3m
+        labels: {severity: page}
+        annotations:
+          summary: "A keyspace of {{ $labels.job }} has not finished switching, and its keys answer BUSY"
+          description: "Start all members, and repeat the GRAMME.KEYSPACE command. GRAMME.KEYSPACES shows the keyspace."
 
       - alert: GrammeWritesInDoubt
         expr: max by (job, name, member) (gramme_finding{name="writes-in-doubt"})

@@ -41,6 +41,14 @@
 #include "tracking/tracking.h"
 #include "transactions/transactions.h"
 
+static uint64_t count_switching(const struct keyspace_table *table) {
+    uint64_t count = 0;
+    for (size_t index = 0; index < table->count; index++) {
+        count += table->keyspaces[index].is_switching ? 1 : 0;
+    }
+    return count;
+}
+
 void core_list_metrics(const struct shard *shard, const struct figure_list *list) {
     static void (*const modules[])(const struct shard *shard, const struct figure_list *list) = {
         roster_figures,   lanes_figures,     keyspaces_figures,    coordinator_figures,   router_figures,
@@ -54,6 +62,7 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);
     }
+    figure_most(list, VIEW("gramme_keyspaces_switching"), count_switching(shard->options.keyspaces));
     figure_most(list, VIEW("gramme_shards"), shard->options.shard_count);
     figure_least(list, VIEW("gramme_started_clean"), shard->options.was_clean ? 1 : 0);
 }

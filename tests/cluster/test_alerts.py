@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""The shipped alerts page when no node is left to report a finding."""
+"""The shipped alerts page when no node is left to report a finding, and notice lasting trouble of linearizable keys."""
 
 import json
 import sys
@@ -24,14 +24,41 @@ def case(nodes, pages):
     return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
 
 
-def test_an_outage_pages():
-    cases = [case([DOWN] * 3, pages=True), case([UNLISTED] * 3, pages=True), case([DOWN, LOADING], pages=True),
-             case([SERVING, SERVING, DOWN], pages=False), case([SERVING, SERVING, LOADING], pages=False)]
+def check(cases: list[dict[str, object]]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "test.yml")
         path.write_text(json.dumps({"rule_files": [f"{ROOT}/examples/monitoring/alerts.yml"], "tests": cases}))
         code, output = promtool("test", "rules", path)
     assert code == 0, output
+
+
+def test_an_outage_pages():
+    cases = [case([DOWN] * 3, pages=True), case([UNLISTED] * 3, pages=True), case([DOWN, LOADING], pages=True),
+             case([SERVING, SERVING, DOWN], pages=False), case([SERVING, SERVING, LOADING], pages=False)]
+    check(cases)
+
+
+def alert_case(alert: str, metric: str, nodes: list[str], fires: bool) -> dict[str, object]:
+    """`nodes` has the metric's values at each node, one for each minute."""
+    series = [{"series": f'{metric}{{job="gramme",instance="{index}"}}', "values": values}
+              for index, values in enumerate(nodes)]
+    query = {"expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})', "eval_time": "15m",
+             "exp_samples": [{"labels": "{}", "value": 1}] if fires else []}
+    return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
+
+
+def test_linearizable_keys_alert_only_on_lasting_trouble() -> None:
+    stuck = ("GrammeTransactionsStuck", "gramme_stuck_transactions")
+    elections = ("GrammeElectionsFailing", "gramme_failed_elections_total")
+    switching = ("GrammeKeyspaceSwitching", "gramme_keyspaces_switching")
+    check([alert_case(*stuck, ["0x9 1x5", "0x15"], fires=True),
+           alert_case(*stuck, ["0x9 1x2 0x2", "0x12 1x2"], fires=True),  # another leader has inherited it
+           alert_case(*stuck, ["0x13 1 0"], fires=False),
+           alert_case(*elections, ["0+5x15", "0x15"], fires=True),
+           alert_case(*elections, ["0x2 300x12"], fires=False),
+           alert_case(*elections, ["0x12 300+300x2"], fires=False),
+           alert_case(*switching, ["0x9 1x5"] * 3, fires=True),
+           alert_case(*switching, ["0x13 1x1"] * 3, fires=False)])
 
 
 if __name__ == "__main__":

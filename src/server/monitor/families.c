@@ -97,6 +97,8 @@ static const struct {
      "Phase of a membership change: 0 none, 1 gathering, 2 joint, 3 committed, 4 settling"},
     {"gramme_membership_version", NULL, "Version of the membership log; equal on all nodes when they agree"},
     {"gramme_keyspaces_version", NULL, "Version of the keyspace settings; equal on all nodes when they agree"},
+    {"gramme_keyspaces_switching", NULL,
+     "Keyspaces that are changing their consistency or home; their keys answer BUSY"},
     {"gramme_users_version", NULL, "Version of the user table; equal on all nodes when they agree"},
     {"gramme_users_confirmed", NULL, "0 if the node could not check its users with a majority of the members"},
     /* Requests that this node coordinated. */
@@ -111,6 +113,19 @@ static const struct {
     {"gramme_batched_reads", NULL, "Coordinated reads that shared their messages to the replicas with other reads"},
     {"gramme_hedged_reads", NULL, "Reads that asked an extra replica because an answer was late"},
     {"gramme_read_repairs", NULL, "Stale replicas updated by read repair"},
+    /* Linearizable keyspaces. */
+    {"gramme_partitions_led", NULL, "Partitions whose linearizable keys this node serves as their leader"},
+    {"gramme_current_leaders", NULL, "Partitions that this node leads and can read without fetching other copies"},
+    {"gramme_elections", NULL, "Elections that this node has won"},
+    {"gramme_failed_elections", NULL, "Elections that this node gave up, for lack of a majority or for another leader"},
+    {"gramme_accept_rounds", NULL, "Rounds in which this leader asked the replicas to store its intents"},
+    {"gramme_confirm_rounds", NULL, "Rounds in which this leader only checked that it still leads"},
+    {"gramme_intents", NULL, "Writes and transaction records that are pending in the partitions that this node leads"},
+    {"gramme_stuck_transactions", NULL,
+     "Prepared transactions that have waited over 5 s for their outcome, with their keys locked"},
+    {"gramme_prepared_transactions", NULL, "Writes of transactions that this leader has prepared for two-phase commit"},
+    {"gramme_linearizable_transactions", NULL, "Transactions whose deciding commit this leader has proposed"},
+    {"gramme_outcome_queries", NULL, "Times that this leader had to ask another for the outcome of a transaction"},
     /* What nobody waits for. */
     {"gramme_hints_held", NULL, "Hints: writes that this node stores for replicas that were unreachable"},
     {"gramme_redo_records_held", NULL, "Redo records that this node keeps for transactions that are being committed"},
