@@ -248,7 +248,7 @@ static bool replicas_agree(const struct resp_reply *a, const struct resp_reply *
            reply_equal(field(a, "context"), field(b, "context"));
 }
 
-static void add_verdict(struct buffer *text, const struct resp_reply *replicas) {
+static void add_verdict(struct buffer *text, const struct resp_reply *replicas, bool is_linearizable) {
     const struct resp_reply *first = NULL;
     size_t answered = 0;
     size_t owners = 0;
@@ -267,9 +267,40 @@ static void add_verdict(struct buffer *text, const struct resp_reply *replicas) 
     }
     add(text, "\n%zu of %zu replicas answered", answered, owners);
     if (answered > 1) {
-        add(text, agree ? " and agree" : " and differ: a read of the key, or anti-entropy, will repair them");
+        const char *repair = is_linearizable ? "some are behind and will catch up. Only READONLY reads can see that"
+                                             : "a read of the key, or anti-entropy, will repair them";
+        add(text, " and %s%s", agree ? "agree" : "differ: ", agree ? "" : repair);
     }
     add(text, ".\n");
+}
+
+static void add_leader(struct buffer *text, const struct resp_reply *reply) {
+    if (field(reply, "leader") == NULL) {
+        add(text, "leader     in the home region, %s; ask a node there\n", show(reply, "home-region").text);
+        return;
+    }
+    if (field_is(reply, "leader", "")) {
+        add(text, "leader     none among the replicas that answered; a command on the key starts an election\n");
+    } else {
+        add(text, "leader     %s, term %s\n", show(reply, "leader").text, show(reply, "term").text);
+    }
+    if (!field_is(reply, "intents", "0")) {
+        add(text, "intents    %s pending in this partition\n", show(reply, "intents").text);
+    }
+}
+
+static void add_consistency(struct buffer *text, const struct resp_reply *reply, bool is_linearizable) {
+    if (field_is(reply, "switching", "1")) {
+        add(text, "keyspace   switching; the key answers BUSY until GRAMME.KEYSPACE has finished\n");
+    } else if (is_linearizable) {
+        add(text, "keyspace   linearizable\n");
+        add(text, "quorum     a majority of the replicas%s\n",
+            field_is(reply, "home-region", "") ? "" : " in the home region");
+        add_leader(text, reply);
+    } else {
+        add(text, "quorums    R %s, W %s of N %s\n", show(reply, "read-quorum").text, show(reply, "write-quorum").text,
+            show(reply, "n").text);
+    }
 }
 
 bool explain_render(const struct resp_reply *reply, struct buffer *text) {
@@ -280,13 +311,13 @@ bool explain_render(const struct resp_reply *reply, struct buffer *text) {
     add(text, "key        %s\n", show(reply, "key").text);
     add(text, "slot       %s\n", show(reply, "slot").text);
     add(text, "partition  %s, placement mark %s\n", show(reply, "partition").text, show(reply, "mark").text);
-    add(text, "quorums    R %s, W %s of N %s\n", show(reply, "read-quorum").text, show(reply, "write-quorum").text,
-        show(reply, "n").text);
+    const bool is_linearizable = field_is(reply, "consistency", "linearizable");
+    add_consistency(text, reply, is_linearizable);
     for (size_t i = 0; i < replicas->count; i++) {
         add_replica(text, &replicas->items[i]);
     }
     add_elements(text, replicas);
-    add_verdict(text, replicas);
+    add_verdict(text, replicas, is_linearizable);
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include "base/identity.h"
 #include "base/limits.h"
 #include "base/view.h"
+#include "ring/membership.h"
 
 struct placement_replica {
     struct node_id node;
@@ -19,6 +20,10 @@ struct placement {
     uint64_t mark;
     uint8_t read_quorum;
     uint8_t write_quorum;
+    bool is_linearizable;
+    bool is_switching;
+    bool is_led_elsewhere;       /* these replicas are not in the home region of the linearizable key */
+    char home[REGION_NAME_SIZE]; /* empty: none */
     size_t replica_count;
     struct placement_replica replicas[LIMIT_REPLICAS]; /* in preference order */
 };

@@ -182,7 +182,7 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_MERGE:
         return (struct wire_fields){flags, 0, operation->merge.locked_at, at_ms};
     case OPERATION_INSPECT:
-        return (struct wire_fields){flags, operation->inspect.cell_bytes, 0, at_ms};
+        return (struct wire_fields){flags, operation->inspect.cell_bytes, operation->inspect.wants_leadership, at_ms};
     case OPERATION_SETTLE:
         return (struct wire_fields){flags, operation->settle.is_decided, 0, at_ms};
     case OPERATION_REDO:
@@ -332,6 +332,7 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
         break;
     case OPERATION_INSPECT:
         operation->inspect.cell_bytes = fields->offset;
+        operation->inspect.wants_leadership = fields->addend == 1;
         break;
     case OPERATION_SETTLE:
         operation->settle.is_decided = fields->offset == 1;

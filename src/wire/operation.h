@@ -173,7 +173,8 @@ struct operation {
             uint64_t holder;    /* of an intent's delta: the request that locks its key, or 0; never sent */
         } merge;
         struct {
-            uint32_t cell_bytes; /* of a collection part's first cells, which come in the result's context */
+            uint32_t cell_bytes;   /* of a collection part's first cells, which come in the result's context */
+            bool wants_leadership; /* instead of the record (wire/leadership.h) */
         } inspect;
         struct {
             bool is_decided; /* the changes are in a redo record */

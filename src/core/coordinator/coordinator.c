@@ -1,5 +1,6 @@
 #include "coordinator/coordinator.h"
 
+#include "consensus/leadership_report.h"
 #include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
@@ -178,7 +179,9 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 }
 
 void coordinator_begin_inspection(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    if (operation->inspect.cell_bytes > 0) {
+    if (operation->inspect.wants_leadership) {
+        leadership_report(shard, ring_partition_of_key(shard->ring, operation->key), origin);
+    } else if (operation->inspect.cell_bytes > 0) {
         node_reads_answer(shard, operation, origin);
     } else {
         request_inspect(shard,

@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "front/node_names.h"
+#include "ring/regions.h"
 #include "ring/slot.h"
 #include "wire/resp_writer.h"
 #include "wire/text.h"
@@ -260,6 +261,22 @@ bool cluster_find_redirect(const struct shard *shard, struct view key, uint32_t 
 
 /* ---- GRAMME.EXPLAIN ---- */
 
+static void note_consistency(const struct ring *ring, const struct keyspace *keyspace, struct placement *placement) {
+    placement->is_linearizable = keyspace_is_linearizable(keyspace);
+    placement->is_switching = keyspace->is_switching;
+    if (!placement->is_linearizable) {
+        return;
+    }
+    placement->read_quorum = (uint8_t)(placement->replica_count / 2 + 1);
+    placement->write_quorum = placement->read_quorum;
+    if (ring_has_regions(ring) && ring_has_serving_region(ring, view_of_string(keyspace->regions.home))) {
+        const struct region region = ring_region_of(ring, ring_preference(ring, placement->partition)[0]);
+        memcpy(placement->home, keyspace->regions.home, sizeof(placement->home));
+        placement->is_led_elsewhere =
+            !view_equal(view_of_string(placement->home), view_of_string(ring_region_name(ring, region)));
+    }
+}
+
 size_t cluster_find_placement(const struct shard *shard, struct view key, struct placement *ret_placement) {
     struct partition partition = ring_partition_of_key(core_cluster(shard).ring, key);
     const struct keyspace *keyspace = keyspace_of_key(core_cluster(shard).keyspaces, key);
@@ -282,6 +299,7 @@ size_t cluster_find_placement(const struct shard *shard, struct view key, struct
             .is_reachable = core_member(shard, list[place]).is_reachable,
         };
     }
+    note_consistency(core_cluster(shard).ring, keyspace, &placement);
     *ret_placement = placement;
     return owners;
 }

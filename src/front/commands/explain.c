@@ -1,8 +1,10 @@
 /* GRAMME.EXPLAIN reports a key's replicas and what each of them stores now. Nothing is merged or repaired. The reply
  * consists of arrays of names and values, in RESP2 and RESP3 alike. Of a collection it lists a few elements, the same
- * ones for each replica, starting with those that some replica lacks. */
+ * ones for each replica, starting with those that some replica lacks. For a linearizable key it also asks each
+ * replica who leads the partition. */
 #include "base/sort.h"
 #include "front/commands/commands.h"
+#include "wire/leadership.h"
 #include "wire/text.h"
 #include "orset/part.h"
 #include "ring/database.h"
@@ -314,6 +316,47 @@ static void write_replica(struct answer *answer, const struct placement_replica 
     }
 }
 
+/* ---- the leader ---- */
+
+/* The replicas' reports follow their records in the parts of the command. */
+static bool asks_for_leader(const struct placement *placement) {
+    return placement->is_linearizable && !placement->is_led_elsewhere;
+}
+
+static struct leadership read_leadership(struct answer *answer, const struct placement *placement, size_t place) {
+    const struct part *part = pending_part(answer->pending, (uint32_t)(placement->replica_count + place));
+    struct reader kept = reader_of(blob_view(&part->bytes));
+    struct leadership leadership = {0};
+    if (reader_left(&kept) > 0) {
+        (void)read_sized(&kept);
+        (void)leadership_decode(read_bytes(&kept, reader_left(&kept)), &leadership);
+    }
+    return leadership;
+}
+
+/* A replica that claims to lead has been replaced if another one has promised a greater term. */
+static void write_consistency(struct answer *answer, const struct placement *placement) {
+    struct leadership latest = {0};
+    struct view leader = VIEW("");
+    for (size_t place = 0; asks_for_leader(placement) && place < placement->replica_count; place++) {
+        const struct leadership report = read_leadership(answer, placement, place);
+        const bool is_better = report.leads || (!latest.leads && report.intents > latest.intents);
+        if (report.term > latest.term || (report.term == latest.term && is_better)) {
+            latest = report;
+            leader = report.leads ? placement->replicas[place].address : VIEW("");
+        }
+    }
+    write_text(answer->reply, VIEW("consistency"),
+               placement->is_linearizable ? VIEW("linearizable") : VIEW("eventual"));
+    write_number(answer->reply, VIEW("switching"), placement->is_switching ? 1 : 0);
+    write_text(answer->reply, VIEW("home-region"), view_of_string(placement->home));
+    if (asks_for_leader(placement)) {
+        write_text(answer->reply, VIEW("leader"), leader);
+        write_number(answer->reply, VIEW("term"), latest.term);
+        write_number(answer->reply, VIEW("intents"), latest.intents);
+    }
+}
+
 /* ---- the command ---- */
 
 static void gather_record(struct answer *answer) {
@@ -462,7 +505,8 @@ static void finish_explain(struct answer *answer) {
     const struct placement *placement = &explained->placement;
     const struct held *held = read_held(answer, placement);
     struct buffer *reply = answer->reply;
-    resp_write_array(reply, 8 * 2);
+    const bool has_consistency = placement->is_linearizable || placement->is_switching;
+    resp_write_array(reply, (size_t)(8 + (has_consistency ? 3 : 0) + (asks_for_leader(placement) ? 3 : 0)) * 2);
     write_text(reply, VIEW("key"), database_strip(blob_view(&pending->key)));
     write_number(reply, VIEW("slot"), placement->slot.value);
     write_number(reply, VIEW("partition"), placement->partition.value);
@@ -474,6 +518,9 @@ static void finish_explain(struct answer *answer) {
     resp_write_array(reply, placement->replica_count);
     for (uint32_t i = 0; i < placement->replica_count; i++) {
         write_replica(answer, &placement->replicas[i], held, i);
+    }
+    if (has_consistency) {
+        write_consistency(answer, placement);
     }
 }
 
@@ -506,21 +553,24 @@ void run_gramme_explain(struct call *call) {
     for (size_t i = 0; i < placement.replica_count; i++) {
         reachable += placement.replicas[i].is_reachable ? 1 : 0;
     }
-    struct pending *pending = pending_begin(front, call->session, &explain_kind, reachable);
+    const uint32_t questions = asks_for_leader(&placement) ? 2 : 1; /* for each replica */
+    const uint32_t parts = questions * (uint32_t)placement.replica_count;
+    struct pending *pending = pending_begin(front, call->session, &explain_kind, questions * reachable);
     pending->key = blob_copy(&front->blobs, key);
     pending->extra = explained_keep(front, &placement);
-    pending_gather_parts(front, pending, (uint32_t)placement.replica_count);
+    pending_gather_parts(front, pending, parts);
     if (reachable == 0) {
         pending_finish_empty(front, pending, call->turn);
         return;
     }
-    for (uint32_t i = 0; i < placement.replica_count; i++) {
-        if (placement.replicas[i].is_reachable) {
+    for (uint32_t i = 0; i < parts; i++) {
+        const struct placement_replica *replica = &placement.replicas[i % placement.replica_count];
+        if (replica->is_reachable) {
             const struct operation operation = {
                 .kind = OPERATION_INSPECT,
                 .key = key,
-                .inspect.cell_bytes = COMPARED_BYTES,
-                .target = placement.replicas[i].node,
+                .inspect = {.cell_bytes = COMPARED_BYTES, .wants_leadership = i >= placement.replica_count},
+                .target = replica->node,
             };
             pending_submit(front, pending, i, &operation);
         }

@@ -68,7 +68,9 @@ static const struct command gramme_rows[] = {
      LEAF},
     {"gramme.explain", run_gramme_explain, 2, COMMAND_READONLY, GROUP_SERVER, ONE_KEY(KEY_RO | KEY_ACCESS),
      TIP_RANDOM_OUTPUT, "0.1.0", "Shows a key's replicas and what each of them stores", COST_CONSTANT,
-     "Takes `key`, and also shows the key's slot and partition. `gramme key explain` formats the reply.", LEAF},
+     "Takes `key`, and also shows the key's slot and partition. For a linearizable key it shows the partition's "
+     "leader, and starts no election. `gramme key explain` formats the reply.",
+     LEAF},
 
     {"gramme.keyspaces", run_gramme_keyspaces, 1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Lists the keyspaces and the version of their table", "O(N) for N keyspaces", NOTE_NONE, LEAF},

@@ -1,0 +1,9 @@
+/* Reports this replica's part in leading a partition (wire/leadership.h). It starts no election and no round. */
+#ifndef GRAMME_CORE_CONSENSUS_LEADERSHIP_REPORT_H
+#define GRAMME_CORE_CONSENSUS_LEADERSHIP_REPORT_H
+
+#include "shared/origin.h"
+
+void leadership_report(struct shard *shard, struct partition partition, const struct origin *origin);
+
+#endif
