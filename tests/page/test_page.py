@@ -53,6 +53,27 @@ def test_regions_and_their_separation():
         wait_until(lambda: lags()[0].endswith(" s") and lags()[1] == "unknown", "the lag grows")
 
 
+def test_leaders_appear_with_a_linearizable_keyspace() -> None:
+    with Cluster(1, settings={"partitions": 64, "replicas": 1}) as cluster, browser() as page:
+        def facts() -> dict[str, str]:
+            return dict(zip(page.texts("#leader-facts dt"), page.texts("#leader-facts dd")))
+        node = cluster.nodes[0]
+        page.open(node)
+        wait_until(lambda: "eventual" in page.text("#keyspaces"), "the keyspaces are shown")
+        assert page.run("return document.querySelector('#leaders').hidden")
+        node.ask("GRAMME.KEYSPACE", "SET", "pay:", "consistency", "linearizable")
+        node.ask("SET", "pay:1", "sent")
+        wait_until(lambda: facts()["Partitions led"] == "1", "the leader is shown")
+        assert facts() == {"Partitions led": "1", "Elections won": "1", "Elections failed": "0", "Stuck transactions": "0"}
+        assert not page.run("return document.querySelector('#leaders').hidden") and page.text("#leader-advice") == ""
+
+        page.run("const ask = window.fetch; window.fetch = async (...words) => new Response((await (await ask(...words))"
+                 ".text()).replace(/(stuck_transactions.:)0/, (_, name) => name + 2))")
+        wait_until(lambda: facts()["Stuck transactions"] == "2", "stuck transactions are shown")
+        assert "keeps its keys locked" in page.text("#leader-advice")
+        assert not page.complaints(), page.complaints()
+
+
 def test_what_clients_write_stays_text():
     """Keys and names with markup, quotes and control characters."""
     hostile = '<script>document.title="broken"</script><img src=x onerror="alert(1)">"\'\x1b[31m\x00\u202e&lt;'

@@ -85,6 +85,20 @@ function fillRows(id, rows) {
     });
 }
 
+/**
+ * @param {string} id
+ * @param {string[][]} facts names and values
+ */
+function fillFacts(id, facts) {
+    fill(at(id), 'div', facts, (row, [name, value]) => {
+        if (row.children.length === 0) {
+            row.append(document.createElement('dt'), document.createElement('dd'));
+        }
+        setText(row.children[0], name);
+        setText(row.children[1], value);
+    });
+}
+
 // ---- numbers ---------------------------------------------------------------------------------------------------------
 
 /**
@@ -312,13 +326,25 @@ function showFigures(state) {
         ],
         ['Uptime', duration(state.node.uptime_ms)],
     ];
-    fill(at('facts'), 'div', facts, (row, [name, value]) => {
-        if (row.children.length === 0) {
-            row.append(document.createElement('dt'), document.createElement('dd'));
-        }
-        setText(row.children[0], name);
-        setText(row.children[1], value);
-    });
+    fillFacts('facts', facts);
+}
+
+/** @param {State} state */
+function showLeaders({keyspaces, figures}) {
+    const stuck = figures.gramme_stuck_transactions;
+    at('leaders').hidden = !keyspaces.some(({consistency, switching}) => consistency === 'linearizable' || switching);
+    fillFacts('leader-facts', [
+        ['Partitions led', number(figures.gramme_partitions_led)],
+        ['Elections won', number(figures.gramme_elections)],
+        ['Elections failed', number(figures.gramme_failed_elections)],
+        ['Stuck transactions', number(stuck)],
+    ]);
+    setText(at('leader-advice'), [
+        stuck > 0 ? 'A stuck transaction keeps its keys locked until the partition that decides it has a majority. ' +
+            'Bring back the unreachable members.' : '',
+        figures.gramme_keyspaces_switching > 0 ? 'A keyspace is switching, and its keys answer BUSY. ' +
+            'If that lasts over a minute, repeat the GRAMME.KEYSPACE command.' : '',
+    ].filter(Boolean).join(' '));
 }
 
 /** @param {State} state */
@@ -377,6 +403,7 @@ function show() {
         showMove(state);
         showFigures(state);
         showRegions(state);
+        showLeaders(state);
         showMembers(state);
         showCommands(state);
         showSlow(state);
