@@ -6,6 +6,7 @@ import {rm} from 'node:fs/promises';
 import {tmpdir} from 'node:os';
 import path from 'node:path';
 import {createInterface} from 'node:readline';
+import {setTimeout as sleep} from 'node:timers/promises';
 import {promisify} from 'node:util';
 import {Redis} from 'ioredis';
 
@@ -15,6 +16,7 @@ import {Redis} from 'ioredis';
  */
 
 const NODES_PER_CITY = 3;
+const STOCK_ATTEMPTS = 20;
 
 /** @param {number} port */
 function connect(port) {
@@ -40,11 +42,27 @@ export class Cities {
     async ready() {
         for await (const line of createInterface({input: this.process.stdout})) {
             if (line === 'ready') {
-                return;
+                return this.createStock();
             }
         }
         await this.stop();
         throw new Error('the nodes did not start');
+    }
+
+    /** The command needs every node and takes some seconds. Repeating it finishes an attempt that was interrupted. */
+    async createStock() {
+        for (let attempt = 1; ; attempt++) {
+            try {
+                await this.east.call('GRAMME.KEYSPACE', 'SET', 'stock:', 'consistency', 'linearizable', 'home-region', 'east');
+                return;
+            } catch (error) {
+                if (attempt === STOCK_ATTEMPTS) {
+                    await this.stop();
+                    throw error;
+                }
+                await sleep(500);
+            }
+        }
     }
 
     /** @param {'separate' | 'heal'} action */

@@ -7,7 +7,10 @@
 //
 // What makes it safe to run on both sides of a cut is how it changes things: it says "one more" (HINCRBY, ZINCRBY) and
 // never "now there are three", for it can't know what somebody else is putting into the same cart.
+//
+// The last first edition must not be sold twice, so its key belongs in a linearizable keyspace (cities.js).
 
+import {randomUUID} from 'node:crypto';
 import http from 'node:http';
 import {pathToFileURL} from 'node:url';
 import {Redis} from 'ioredis';
@@ -15,14 +18,18 @@ import {goods} from './pages/goods.js';
 import {listen, readJson, serve, sendPage} from './web.js';
 
 /**
+ * What this customer has last heard about the first edition.
+ * @typedef {'offered' | 'bought' | 'sold-out' | 'unavailable'} Sale
+ *
  * What the shop shows.
  * @typedef {{cart: Record<string, number>, wishes: Record<string, string>, best: [string, number][],
- *     said: string, tookMs: number, changes: number}} Shown
+ *     said: string, tookMs: number, changes: number, sale: Sale}} Shown
  */
 
 const CART = 'cart:1'; // a real shop has one for each customer
 const WISHES = 'wishes:1';
 const BEST = 'best-sellers';
+const LAST_COPY = 'stock:first-edition'; // names its buyer, once it is sold
 const NOTE_MOST = 60;
 
 const isSold = (/** @type {unknown} */ item) => goods.some(({id}) => id === item);
@@ -34,6 +41,11 @@ export class Shop {
         this.said = ''; // the last command that changed something
         this.tookMs = 0;
         this.changes = 0; // how many commands changed something
+        this.customer = randomUUID();
+        // A sale can wait for another city, and would hold up the cart's commands on a shared connection.
+        this.stock = redis.duplicate().on('error', () => {});
+        /** @type {Sale} */
+        this.sale = 'offered';
     }
 
     /** @param {string} command @param {(string | number)[]} words */
@@ -61,6 +73,7 @@ export class Shop {
             said: this.said,
             tookMs: this.tookMs,
             changes: this.changes,
+            sale: this.sale,
         };
     }
 
@@ -84,11 +97,26 @@ export class Shop {
         await this.change('HSET', WISHES, name, value);
     }
 
+    /** It is safe to repeat: if an attempt in doubt has succeeded, the next one finds this customer's name. */
+    async buy() {
+        try {
+            const buyer = await this.stock.set(LAST_COPY, this.customer, 'NX', 'GET');
+            this.sale = buyer === null || buyer === this.customer ? 'bought' : 'sold-out';
+        } catch {
+            this.sale = 'unavailable';
+        }
+    }
+
+    async giveBack() {
+        this.sale = await this.stock.call('DELEX', LAST_COPY, 'IFEQ', this.customer)
+            .then(() => /** @type {const} */ ('offered'), () => /** @type {const} */ ('unavailable'));
+    }
+
     /**
      * What the buttons of the page ask for. False: there is no such thing.
      * @param {Record<string, unknown>} order
      */
-    async obey({put, take, gift, note}) {
+    async obey({put, take, gift, note, buy}) {
         if (typeof put === 'string' && isSold(put)) {
             await this.put(put);
         } else if (typeof take === 'string' && isSold(take)) {
@@ -97,6 +125,8 @@ export class Shop {
             await this.wish('gift', gift ? 'yes' : 'no');
         } else if (typeof note === 'string') {
             await this.wish('note', note.slice(0, NOTE_MOST));
+        } else if (typeof buy === 'boolean') {
+            await (buy ? this.buy() : this.giveBack());
         } else {
             return false;
         }

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """examples/shop in a browser: the network is cut, two people put things into one cart on both sides, and when it is whole
-again both see everything.
+again both see everything. Only one of them gets the last first edition.
 
 Usage: test_shop.py [--pictures FOLDER] [TEST...]     GRAMME names the binary
 """
@@ -62,6 +62,11 @@ class Stage:
     def counts(self, item: str) -> tuple:
         return self.count("left", item), self.count("right", item)
 
+    def buy(self, side: str, sale: str) -> None:
+        """Presses the first edition's button, which buys or returns it."""
+        self.browser.click(f".side.{side} .last button")
+        self.until(f"document.querySelector('.side.{side} .last output').dataset.sale === '{sale}'", f"{side}: {sale}")
+
     def switch(self, phase: str) -> None:
         self.browser.click("#switch")
         self.until(f"document.body.dataset.phase === '{phase}'", f"the network is {phase}")
@@ -74,7 +79,7 @@ class Stage:
                 self.browser.screenshot(os.path.join(_pictures, f"{name}-{scheme}.png"))
 
 
-def test_two_carts_become_one() -> None:
+def test_two_carts_become_one_and_the_last_copy_is_sold_once() -> None:
     with Stage() as stage:
         stage.until("parseInt(document.querySelector('#distance').textContent) >= 80", "the cities are far apart")
         stage.picture("begin")
@@ -91,6 +96,8 @@ def test_two_carts_become_one() -> None:
         assert stage.counts("tea") == (3, 2) and stage.counts("book") == (0, 1), "neither side knows of the other"
         wait_until(lambda: stage.browser.text(".side.left .knows") == "3 changes behind",
                    "a teapot, a book and a card")
+        stage.buy("left", "unavailable")
+        stage.buy("right", "bought")
         stage.picture("cut")
         stage.switch("together")
         assert stage.counts("tea") == (4, 4) and stage.counts("book") == (1, 1)
@@ -98,7 +105,11 @@ def test_two_carts_become_one() -> None:
         row = stage.browser.text("#meeting tbody tr")
         assert row == "Teapot1+2+14", row
         assert GREETING in stage.browser.text("#meeting"), "what was typed stays text"
+        stage.buy("left", "sold-out")
         stage.picture("met")
+        stage.buy("right", "offered")
+        stage.buy("left", "bought")
+        stage.buy("right", "sold-out")
         assert stage.browser.complaints() == []
 
 

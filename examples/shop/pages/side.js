@@ -10,6 +10,12 @@ import {goods} from './goods.js';
  */
 
 const DOTS_MOST = 12;
+const SALES = {
+    'offered': 'Only one left.',
+    'bought': 'It is yours.',
+    'sold-out': 'Sold to another customer.',
+    'unavailable': 'The stock is unreachable. Try again later.',
+};
 
 /**
  * @param {string} tag
@@ -67,6 +73,9 @@ export class Side {
         this.note = /** @type {HTMLInputElement} */ (make('input', {type: 'text', maxlength: '60', placeholder: 'Your message'}));
         this.best = make('ol', {class: 'best'});
         this.said = make('code', {class: 'said'});
+        this.sale = make('output');
+        this.buy = make('button', {type: 'button'});
+        this.buy.addEventListener('click', () => send({buy: this.sale.dataset.sale !== 'bought'}));
         this.gift.addEventListener('change', () => send({gift: this.gift.checked}));
         this.note.addEventListener('change', () => send({note: this.note.value}));
         root.append(
@@ -78,6 +87,7 @@ export class Side {
             make('div', {class: 'wishes'},
                 make('label', {class: 'gift'}, this.gift, 'Wrap it as a gift'),
                 make('label', {class: 'note'}, 'Card', this.note)),
+            make('div', {class: 'last'}, picture('book'), make('p', {}, make('b', {}, 'First edition'), this.sale), this.buy),
             make('h3', {}, 'Best-sellers'),
             this.best,
             this.said,
@@ -109,7 +119,7 @@ export class Side {
      * @param {Shown} shown
      * @param {(item: string) => Pieces} piecesOf
      */
-    show({cart, wishes, best, said}, piecesOf) {
+    show({cart, wishes, best, said, sale}, piecesOf) {
         for (const [item, {row, pieces, count}] of this.rows) {
             row.hidden = !cart[item];
             say(count, String(cart[item] ?? 0));
@@ -126,6 +136,9 @@ export class Side {
         if (document.activeElement !== this.note) {
             this.note.value = wishes.note ?? '';
         }
+        this.sale.dataset.sale = sale;
+        say(this.sale, SALES[sale]);
+        say(this.buy, sale === 'bought' ? 'Return' : 'Buy');
         this.showBest(best);
         say(this.said, said);
     }
