@@ -25,7 +25,8 @@ enum workload_kind {
     GROUPS,
     TTLS,
     SERIAL_ORDER,
-    LINEARIZABLE
+    LINEARIZABLE,
+    SERIAL_LINEARIZABLE
 };
 
 enum trait {
@@ -89,7 +90,7 @@ static const struct mutant_run {
     [MUTANT_LEADER_SKIPS_REPLAY] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_LEADER_TRUSTS_COPY] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_ANSWER_UNCONFIRMED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
-    [MUTANT_INTENT_KEEPS_ACTOR] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_PUBLISH_AFTER_UNLOCK] = {1, SERIAL_LINEARIZABLE, NO_FAULTS, 3, 0},
     [MUTANT_PREPARED_NOT_LOCKED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_VOTE_BEFORE_ROUND] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_QUERY_KEEPS_LOCKS] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
@@ -235,6 +236,7 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_READS_NOT_VOTED] = "tests/scenarios/linearizable/transaction_confirms_its_reads.scenario",
     [MUTANT_VOTES_NOT_COPIED] = "tests/scenarios/linearizable/wiped_replica_copies_the_lists.scenario",
     [MUTANT_ROUND_IN_ONE_PLACEMENT] = "tests/scenarios/linearizable/round_during_a_move.scenario",
+    [MUTANT_PUBLISH_BEFORE_COMMIT] = "tests/scenarios/linearizable/messages_follow_the_commit.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 
@@ -263,8 +265,9 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.checks_events = workload == EVENTS;
     run.has_outage = workload == OUTAGE;
     run.has_field_ttls = workload == FIELD_TTLS;
-    run.serial_workloads = workload == SERIAL_ORDER ? (1U << SERIAL_WORKLOADS) - 1 : 0;
-    run.is_linearizable = workload == LINEARIZABLE;
+    run.serial_workloads =
+        workload == SERIAL_ORDER || workload == SERIAL_LINEARIZABLE ? (1U << SERIAL_WORKLOADS) - 1 : 0;
+    run.is_linearizable = workload == LINEARIZABLE || workload == SERIAL_LINEARIZABLE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;

@@ -40,7 +40,6 @@
     X(ANSWER_UNCONFIRMED, "answer-unconfirmed", "a leader answers a read without a round")                             \
     X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction")                     \
     X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it")         \
-    X(INTENT_KEEPS_ACTOR, "intent-keeps-actor", "the dot of an intent in doubt is assigned again")                     \
     X(INTENT_RELEASES_EPOCH, "intent-releases-epoch", "a stored intent does not hold back its epoch")                  \
     X(EXPIRY_BY_OWN_CLOCK, "expiry-by-own-clock", "a leader ignores the time in its list")                             \
     X(EXPIRY_TIME_UNSAVED, "expiry-time-unsaved", "a leader shows an expiry without storing its time")                 \
@@ -59,6 +58,8 @@
     X(READ_OVERLAPS_WRITE, "read-overlaps-write", "a linearizable read does not lock its key")                         \
     X(BACKUP_IGNORES_INTENTS, "backup-ignores-intents", "a backup does not wait for intents")                          \
     X(LISTING_SKIPS_BARRIER, "listing-skips-barrier", "KEYS does not wait for intents")                                \
+    X(PUBLISH_BEFORE_COMMIT, "publish-before-commit", "a script on linearizable keys publishes before it commits")     \
+    X(PUBLISH_AFTER_UNLOCK, "publish-after-unlock", "such a script publishes when its keys are unlocked")              \
     X(MGET_TAKES_NO_LOCKS, "mget-takes-no-locks", "a read of several linearizable keys reads them one by one")         \
     X(POP_USES_LEASE, "pop-uses-lease", "BLPOP leases an item of a linearizable list")                                 \
     X(LEADERS_SET_REPEATED, "leaders-set-repeated", "a SET of a linearizable key is repeated when it is in doubt")     \

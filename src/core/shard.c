@@ -2,10 +2,8 @@
 
 #include "consensus/acceptor.h"
 #include "consensus/vote_copies.h"
-#include "coordinator/agreement.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/intents.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
 #include "repair/equalizing.h"
@@ -134,8 +132,6 @@ static void compare_partition(struct shard *shard, struct partition partition) {
     (void)partition;
 }
 
-static const struct leader_host leader_host = {intents_inherit, agreement_end_term, compare_partition};
-
 /* Requests under way go on by the ring that they began with. */
 static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
@@ -172,8 +168,9 @@ static void *take_zeroed(struct arena *arena, size_t size) {
     return memset(arena_take(arena, size), 0, size);
 }
 
-static void allocate_modules(struct shard *shard) {
 #define ALLOCATE(module) shard->module = take_zeroed(&shard->permanent, sizeof(*shard->module))
+
+static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(roster);
     ALLOCATE(council);
     ALLOCATE(records);
@@ -182,6 +179,7 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(stage);
     ALLOCATE(flush);
     ALLOCATE(keyspaces);
+    ALLOCATE(keyspace_switch);
     ALLOCATE(tables);
     ALLOCATE(users);
     ALLOCATE(witness);
@@ -190,6 +188,9 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(addresses);
     ALLOCATE(detection);
     ALLOCATE(progress);
+}
+
+static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(replica);
     ALLOCATE(heads);
     ALLOCATE(label);
@@ -220,12 +221,10 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(advance);
     ALLOCATE(fence);
     ALLOCATE(reaper);
-    ALLOCATE(keyspace_switch);
     ALLOCATE(equalizing);
     ALLOCATE(acceptors);
     ALLOCATE(vote_copies);
     ALLOCATE(leaders);
-    ALLOCATE(intents);
     ALLOCATE(participants);
     ALLOCATE(router);
     ALLOCATE(coordinator);
@@ -246,8 +245,9 @@ static void allocate_modules(struct shard *shard) {
     ALLOCATE(scoped_replies);
     ALLOCATE(remote_copies);
     ALLOCATE(parking);
-#undef ALLOCATE
 }
+
+#undef ALLOCATE
 
 static void absorbed(struct shard *shard, uint64_t request, enum answer_status status) {
     if ((request & SHIPPING_WIRE_ID_BIT) != 0) {
@@ -265,6 +265,7 @@ static struct shard_calls calls_up(void) {
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .serve = shard_dispatch,
+                                .compare_soon = compare_partition,
                                 .route = router_route,
                                 .route_again = router_route_again,
                                 .pass_expiries = participant_pass_expiries,
@@ -301,8 +302,6 @@ static void requests_init(struct shard *shard) {
     transactions_init(shard);
     redo_log_init(shard);
     redos_init(shard);
-    leaders_init(shard, &leader_host);
-    intents_init(shard);
     participants_init(shard);
 }
 
@@ -340,7 +339,8 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     arena_init(&permanent);
     struct shard *shard = take_zeroed(&permanent, sizeof(*shard));
     shard->permanent = permanent;
-    allocate_modules(shard);
+    allocate_cluster_modules(shard);
+    allocate_data_modules(shard);
     ENSURE(options->run != 0 && options->shard_index < options->shard_count);
     shard->options = *options;
     shard->ring = ring_seen_from(options->ring, ring_region_of(options->ring, options->self));
@@ -423,7 +423,6 @@ void shard_free(struct shard *shard) {
     atomic_batches_release(shard);
     bundle_release(shard);
     participants_release(shard);
-    intents_release(shard);
     leaders_release(shard);
     redos_release(shard);
     redo_log_release(shard);

@@ -1,8 +1,8 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "coordinator/coordinator.h"
 #include "consensus/acceptor.h"
+#include "consensus/leader.h"
 #include "consensus/vote_copies.h"
-#include "coordinator/intents.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -71,12 +71,6 @@ static uint64_t oldest_label(const struct shard *shard) {
     return least(coordinator_oldest_label(shard), least(transactions_oldest_label(shard), redos_oldest_label(shard)));
 }
 
-static struct instant oldest_unstored_write(struct shard *shard) {
-    const struct instant proposal = coordinator_oldest_proposal(shard);
-    const struct instant intent = intents_oldest_unmerged(shard);
-    return intent.ns != 0 && (proposal.ns == 0 || intent.ns < proposal.ns) ? intent : proposal;
-}
-
 static void tick_leaders(struct shard *shard) {
     acceptors_tick(shard, participant_wake_leader);
     const enum copies_news news = vote_copies_tick(shard);
@@ -85,7 +79,6 @@ static void tick_leaders(struct shard *shard) {
     } else if (news == COPIES_COMPLETE) {
         exchange_hurry(shard);
     }
-    intents_tick(shard);
     participants_tick(shard);
 }
 
@@ -109,7 +102,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     tick_leaders(shard);
     exchange_beat(shard);
     if (shipping_is_on(shard)) {
-        shipping_tick(shard, oldest_unstored_write(shard), advance_all_have_drained(shard));
+        shipping_tick(shard, coordinator_oldest_proposal(shard), advance_all_have_drained(shard));
         shard_report_shipping(shard);
     }
     readiness_update(shard);

@@ -189,6 +189,8 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, operation->redo.drops, 0, at_ms};
     case OPERATION_ASK_LEADER:
         return (struct wire_fields){flags, operation->ask_leader.partition, 0, at_ms};
+    case OPERATION_UPKEEP:
+        return (struct wire_fields){flags, 0, operation->upkeep.reclaims_until_ms, at_ms};
     case OPERATION_TABLE:
         return (struct wire_fields){flags, operation->table.id, 0, at_ms};
     case OPERATION_THREAD:
@@ -259,7 +261,7 @@ static enum operation_kind take_kind(uint8_t wire_kind, uint32_t *flags) {
     *flags &= ~mask;
     for (int kind = wire_kind == WIRE_READ ? OPERATION_READ : OPERATION_PUT; kind < OPERATION_KIND_COUNT; kind++) {
         if (operation_kinds[kind].wire_kind == wire_kind && operation_kinds[kind].wire_flags == naming) {
-            return kind != OPERATION_UPKEEP ? (enum operation_kind)kind : OPERATION_NONE; /* it is never sent */
+            return (enum operation_kind)kind;
         }
     }
     return OPERATION_NONE;
@@ -342,6 +344,9 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
         break;
     case OPERATION_ASK_LEADER:
         operation->ask_leader.partition = fields->offset;
+        break;
+    case OPERATION_UPKEEP:
+        operation->upkeep.reclaims_until_ms = fields->addend;
         break;
     case OPERATION_TABLE:
         operation->table.id = fields->offset;

@@ -6,6 +6,7 @@ void two_phase_message_begin(struct buffer *buffer, const struct two_phase_messa
     write_varint(buffer, message->time.ms);
     write_u64(buffer, message->latest.value);
     write_u32(buffer, message->patience_ms);
+    write_u8(buffer, message->keeps_locks ? 1 : 0);
     write_sized(buffer, message->participants);
 }
 
@@ -26,6 +27,7 @@ bool two_phase_message_decode(struct view bytes, struct two_phase_message *ret_m
     message.time.ms = read_varint(&reader);
     message.latest.value = read_u64(&reader);
     message.patience_ms = read_u32(&reader);
+    message.keeps_locks = read_u8(&reader) != 0;
     message.participants = read_sized(&reader);
     message.locks = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || message.step < TWO_PHASE_PREPARE || message.step > TWO_PHASE_PASS_EXPIRIES ||

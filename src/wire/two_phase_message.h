@@ -10,6 +10,7 @@ enum two_phase_step {
     TWO_PHASE_PREPARE = 1,
     TWO_PHASE_COMMIT,
     TWO_PHASE_ABORT,
+    TWO_PHASE_RELEASE, /* ends the locks that were kept */
     /* To whichever replica leads a partition. */
     TWO_PHASE_COMMITTED,     /* from the primary to a participant */
     TWO_PHASE_QUERY,         /* from a participant to the primary: DONE means committed, and UNCHANGED aborted */
@@ -23,8 +24,9 @@ struct two_phase_message {
     struct wall_time time;     /* the latest expiry that the transaction has relied on in this partition, or 0 */
     struct hybrid_time latest; /* of its writes */
     uint32_t patience_ms;      /* PREPARE: how long the participant waits before it asks for the outcome */
-    struct view participants;  /* COMMIT: a u16 for each other partition that has writes */
-    struct view locks;         /* PREPARE, COMMIT */
+    bool keeps_locks; /* PREPARE, COMMIT: until a RELEASE, so that the transaction's messages come before later ones */
+    struct view participants; /* COMMIT: a u16 for each other partition that has writes */
+    struct view locks;        /* PREPARE, COMMIT, RELEASE */
 };
 
 struct two_phase_lock {

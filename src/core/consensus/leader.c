@@ -407,7 +407,7 @@ static bool has_same_root(struct shard *shard, struct leader *leader, const stru
         digest_equal(vote->root, leader->round.root) || (tree != NULL && digest_equal(vote->root, tree->sum));
     if (!is_same && leader->compares_at.ns <= shard_now(shard).ns) {
         leader->compares_at = instant_after_ms(shard_now(shard), COMPARE_MS);
-        shard->leaders->host->compare(shard, leader->partition);
+        shard->up.compare_soon(shard, leader->partition);
     }
     return is_same;
 }

@@ -32,8 +32,6 @@ struct leader_host {
     void (*inherit)(struct shard *shard, struct partition partition, struct view intents);
     /* Must remove all intents, and end every request of the term. All waiters have been called. */
     void (*end_term)(struct shard *shard, struct partition partition);
-    /* The leader's store differs from another replica's. */
-    void (*compare)(struct shard *shard, struct partition partition);
 };
 
 void leaders_init(struct shard *shard, const struct leader_host *host);

@@ -1,6 +1,5 @@
 #include "coordinator/agreement.h"
 
-#include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
@@ -49,6 +48,8 @@ void agreement_end_term(struct shard *shard, struct partition partition) {
         struct request *request = request_find(shard, ids[i]);
         if (request != NULL && request->state == REQUEST_LOCKED) {
             request_leave(shard, request);
+        } else if (request != NULL && request->agreement.kept == LOCK_KEPT_AFTER_MERGE) {
+            request_succeed(shard, request);
         } else if (request != NULL) {
             request_redirect(shard, request);
         }
@@ -57,16 +58,6 @@ void agreement_end_term(struct shard *shard, struct partition partition) {
 }
 
 /* ---- proposing ---- */
-
-void agreement_rely_on(struct shard *shard, const struct request *request, const struct object *object) {
-    if (request_is_linearizable(request)) {
-        struct leader *leader = leader_find(shard, request->partition);
-        /* A lock's transaction has a time of its own. */
-        const struct wall_time until =
-            request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
-        expiry_time_rely_on(shard, leader, object, until);
-    }
-}
 
 void agreement_enter(struct request *request) {
     request->state = REQUEST_AGREEING;
@@ -95,8 +86,20 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
     (void)intent_propose(shard, leader, buffer_view(intent), &request->id, latest);
 }
 
+void agreement_release(struct shard *shard, struct request *request) {
+    const bool is_merged = request->agreement.kept == LOCK_KEPT_AFTER_MERGE;
+    request->agreement.kept = LOCK_ENDS_WITH_MERGE;
+    if (is_merged) {
+        request_succeed(shard, request);
+    }
+}
+
 /* A large intent takes time to send, and a long task to merge. */
 void agreement_on_deadline(struct shard *shard, struct request *request) {
+    if (request->agreement.kept == LOCK_KEPT_AFTER_MERGE) {
+        agreement_release(shard, request);
+        return;
+    }
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
     if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||

@@ -20,12 +20,12 @@ void agreement_await_term(struct shard *shard, struct request *request);
 /* Ends the requests of a term that is over, once its intents are gone. */
 void agreement_end_term(struct shard *shard, struct partition partition);
 
-/* The request is about to use this object, so whatever has expired in it must stay expired. */
-void agreement_rely_on(struct shard *shard, const struct request *request, const struct object *object);
 /* Takes the place of storing a draft. `delta` is encoded, and has used the request's version. */
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
 /* The request has its key locked for an intent that is about to be proposed. */
 void agreement_enter(struct request *request);
+/* The lock of an AGREEING request need not outlast the merge of its delta any more. */
+void agreement_release(struct shard *shard, struct request *request);
 /* The deadline of an AGREEING request has passed. Its client gets an answer, but its lock stays. */
 void agreement_on_deadline(struct shard *shard, struct request *request);
 

@@ -1,7 +1,6 @@
 #include "coordinator/batch.h"
 
 #include "base/mutant.h"
-#include "coordinator/agreement.h"
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
@@ -481,7 +480,7 @@ static void run(struct shard *shard, struct request *leader, struct copy *copy) 
         request_fail(shard, leader);
         return;
     }
-    agreement_rely_on(shard, leader, &copy->object);
+    request_rely_on(shard, leader, &copy->object);
     struct batch batch = {
         .leader = leader,
         .copy = copy,

@@ -1,6 +1,5 @@
 #include "coordinator/commit.h"
 
-#include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
 #include "coordinator/lifecycle.h"
@@ -492,8 +491,8 @@ static void propose(struct shard *shard, struct request *request, const struct c
         collection_work_add(shard, request->partition, request->operation.key, WORK_RECLAIM);
     }
     request->write.version.after = copy->record.local;
-    agreement_rely_on(shard, request, &draft->object);
-    agreement_propose(shard, request, encode(shard, &delta), object_greatest_time(&draft->object));
+    request_rely_on(shard, request, &draft->object);
+    shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), object_greatest_time(&draft->object));
 }
 
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,

@@ -7,6 +7,7 @@
 #include "coordinator/commit_waits.h"
 #include "coordinator/consistency.h"
 #include "coordinator/handover.h"
+#include "coordinator/intents.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
@@ -31,6 +32,7 @@ static parked_handler on_loaded;
 static woken_clients_handler on_woken_served;
 
 void coordinator_init(struct shard *shard) {
+    static const struct leader_host host = {intents_inherit, agreement_end_term};
     struct coordinator *coordinator = shard->coordinator;
     map_init(&coordinator->requests, 1024);
     map_init(&coordinator->key_locks, 64);
@@ -45,9 +47,11 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded};
+    coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
+    leaders_init(shard, &host);
+    intents_init(shard);
 }
 
 void coordinator_release(struct shard *shard) {
@@ -64,6 +68,7 @@ void coordinator_release(struct shard *shard) {
     pool_release(&coordinator->key_lock_pool);
     pool_release(&coordinator->retired_actor_pool);
     woken_clients_release(shard->woken_clients);
+    intents_release(shard);
 }
 
 /* ---- operations ---- */
@@ -426,6 +431,7 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
 void coordinator_tick(struct shard *shard) {
     write_leases_tick(shard);
     long_locks_attend_queues(shard);
+    intents_tick(shard);
 }
 
 static void on_hedge(struct shard *shard, struct alarm *alarm) {
@@ -470,9 +476,9 @@ uint64_t coordinator_oldest_version(const struct shard *shard) {
     return find_oldest(shard).ring_version;
 }
 
-struct instant coordinator_oldest_proposal(const struct shard *shard) {
+struct instant coordinator_oldest_proposal(struct shard *shard) {
     const struct list *active = &shard->coordinator->active;
-    struct instant oldest = {0};
+    struct instant oldest = intents_oldest_unmerged(shard);
     for (struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
         const struct request *request = CONTAINER_OF(node, struct request, active);
         if (request->state == REQUEST_PROPOSED && (oldest.ns == 0 || request->begun.ns < oldest.ns)) {

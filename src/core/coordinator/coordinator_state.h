@@ -8,6 +8,7 @@
 #include "base/pool.h"
 #include "replica/parking.h"
 #include "shared/alarm.h"
+#include "version/clock.h"
 
 enum { CACHE_WRITE_BUCKETS = 4096, UNLOCKED_WRITE_BUCKETS = 1024 };
 
@@ -20,11 +21,15 @@ struct read_batches {
     uint64_t answered;
 };
 
+struct request;
+
 /* What continues a request after a wait. These depend on all of its phases, so request.c cannot name them. */
 struct request_handlers {
     alarm_handler *on_deadline;
     alarm_handler *on_hedge;
     parked_handler *on_loaded;
+    /* agreement_propose(), which begins other requests. */
+    void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
 };
 
 struct coordinator {

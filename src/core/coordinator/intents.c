@@ -11,6 +11,8 @@
 
 /* More merges at once would keep other clients waiting. */
 enum { MERGE_WINDOW = 256 };
+/* A lock that waits for its transaction's messages ends after this long, because their node may have failed. */
+enum { KEPT_LOCK_MS = 500 };
 /* The token of a merge has the index of its key in its low bits, and the intent's id above them. */
 enum { TOKEN_KEY_BITS = 24, TOKEN_KEY_MASK = (1 << TOKEN_KEY_BITS) - 1 };
 _Static_assert(INTENT_BYTES_MAX / 3 <= TOKEN_KEY_MASK, "a write takes at least three bytes");
@@ -22,6 +24,7 @@ static struct intent_key *keys_of(const struct intent *intent) {
 /* ---- the list ---- */
 
 void intents_init(struct shard *shard) {
+    shard->intents = memset(ARENA_ARRAY(&shard->permanent, struct intents, 1), 0, sizeof(struct intents));
     map_init(&shard->intents->by_id, 64);
     list_init(&shard->intents->all);
     pool_init(&shard->intents->pool, sizeof(struct intent), 64);
@@ -96,9 +99,7 @@ static void end_holder(struct shard *shard, uint64_t id, enum holders_end end) {
         request_redirect(shard, request);
         return;
     }
-    if (!MUTANT(INTENT_KEEPS_ACTOR)) {
-        versioning_retire_actor(shard, request);
-    }
+    versioning_retire_actor(shard, request);
     if (end == HOLDERS_COMMITTED) {
         request_succeed(shard, request);
     } else {
@@ -208,7 +209,10 @@ static void on_merged(struct shard *shard, uint64_t token, bool is_overdue) {
     if (MUTANT(INTENT_RETIRES_EARLY) && intent->unmerged == 0 && holder != NULL) {
         remove_intent(shard, intent, HOLDERS_COMMITTED);
     }
-    if (holder != NULL) {
+    if (holder != NULL && holder->agreement.kept == LOCK_KEPT) {
+        holder->agreement.kept = LOCK_KEPT_AFTER_MERGE;
+        timers_schedule(&shard->timers, &holder->deadline.timer, instant_after_ms(shard_now(shard), KEPT_LOCK_MS));
+    } else if (holder != NULL) {
         request_succeed(shard, holder);
     } else if (intent->unmerged == 0) {
         check_recovered(shard, intent->partition);

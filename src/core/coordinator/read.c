@@ -1,7 +1,6 @@
 #include "coordinator/read.h"
 
 #include "base/mutant.h"
-#include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "apply/field_read.h"
 #include "coordinator/commit_waits.h"
@@ -269,7 +268,7 @@ static void rely_on_copy(struct shard *shard, const struct request *request, con
     if (object_is_absent(&object) && copy->record.object_bytes.size > 0) {
         (void)object_decode(copy->record.object_bytes, &shard->scratch, &object);
     }
-    agreement_rely_on(shard, request, &object);
+    request_rely_on(shard, request, &object);
 }
 
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {

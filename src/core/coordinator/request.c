@@ -1,6 +1,7 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
+#include "consensus/leader.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/label.h"
@@ -188,5 +189,15 @@ void request_trace(struct shard *shard, const struct request *request, struct tr
     if (shard_traces_keys(shard)) {
         record.key = request->operation.key;
         shard_trace(shard, &record);
+    }
+}
+
+void request_rely_on(struct shard *shard, const struct request *request, const struct object *object) {
+    if (request_is_linearizable(request)) {
+        struct leader *leader = leader_find(shard, request->partition);
+        /* A lock's transaction has a time of its own. */
+        const struct wall_time until =
+            request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
+        expiry_time_rely_on(shard, leader, object, until);
     }
 }

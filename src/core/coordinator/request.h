@@ -171,6 +171,7 @@ enum agreement_phase {
 
 struct request_agreement {
     enum agreement_phase phase;
+    enum { LOCK_ENDS_WITH_MERGE, LOCK_KEPT, LOCK_KEPT_AFTER_MERGE } kept; /* for its transaction's messages */
     struct round_waiter waiter;
     struct wall_time judged_at; /* PROPOSED: when it was applied */
     size_t bytes;               /* of its intent */
@@ -304,5 +305,7 @@ void request_keep_context(struct shard *shard, struct blob *blob, const struct c
 bool request_decode_context(struct shard *shard, struct view bytes, struct context *ret_context);
 /* Emits a trace record about the request's key, if the driver wants those. */
 void request_trace(struct shard *shard, const struct request *request, struct trace_record record);
+/* A linearizable request is about to use this object, so whatever has expired in it must stay expired. */
+void request_rely_on(struct shard *shard, const struct request *request, const struct object *object);
 
 #endif

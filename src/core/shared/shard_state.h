@@ -39,6 +39,8 @@ struct shard_calls {
     void (*send_result)(struct shard *shard, const struct origin *origin, const struct result *result);
     /* Asks the operation's sender to go on waiting for its result (routing/router.h). */
     void (*still_working)(struct shard *shard, const struct origin *origin);
+    /* A leader has found that its store differs from another replica's (repair/exchange.h). */
+    void (*compare_soon)(struct shard *shard, struct partition partition);
     void (*route)(struct shard *shard, const struct operation *operation, const struct origin *origin);
     /* Asks the partition's leader to store that older expiries have passed (consensus/expiry_time.h). */
     void (*pass_expiries)(struct shard *shard, struct partition partition);

@@ -41,6 +41,7 @@ struct transaction_commit {
     bool is_too_large;                     /* one key's change does not fit into a message */
     /* Only for linearizable keys (two_phase.h). `stage` is then UNRECORDED. */
     enum two_phase_stage two_phase;
+    bool has_published;
     struct transaction_key *primary; /* the first key of that partition; NULL if nothing is written */
     struct hybrid_time latest;
     size_t written_bytes;

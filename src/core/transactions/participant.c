@@ -344,14 +344,15 @@ static void encode_intent(const struct shard *shard, const struct two_phase_mess
     }
 }
 
-static void take_written_locks(struct shard *shard, struct view locks) {
+static void take_written_locks(struct shard *shard, const struct two_phase_message *message) {
     struct two_phase_lock lock;
-    for (struct reader reader = reader_of(locks); two_phase_lock_read(&reader, &lock);) {
+    for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
         const struct two_phase_change change = two_phase_change_decode(lock.change);
         struct request *request = request_find(shard, lock.id);
         if (change.delta.size > 0) {
             locks_end(shard, request);
             agreement_enter(request);
+            request->agreement.kept = message->keeps_locks ? LOCK_KEPT : LOCK_ENDS_WITH_MERGE;
             blob_give(&shard->blobs, &request->reply.object);
             request->origin = (struct origin){.kind = ORIGIN_NOBODY};
             request->write.version.after.n = change.last_dot;
@@ -377,7 +378,7 @@ static const char *add_intent(struct shard *shard, struct leader *leader, const 
     encode_intent(shard, message, locks->epoch, &encoded);
     const char *problem = intents_room_problem(leader, buffer_size(&encoded));
     if (problem == NULL) {
-        take_written_locks(shard, message->locks);
+        take_written_locks(shard, message);
         clock_observe(&shard->clock, shard_wall(shard), message->latest);
         struct intent *intent = intent_propose(shard, leader, buffer_view(&encoded), locks->written, message->latest);
         intent->due = instant_after_ms(shard_now(shard), message->patience_ms);
@@ -414,10 +415,25 @@ static void prepare_or_commit(struct shard *shard, const struct two_phase_messag
     } else {
         answer_after_round(shard, question, OUTCOME_DONE);
     }
-    for (size_t i = 0; i < locks.read_count; i++) {
+    for (size_t i = 0; i < locks.read_count && !message->keeps_locks; i++) {
         struct request *request = request_find(shard, locks.read[i]);
         if (request != NULL) {
             request_leave(shard, request);
+        }
+    }
+}
+
+static void release_locks(struct shard *shard, struct view locks) {
+    struct two_phase_lock lock;
+    for (struct reader reader = reader_of(locks); two_phase_lock_read(&reader, &lock);) {
+        struct request *request = request_find(shard, lock.id);
+        if (request == NULL || request->write.version.stamp.time.value != lock.locked_at.value) {
+            continue;
+        }
+        if (request->state == REQUEST_LOCKED) {
+            request_leave(shard, request);
+        } else if (request->state == REQUEST_AGREEING) {
+            agreement_release(shard, request);
         }
     }
 }
@@ -429,6 +445,10 @@ void participant_take_step(struct shard *shard, const struct operation *operatio
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
     } else if (!leader_serves(shard, partition)) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
+    } else if (message.step == TWO_PHASE_RELEASE) {
+        const struct origin asker = *origin;
+        release_locks(shard, arena_copy(&shard->scratch, message.locks));
+        origin_answer_outcome(shard, &asker, OUTCOME_DONE, "");
     } else if (message.step != TWO_PHASE_ABORT) {
         prepare_or_commit(shard, &message, partition, operation, origin);
     } else {

@@ -527,12 +527,20 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     transaction->is_asking = false;
 }
 
-/* Messages are published only once the commit is certain, when its keys may be unlocked already. */
+/* Messages are published only once the commit is certain. */
 static enum commit_state advance_linearizable(struct shard *shard, struct transaction *transaction) {
-    const enum commit_state state = two_phase_advance(shard, transaction);
-    if (state == COMMIT_DONE && transaction->published.size > 0) {
+    if (MUTANT(PUBLISH_BEFORE_COMMIT) && transaction->published.size > 0) {
         send_messages(shard, transaction);
         return COMMIT_UNDER_WAY;
+    }
+    const enum commit_state state = two_phase_advance(shard, transaction);
+    if (state == COMMIT_DONE && transaction->published.size > 0) {
+        transaction->commit.has_published = true;
+        send_messages(shard, transaction);
+        return COMMIT_UNDER_WAY;
+    }
+    if (state == COMMIT_DONE && transaction->commit.has_published) {
+        two_phase_release(shard, transaction);
     }
     return state;
 }

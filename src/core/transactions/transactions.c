@@ -466,7 +466,9 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
         end_done(shard, transaction);
         break;
     case COMMIT_IN_DOUBT:
-        publish_events(shard, transaction);
+        if (!transaction->is_linearizable) {
+            publish_events(shard, transaction);
+        }
         end_with(shard, transaction, OUTCOME_INDOUBT, (struct view){0});
         break;
     case COMMIT_LOST_LOCKS:

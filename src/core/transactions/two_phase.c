@@ -107,7 +107,10 @@ static void encode_step(const struct shard *shard, const struct transaction_key 
                         struct buffer *encoded) {
     const struct transaction *transaction = first->transaction;
     const struct transaction_key *primary = transaction->commit.primary;
-    struct two_phase_message message = {.step = step, .latest = transaction->commit.latest};
+    struct two_phase_message message = {.step = step,
+                                        .latest = transaction->commit.latest,
+                                        .keeps_locks =
+                                            transaction->published.size > 0 && !MUTANT(PUBLISH_AFTER_UNLOCK)};
     struct buffer participants = {0};
     if (primary != NULL) {
         message.transaction = (struct transaction_id){primary->partition, primary->hold, primary->commit.locked_at};
@@ -127,8 +130,9 @@ static void encode_step(const struct shard *shard, const struct transaction_key 
     buffer_release(&participants);
     for (const struct transaction_key *key = first; key != NULL && step != TWO_PHASE_ABORT;
          key = key->next_in_partition) {
-        two_phase_lock_add(encoded,
-                           &(struct two_phase_lock){key->hold, key->commit.locked_at, buffer_view(&key->changes)});
+        two_phase_lock_add(encoded, &(struct two_phase_lock){key->hold, key->commit.locked_at,
+                                                             step != TWO_PHASE_RELEASE ? buffer_view(&key->changes)
+                                                                                       : (struct view){0}});
     }
 }
 
@@ -137,18 +141,19 @@ static void send_step(struct shard *shard, struct transaction_key *first, enum t
     const struct instant until = lock_leases_commit_deadline(transaction);
     const uint32_t left_ms =
         until.ns > shard_now(shard).ns ? (uint32_t)((until.ns - shard_now(shard).ns) / NS_PER_MS) : 0;
+    const bool is_notice = step == TWO_PHASE_ABORT || step == TWO_PHASE_RELEASE;
     struct buffer encoded = {0};
     encode_step(shard, first, step, &encoded);
     const uint32_t pace_ms = 2 * (uint32_t)progress_pace_ms(buffer_size(&encoded));
-    const struct operation operation = {
-        .kind = OPERATION_COMMIT_STEP,
-        .key = blob_view(&first->name),
-        .value = buffer_view(&encoded),
-        .target = first->holder,
-        .deadline_ms = (step == TWO_PHASE_ABORT ? shard->options.deadline_ms : left_ms + 1) + pace_ms};
-    const struct origin origin = step == TWO_PHASE_ABORT ? (struct origin){.kind = ORIGIN_NOBODY}
-                                                         : origin_of(shard->transactions->of_keys, first->id);
-    transaction->awaited += step == TWO_PHASE_ABORT ? 0 : 1;
+    const struct operation operation = {.kind = OPERATION_COMMIT_STEP,
+                                        .key = blob_view(&first->name),
+                                        .value = buffer_view(&encoded),
+                                        .target = first->holder,
+                                        .deadline_ms =
+                                            (is_notice ? shard->options.deadline_ms : left_ms + 1) + pace_ms};
+    const struct origin origin =
+        is_notice ? (struct origin){.kind = ORIGIN_NOBODY} : origin_of(shard->transactions->of_keys, first->id);
+    transaction->awaited += is_notice ? 0 : 1;
     if (pace_ms > 0) {
         router_ask_for_time(shard, &transaction->origin, pace_ms);
     }
@@ -212,6 +217,13 @@ enum commit_state two_phase_advance(struct shard *shard, struct transaction *tra
         CONTAINER_OF(node, struct transaction_key, link)->state = KEY_FREE; /* their leaders unlock them */
     }
     return COMMIT_DONE;
+}
+
+void two_phase_release(struct shard *shard, struct transaction *transaction) {
+    for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL;
+         first = next_partition(transaction, first)) {
+        send_step(shard, first, TWO_PHASE_RELEASE);
+    }
 }
 
 void two_phase_answered(struct shard *shard, struct transaction *transaction, const struct result *result) {

@@ -23,6 +23,8 @@ bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, con
 
 /* Does what comes next, when the transaction awaits no answer. COMMIT_DONE leaves its messages to be published. */
 enum commit_state two_phase_advance(struct shard *shard, struct transaction *transaction);
+/* The leaders keep the locks of a transaction that has messages. This ends them, once the messages are published. */
+void two_phase_release(struct shard *shard, struct transaction *transaction);
 void two_phase_answered(struct shard *shard, struct transaction *transaction, const struct result *result);
 
 #endif

@@ -57,6 +57,9 @@ static const struct example {
     {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
     {{.kind = OPERATION_SETTLE, .settle = {true}}, {11, 0, 1, 0, 0}},
     {{.kind = OPERATION_REDO, .redo = {true}}, {13, 0, 1, 0, 0}},
+    {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
+    {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
+    {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9}}, {18, 0, 9, 0, 0}},
     {{.kind = OPERATION_FLUSH}, {.kind = 5}},
     {{.kind = OPERATION_KEYSPACES}, {.kind = 6}},
     {{.kind = OPERATION_MEMBERS}, {.kind = 7}},
@@ -70,7 +73,7 @@ static const struct example {
 enum { EXAMPLE_COUNT = sizeof(examples) / sizeof(examples[0]) };
 
 static void write_sent(struct buffer *bytes, const struct sent *sent) {
-    const bool has_target = sent->kind == 4 || sent->kind == 11 || sent->kind == 13;
+    const bool has_target = sent->kind == 4 || sent->kind == 11 || sent->kind == 13 || sent->kind == 17;
     const struct node_id nobody = {0};
     write_u8(bytes, sent->kind);
     write_u8(bytes, (uint8_t)((has_target ? 4 : 0) | (sent->expires_at_ms != 0 ? 8 : 0) | (sent->offset != 0 ? 16 : 0) |
@@ -100,7 +103,7 @@ static void assert_encodes_as(const struct operation *operation, struct view exp
 
 static void each_kind_keeps_its_encoding(void **state) {
     (void)state;
-    bool is_covered[OPERATION_KIND_COUNT] = {[OPERATION_NONE] = true, [OPERATION_UPKEEP] = true};
+    bool is_covered[OPERATION_KIND_COUNT] = {[OPERATION_NONE] = true};
     for (size_t i = 0; i < EXAMPLE_COUNT; i++) {
         const struct operation *operation = &examples[i].operation;
         struct buffer bytes = {0};
@@ -127,7 +130,6 @@ static void flags_that_contradict_each_other_are_refused(void **state) {
         {2, BIT(11) | BIT(17), 0, 0, 0}, /* an increment and a lock */
         {1, BIT(16), 0, 0, 0},           /* a program as a read */
         {2, BIT(18), 0, 0, 0},           /* a transaction without a program */
-        {2, BIT(27), 0, 0, 0},           /* upkeep, which is never sent */
         {4, BIT(21), 0, 4, 0},           /* a question for the clock, which only release 0.2.0 sent */
         {13, 0, 2, 0, 0},                /* a third thing to do with a redo record */
     };
