@@ -72,6 +72,7 @@
 #include "replica/label.h"
 #include "replica/long_tasks.h"
 #include "replica/replica.h"
+#include "replica/sync_answers.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
 #include "shared/cleanup.h"
@@ -204,6 +205,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(eviction);
     ALLOCATE(informed);
     ALLOCATE(trees);
+    ALLOCATE(sync_answers);
     ALLOCATE(hints);
     ALLOCATE(exchange);
     ALLOCATE(flush_sweep);
@@ -319,6 +321,7 @@ static void stored_data_init(struct shard *shard) {
     hint_count_init(shard);
     hints_init(shard);
     trees_init(shard);
+    sync_answers_init(shard);
     horizons_init(shard);
     cache_index_init(shard);
     eviction_init(shard);
@@ -441,6 +444,7 @@ void shard_free(struct shard *shard) {
     node_sweep_release(shard);
     hints_release(shard);
     shipping_release(shard);
+    sync_answers_release(shard);
     exchange_release(shard);
     filling_release(shard);
     listing_release(shard);

@@ -71,7 +71,6 @@ void shipping_release(struct shard *shard) {
     }
     inbox_release(shipping->inbox);
     syncs_release(&shipping->syncs);
-    sync_target_release(&shipping->target);
     compressor_release(&shipping->compressor);
     buffer_release(&shipping->groups);
 }

@@ -1,13 +1,13 @@
 #include "regions/sync.h"
 
 #include "base/mutant.h"
-#include "base/sort.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_record.h"
-#include "replica/replica.h"
-#include "replica/trees.h"
-#include "regions/missed_evictions.h"
 #include "replica/horizons.h"
+#include "replica/missed_evictions.h"
+#include "replica/replica.h"
+#include "replica/sync_walk.h"
+#include "replica/trees.h"
 
 enum {
     SILENCE_MS_MAX = 4000,
@@ -30,13 +30,7 @@ struct sync {
     uint32_t fewest_copies; /* of any object that was shipped */
 
     struct member_index target;
-    struct segment_set differing;
-    struct segment_set occupied; /* where the target has anything */
-    uint64_t place;              /* everything below it has been handled */
-    uint64_t last_place;         /* of the current range */
-    struct blob entries;         /* the target's in that range, sorted */
-    struct blob evictable;       /* the target's in that range (missed_evictions.h) */
-    struct reader next_evictable;
+    struct sync_walk walk;
     /* The entries of the objects that were shipped. A replica that has merged one with a newer write does not list it,
      * so it would cross again for each target. */
     struct buffer shipped;
@@ -81,34 +75,6 @@ void syncs_release(struct syncs *syncs) {
     pool_release(&syncs->pool);
 }
 
-/* ---- lists of entries, which are the 8-byte hashes of objects ---- */
-
-static int compare_entries(const void *left, const void *right) {
-    return memcmp(left, right, sizeof(uint64_t));
-}
-
-static void sort_entries(struct shard *shard, uint8_t *entries, size_t bytes) {
-    if (bytes > 0) {
-        memmove(entries,
-                sort_stable(entries, bytes / sizeof(uint64_t), sizeof(uint64_t), compare_entries, &shard->scratch),
-                bytes);
-    }
-}
-
-static bool has_entry(struct view sorted, uint64_t entry) {
-    const uint64_t wanted = htole64(entry);
-    for (size_t low = 0, high = sorted.size / sizeof(wanted); low < high;) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare_entries(sorted.data + middle * sizeof(wanted), &wanted);
-        if (order == 0) {
-            return true;
-        }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
-    }
-    return false;
-}
-
 /* ---- one sync ---- */
 
 const struct hash_tree *sync_tree(const struct shard *shard, struct partition partition, enum sync_purpose purpose) {
@@ -148,18 +114,12 @@ static bool ask(struct shard *shard, struct sync *sync, enum sync_question quest
         .flags = (uint8_t)((sync->plan.purpose == SYNC_FOR_ROUTINE ? SYNC_IS_ROUTINE : 0) |
                            (sync->plan.insists ? SYNC_INSISTS : 0)),
         .root = tree->sum,
-        .first_place = sync->place,
-        .last_place = sync->last_place,
+        .first_place = sync->walk.place,
+        .last_place = sync->walk.last_place,
         .horizon = horizon_for(shard, sync->plan.purpose),
     };
     message_encode_sync(output, &message);
     return true;
-}
-
-static void forget_listing(struct shard *shard, struct sync *sync) {
-    blob_give(&shard->blobs, &sync->entries);
-    blob_give(&shard->blobs, &sync->evictable);
-    sync->next_evictable = reader_of(VIEW(""));
 }
 
 static void record_outcome(struct shard *shard, struct destination *to, const struct sync_plan *plan, uint32_t copies) {
@@ -190,7 +150,7 @@ static void end(struct shard *shard, struct sync *sync, uint32_t copies) {
     record_outcome(shard, sync->to, &sync->plan, copies);
     map_remove(&syncs->by_id, &sync->by_id);
     list_remove(&sync->node);
-    forget_listing(shard, sync);
+    sync_walk_release(shard, &sync->walk);
     buffer_release(&sync->shipped);
     pool_give(&syncs->pool, sync);
     continue_after(shard, 0);
@@ -258,68 +218,25 @@ static void finish_target_if_shipped(struct shard *shard, struct sync *sync) {
     }
 }
 
-static void await_scan(struct shard *shard, struct sync *sync) {
-    sync->state = AWAITING_SCAN;
-    continue_after(shard, 0);
-}
-
-/* Differing segments that are close together share a range, because each range costs a round trip and two scans. */
-static void begin_range(struct shard *shard, struct sync *sync, bool is_at_end) {
-    uint32_t first = is_at_end ? HASH_TREE_SEGMENTS : hash_tree_segment(sync->place);
-    while (first < HASH_TREE_SEGMENTS && !segment_set_has(&sync->differing, first)) {
-        first++;
-    }
-    forget_listing(shard, sync);
-    if (first == HASH_TREE_SEGMENTS) {
+static void take_step(struct shard *shard, struct sync *sync, enum sync_step step) {
+    if (step == SYNC_STEP_DONE) {
         sync->state = SHIPPING;
         finish_target_if_shipped(shard, sync);
-        return;
-    }
-    uint32_t gap_max = trees_segments_per_scan(shard, sync->plan.partition) + 1;
-    uint32_t last = first;
-    bool needs_list = false;
-    for (uint32_t segment = first; segment < HASH_TREE_SEGMENTS && segment <= last + gap_max; segment++) {
-        if (segment_set_has(&sync->differing, segment)) {
-            last = segment;
-            needs_list = needs_list || segment_set_has(&sync->occupied, segment);
-        }
-    }
-    sync->place = sync->place > hash_tree_first_place(first) ? sync->place : hash_tree_first_place(first);
-    sync->last_place = hash_tree_last_place(last);
-    sync->state = LISTING;
-    if (!needs_list) {
-        await_scan(shard, sync);
-    } else if (!ask(shard, sync, SYNC_LIST)) {
+    } else if (step == SYNC_STEP_SCAN) {
+        sync->state = AWAITING_SCAN;
+        continue_after(shard, 0);
+    } else if (ask(shard, sync, SYNC_LIST)) {
+        sync->state = LISTING;
+    } else {
         fail(shard, sync);
     }
 }
 
 static void take_segments(struct shard *shard, struct sync *sync, struct view hashes) {
-    const struct hash_tree *tree = sync_tree(shard, sync->plan.partition, sync->plan.purpose);
-    struct reader reader = reader_of(hashes);
-    sync->differing = sync->occupied = (struct segment_set){0};
-    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        uint64_t theirs = reader_left(&reader) > 0 ? read_u64(&reader) : 0;
-        uint64_t own = tree->segments[segment].low;
-        bool may_have_news = own != 0 || horizon_for(shard, sync->plan.purpose).value != 0;
-        if (may_have_news && own != theirs && segment_set_has(&sync->plan.wanted, segment)) {
-            segment_set_add(&sync->differing, segment);
-        }
-        if (theirs != 0) {
-            segment_set_add(&sync->occupied, segment);
-        }
-    }
+    const bool has_evicted = horizon_for(shard, sync->plan.purpose).value != 0;
     sync->shipped_sorted_bytes = buffer_size(&sync->shipped);
-    sort_entries(shard, sync->shipped.data, sync->shipped_sorted_bytes);
-    sync->place = 0;
-    begin_range(shard, sync, false);
-}
-
-static void take_entries(struct shard *shard, struct sync *sync, const struct message_sync_answer *answer) {
-    sync->evictable = blob_copy(&shard->blobs, answer->evictable);
-    sync->next_evictable = reader_of(blob_view(&sync->evictable));
-    sync->entries = blob_copy(&shard->blobs, answer->hashes);
-    sort_entries(shard, sync->entries.data, sync->entries.size);
+    sync_entries_sort(shard, sync->shipped.data, sync->shipped_sorted_bytes);
+    take_step(shard, sync, sync_walk_begin(shard, &sync->walk, hashes, &sync->plan.wanted, has_evicted));
 }
 
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body) {
@@ -340,10 +257,8 @@ void syncs_on_answer(struct shard *shard, struct member_index from, struct view 
         sync->state = AWAITING_LEASE; /* two senders that started again could keep meeting at the same target */
     } else if (is_comparing && answer.verdict == SYNC_SEGMENTS) {
         take_segments(shard, sync, answer.hashes);
-    } else if (sync->state == LISTING && answer.verdict == SYNC_ENTRIES && answer.last_place >= sync->place) {
-        sync->last_place = answer.last_place < sync->last_place ? answer.last_place : sync->last_place;
-        take_entries(shard, sync, &answer);
-        await_scan(shard, sync);
+    } else if (sync->state == LISTING && sync_walk_take_list(shard, &sync->walk, &answer)) {
+        take_step(shard, sync, SYNC_STEP_SCAN);
     } else {
         end(shard, sync, 0);
     }
@@ -378,38 +293,32 @@ static void ship_hint(struct shard *shard, struct sync *sync, const struct stora
     }
 }
 
-static void ship_if_missing(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
-    struct view object;
-    if (!segment_set_has(&sync->differing, hash_tree_segment(scanned->hash)) ||
-        !replica_scanned_object(shard, scanned, &object)) {
-        return;
-    }
-    uint64_t entry = trees_entry(shard, scanned->key, object).low;
-    bool is_there = has_entry(blob_view(&sync->entries), entry) ||
-                    has_entry(view_of(sync->shipped.data, sync->shipped_sorted_bytes), entry);
-    if (!is_there && (sync->plan.purpose != SYNC_FOR_ROUTINE || !is_on_its_way(shard, object))) {
-        ship(shard, sync, scanned->key, object);
+static void ship_unlisted(struct shard *shard, void *self, struct view key, struct view object, uint64_t entry) {
+    struct sync *sync = self;
+    if (!sync_entries_have(view_of(sync->shipped.data, sync->shipped_sorted_bytes), entry) &&
+        (sync->plan.purpose != SYNC_FOR_ROUTINE || !is_on_its_way(shard, object))) {
+        ship(shard, sync, key, object);
         if (buffer_size(&sync->shipped) < REMEMBERED_BYTES_MAX) {
             write_u64(&sync->shipped, entry);
         }
     }
 }
 
-/* The scan has reached that record, or with NULL the end of the range. This shard lacks the listed keys before it. */
-static void ship_evictions_before(struct shard *shard, struct sync *sync, const struct storage_scanned *scanned) {
-    struct evictable_key listed;
-    for (struct reader next = sync->next_evictable; evictable_key_next(&next, &listed); sync->next_evictable = next) {
-        uint64_t place = trees_place(shard, listed.key);
-        if (scanned != NULL && place > scanned->hash) {
-            return;
-        }
-        bool is_missing =
-            (scanned == NULL || place < scanned->hash) && segment_set_has(&sync->differing, hash_tree_segment(place));
-        struct view placeholder =
-            is_missing ? missed_evictions_placeholder(shard, sync->plan.partition, &listed) : VIEW("");
-        if (placeholder.size > 0) {
-            ship(shard, sync, listed.key, placeholder);
-        }
+static void ship_eviction(struct shard *shard, void *self, const struct evictable_key *listed) {
+    struct sync *sync = self;
+    struct view placeholder = missed_evictions_placeholder(shard, sync->plan.partition, listed);
+    if (placeholder.size > 0) {
+        ship(shard, sync, listed->key, placeholder);
+    }
+}
+
+static void ship_page(struct shard *shard, struct sync *sync, const struct scan_page *page) {
+    if (sync->plan.family == STORAGE_OBJECTS) {
+        sync_walk_compare(shard, &sync->walk, page, &(struct sync_visitor){sync, ship_unlisted, ship_eviction});
+        return;
+    }
+    for (uint32_t i = 0; i < page->count; i++) {
+        ship_hint(shard, sync, &page->records[i]);
     }
 }
 
@@ -423,26 +332,13 @@ static void on_scanned(struct shard *shard, const struct scan_page *result) {
     if (sync == NULL) {
         return;
     }
-    for (uint32_t i = 0; i < result->count && sync_can_scan(shard, &sync->plan); i++) {
-        ship_evictions_before(shard, sync, &result->records[i]);
-        if (sync->plan.family == STORAGE_HINTS) {
-            ship_hint(shard, sync, &result->records[i]);
-        } else if (result->records[i].status == STORAGE_DAMAGED) {
-            trees_doubt(shard, sync->plan.partition);
-        } else {
-            ship_if_missing(shard, sync, &result->records[i]);
-        }
+    if (sync_can_scan(shard, &sync->plan)) {
+        ship_page(shard, sync, result);
     }
     if (result->status != STORAGE_FOUND || !sync_can_scan(shard, &sync->plan)) {
         fail(shard, sync);
-    } else if (result->is_end) {
-        ship_evictions_before(shard, sync, NULL);
-        bool is_at_end = sync->last_place == UINT64_MAX;
-        sync->place = is_at_end ? UINT64_MAX : sync->last_place + 1;
-        begin_range(shard, sync, is_at_end);
     } else {
-        sync->place = result->next_hash;
-        await_scan(shard, sync);
+        take_step(shard, sync, sync_walk_advance(shard, &sync->walk, result));
     }
 }
 
@@ -463,12 +359,13 @@ void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies) {
 void sync_start(struct shard *shard, struct destination *to, const struct sync_plan *plan) {
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync *sync = pool_take(&syncs->pool);
-    *sync = (struct sync){.to = to, .plan = *plan, .last_place = UINT64_MAX, .fewest_copies = LIMIT_REPLICAS};
+    *sync = (struct sync){.to = to, .plan = *plan, .fewest_copies = LIMIT_REPLICAS};
+    sync_walk_init(&sync->walk, plan->partition);
     map_insert(&syncs->by_id, &sync->by_id, shard->next_request++);
     list_push_back(&syncs->all, &sync->node);
     if (plan->family == STORAGE_HINTS) {
         sync->target = shard->self;
-        await_scan(shard, sync);
+        take_step(shard, sync, SYNC_STEP_SCAN);
     } else {
         visit_next_target(shard, sync);
     }
@@ -483,8 +380,7 @@ void syncs_continue(struct shard *shard) {
     if (sync == NULL) {
         return;
     }
-    const struct scan_range range = {sync->plan.family, sync->plan.partition,        sync->place,
-                                     sync->last_place,  shard->options.scan_records, SYNC_SCAN_BYTES};
+    const struct scan_range range = sync_walk_range(shard, &sync->walk, sync->plan.family);
     if (scan_begin(shard, &range, on_scanned, sync->by_id.hash)) {
         sync->state = SCANNING;
         syncs->scan_began = shard_now(shard);

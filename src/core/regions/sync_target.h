@@ -1,4 +1,4 @@
-/* Answers the syncs of other regions (sync.h). An answer that describes data leaves only when that data is durable.
+/* Answers the syncs of other regions (sync.h, replica/sync_answers.h).
  *
  * Several remote replicas usually have the same backlog. The target leases a partition to one of them at a time, so the
  * others find nothing left to ship. A lease only saves traffic, and nothing is lost if it expires early.
@@ -10,10 +10,7 @@
 
 #include "regions/sync.h"
 
-enum {
-    SYNC_LEASE_MS = 3000,
-    SYNC_SCAN_BYTES = 1024 * 1024,
-};
+enum { SYNC_LEASE_MS = 3000 };
 
 struct sync_lease {
     struct member_index holder;
@@ -24,13 +21,9 @@ struct sync_lease {
 
 struct sync_target {
     struct sync_lease *leases; /* by partition */
-    struct list listings;      /* the first one is being scanned */
-    uint32_t listing_count;
-    struct pool pool;
 };
 
 void sync_target_init(struct shard *shard);
-void sync_target_release(struct sync_target *target);
 void sync_target_receive(struct shard *shard, const struct source *source, struct view body);
 
 #endif

@@ -18,18 +18,6 @@
 
 struct destination;
 
-struct segment_set {
-    uint8_t bits[HASH_TREE_SEGMENTS / 8];
-};
-
-static inline void segment_set_add(struct segment_set *set, uint32_t segment) {
-    set->bits[segment / 8] |= (uint8_t)(1U << segment % 8);
-}
-
-static inline bool segment_set_has(const struct segment_set *set, uint32_t segment) {
-    return (set->bits[segment / 8] >> segment % 8 & 1) != 0;
-}
-
 struct unshipped_mark {
     struct instant since; /* 0: there is no mark */
     struct segment_set segments;

@@ -56,6 +56,18 @@ static inline uint64_t hash_tree_last_place(uint32_t segment) {
     return hash_tree_first_place(segment) | UINT64_MAX >> 8;
 }
 
+struct segment_set {
+    uint8_t bits[HASH_TREE_SEGMENTS / 8];
+};
+
+static inline void segment_set_add(struct segment_set *set, uint32_t segment) {
+    set->bits[segment / 8] |= (uint8_t)(1U << segment % 8);
+}
+
+static inline bool segment_set_has(const struct segment_set *set, uint32_t segment) {
+    return (set->bits[segment / 8] >> segment % 8 & 1) != 0;
+}
+
 void hash_tree_add(struct hash_tree *tree, uint64_t place, struct digest entry);
 void hash_tree_subtract(struct hash_tree *tree, uint64_t place, struct digest entry);
 /* The key was one thing, and is another now. */

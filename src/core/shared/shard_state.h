@@ -182,6 +182,7 @@ struct shard {
     struct eviction *eviction;
     struct informed *informed;
     struct trees *trees;
+    struct sync_answers *sync_answers;
     struct hints *hints;
     struct exchange *exchange;
     struct flush_sweep *flush_sweep;

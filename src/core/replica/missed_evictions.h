@@ -1,10 +1,10 @@
-/* Lets a sync (sync.h) deliver a write that a cache evicted before it was shipped. Such a write leaves nothing to ship,
- * and the other region would keep the value that it replaced.
+/* Lets a sync (sync_walk.h) deliver a write that a cache evicted before it was shipped. Such a write leaves nothing to
+ * ship, and the target would keep the value that it replaced.
  *
  * The target lists its keys that the sender's greatest horizon could cover. For each one that the sender lacks and
  * whose own horizon does cover it, the sender ships a placeholder. Every replica that stores it evicts the key. */
-#ifndef GRAMME_CORE_REGIONS_MISSED_EVICTIONS_H
-#define GRAMME_CORE_REGIONS_MISSED_EVICTIONS_H
+#ifndef GRAMME_CORE_REPLICA_MISSED_EVICTIONS_H
+#define GRAMME_CORE_REPLICA_MISSED_EVICTIONS_H
 
 #include "shared/shard_state.h"
 #include "wire/region_message.h"

@@ -1,4 +1,4 @@
-#include "regions/missed_evictions.h"
+#include "replica/missed_evictions.h"
 
 #include "replica/replica.h"
 #include "version/object_codec.h"
