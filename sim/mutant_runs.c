@@ -237,6 +237,12 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_VOTES_NOT_COPIED] = "tests/scenarios/linearizable/wiped_replica_copies_the_lists.scenario",
     [MUTANT_ROUND_IN_ONE_PLACEMENT] = "tests/scenarios/linearizable/round_during_a_move.scenario",
     [MUTANT_PUBLISH_BEFORE_COMMIT] = "tests/scenarios/linearizable/messages_follow_the_commit.scenario",
+    [MUTANT_SYNC_OUTLIVES_LOSS] = "tests/scenarios/lost_data/sync_began_before_the_loss.scenario",
+    [MUTANT_SYNC_COUNTS_REFUSED] = "tests/scenarios/lost_data/sync_needs_every_object.scenario",
+    [MUTANT_SYNC_SKIPS_ELEMENTS] = "tests/scenarios/lost_data/sync_needs_every_object.scenario",
+    [MUTANT_SYNC_SOURCE_MAY_CHANGE] = "tests/scenarios/lost_data/source_is_refilled_during_a_sync.scenario",
+    [MUTANT_SYNC_SKIPS_EVICTIONS] = "tests/scenarios/eviction/sync_removes_an_evicted_key.scenario",
+    [MUTANT_SYNC_IGNORES_NEW_KEYS] = "tests/scenarios/eviction/evicted_key_arrives_during_a_sync.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 

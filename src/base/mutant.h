@@ -118,6 +118,12 @@
     X(UNINFORMED_ANSWERS, "uninformed-answers", "a wiped replica's absence is believed before it was filled")          \
     X(ROLLED_BACK_SERVES, "rolled-back-serves", "a node whose disk is as it was some time ago is believed")            \
     X(INFORMED_BY_ONE, "informed-by-one", "a wiped replica is believed once it has met one owner, not all")            \
+    X(SYNC_OUTLIVES_LOSS, "sync-outlives-loss", "a sync counts although its target has lost data since it began")      \
+    X(SYNC_COUNTS_REFUSED, "sync-counts-refused", "a replica is in sync although it has refused an object")            \
+    X(SYNC_SKIPS_ELEMENTS, "sync-skips-elements", "a replica is in sync while it still fetches a collection")          \
+    X(SYNC_SOURCE_MAY_CHANGE, "sync-source-may-change", "a sync counts although its source was refilled meanwhile")    \
+    X(SYNC_SKIPS_EVICTIONS, "sync-skips-evictions", "a sync leaves the keys that its source has evicted")              \
+    X(SYNC_IGNORES_NEW_KEYS, "sync-ignores-new-keys", "a sync counts although an evicted key has arrived meanwhile")   \
     X(LOSS_STAYS_INFORMED, "loss-stays-informed", "a replica that lost records goes on as if it had them all")         \
     X(REAP_AT_W, "reap-at-w", "a tombstone is reaped when W owners hold it, not all")                                  \
     X(REAP_CHANGED, "reap-changed", "an owner reaps whatever it holds, not only the proven tombstone")                 \

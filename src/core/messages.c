@@ -30,6 +30,8 @@
 #include "repair/hints.h"
 #include "repair/reaper.h"
 #include "repair/recovery.h"
+#include "repair/sync_requests.h"
+#include "repair/sync_source.h"
 #include "replica/cache_usage.h"
 #include "replica/catch_ups.h"
 #include "replica/replica_answers.h"
@@ -45,7 +47,7 @@
 #include "wire/stage_message.h"
 #include "wire/witness_message.h"
 
-/* The answer belongs to a shipment, to a hint or a former replica's record that was handed off, or to a request. */
+/* The answer belongs to a shipment, a sync, a hint or a former replica's record that was handed off, or a request. */
 static void take_put_answer(struct shard *shard, const struct source *source, struct view body) {
     struct message_put_answer answer;
     if (source->lane == NULL || !message_decode_put_answer(body, &answer)) {
@@ -53,10 +55,23 @@ static void take_put_answer(struct shard *shard, const struct source *source, st
     }
     if ((answer.request & SHIPPING_WIRE_ID_BIT) != 0) {
         shipping_on_put_answer(shard, source->lane->peer->member, answer.request, answer.status);
+    } else if ((answer.request & SYNC_WIRE_ID_BIT) != 0) {
+        sync_sources_on_put_answer(shard, source->lane->peer->member, &answer);
     } else if (wire_id_is_delivery(answer.request)) {
         hints_on_answer(shard, source, &answer);
     } else {
         coordinator_on_put_answer(shard, source, &answer);
+    }
+}
+
+/* Syncs within a region and between regions use the same questions and answers. */
+static void take_sync(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    if (source->lane == NULL || !ring_is_local(shard->ring, source->lane->peer->member)) {
+        shipping_receive(shard, source, kind, body);
+    } else if (kind == MESSAGE_SYNC) {
+        sync_requests_receive(shard, source, kind, body);
+    } else {
+        sync_sources_on_answer(shard, source->lane->peer->member, body);
     }
 }
 
@@ -117,8 +132,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_EVICTED] = {.of_one = eviction_on_notice},
     [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},
     [MESSAGE_RECEIPT] = {.of_several = shipping_receive},
-    [MESSAGE_SYNC] = {.of_several = shipping_receive},
-    [MESSAGE_SYNC_ANSWER] = {.of_several = shipping_receive},
+    [MESSAGE_SYNC] = {.of_several = take_sync},
+    [MESSAGE_SYNC_ANSWER] = {.of_several = take_sync},
     [MESSAGE_UNSHIPPED] = {.of_several = shipping_receive},
     [MESSAGE_REGION_REPORT] = {.of_one = region_reports_receive},
     [MESSAGE_TRACKING] = {.of_one = tracking_receive},
@@ -145,6 +160,9 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_TREE] = {.of_several = exchange_on_message},
     [MESSAGE_KEYS] = {.of_several = exchange_on_message},
     [MESSAGE_WANT] = {.of_several = exchange_on_message},
+    [MESSAGE_SYNC_OFFER] = {.of_several = sync_requests_receive},
+    [MESSAGE_SYNC_REQUEST] = {.of_several = sync_requests_receive},
+    [MESSAGE_SYNC_END] = {.of_several = sync_requests_receive},
     [MESSAGE_PROBE] = {.of_several = detection_receive},
     [MESSAGE_PROBE_ACK] = {.of_several = detection_receive},
     [MESSAGE_PROBE_ASK] = {.of_several = detection_receive},

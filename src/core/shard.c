@@ -128,11 +128,6 @@ static void keyspaces_changed(struct shard *shard) {
     eviction_follow_table(shard);
 }
 
-static void compare_partition(struct shard *shard, struct partition partition) {
-    (void)shard;
-    (void)partition;
-}
-
 /* Requests under way go on by the ring that they began with. */
 static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
@@ -142,6 +137,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     update_leaders(shard);
+    exchange_adopt(shard);
     filling_adopt(shard);
     moves_adopt(shard);
     recovery_adopt(shard, before);
@@ -267,7 +263,7 @@ static struct shard_calls calls_up(void) {
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .serve = shard_dispatch,
-                                .compare_soon = compare_partition,
+                                .compare_soon = exchange_compare_soon,
                                 .route = router_route,
                                 .route_again = router_route_again,
                                 .pass_expiries = participant_pass_expiries,

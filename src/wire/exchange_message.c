@@ -91,7 +91,11 @@ size_t message_begin_same(struct buffer *buffer, uint32_t losses) {
     return begun;
 }
 
-void message_add_same(struct buffer *buffer, struct partition partition) {
+size_t message_begin_sync_offer(struct buffer *buffer) {
+    return frame_begin(buffer, MESSAGE_SYNC_OFFER);
+}
+
+void message_add_partition(struct buffer *buffer, struct partition partition) {
     write_u16(buffer, partition.value);
 }
 
@@ -132,9 +136,9 @@ bool message_decode_same(struct view body, uint32_t *ret_losses, struct reader *
     return !reader.failed;
 }
 
-bool message_next_same(struct reader *same, struct partition *ret_partition) {
-    struct partition partition = {read_u16(same)};
-    if (same->failed) {
+bool message_next_partition(struct reader *list, struct partition *ret_partition) {
+    struct partition partition = {read_u16(list)};
+    if (list->failed) {
         return false;
     }
     *ret_partition = partition;
@@ -199,6 +203,52 @@ bool message_decode_keys(struct view body, struct message_keys *ret_message) {
             return false;
         }
     }
+    *ret_message = message;
+    return true;
+}
+
+void message_encode_sync_request(struct buffer *buffer, const struct message_sync_request *message) {
+    size_t begun = frame_begin(buffer, MESSAGE_SYNC_REQUEST);
+    write_u64(buffer, message->id);
+    write_u16(buffer, message->partition.value);
+    write_digest(buffer, message->ring);
+    write_u8(buffer, message->is_mutual ? 1 : 0);
+    frame_end(buffer, begun);
+}
+
+bool message_decode_sync_request(struct view body, struct message_sync_request *ret_message) {
+    struct reader reader = reader_of(body);
+    struct message_sync_request message = {.id = read_u64(&reader)};
+    message.partition.value = read_u16(&reader);
+    message.ring = read_digest(&reader);
+    const uint8_t is_mutual = read_u8(&reader);
+    message.is_mutual = is_mutual == 1;
+    if (!reader_finished(&reader) || message.id == 0 || is_mutual > 1) {
+        return false;
+    }
+    *ret_message = message;
+    return true;
+}
+
+void message_encode_sync_end(struct buffer *buffer, const struct message_sync_end *message) {
+    size_t begun = frame_begin(buffer, MESSAGE_SYNC_END);
+    write_u64(buffer, message->id);
+    write_u16(buffer, message->partition.value);
+    write_u8(buffer, (uint8_t)message->outcome);
+    write_horizons(buffer, message->horizons);
+    frame_end(buffer, begun);
+}
+
+bool message_decode_sync_end(struct view body, struct message_sync_end *ret_message) {
+    struct reader reader = reader_of(body);
+    struct message_sync_end message = {.id = read_u64(&reader)};
+    message.partition.value = read_u16(&reader);
+    const uint8_t outcome = read_u8(&reader);
+    message.horizons = read_horizons(&reader);
+    if (!reader_finished(&reader) || message.id == 0 || outcome > SYNC_DELIVERED_OTHER_KEYS) {
+        return false;
+    }
+    message.outcome = (enum sync_outcome)outcome;
     *ret_message = message;
     return true;
 }

@@ -17,7 +17,13 @@ enum exchange_message_kind {
     MESSAGE_SUMMARY = 35,        /* all roots of what we both own, as one digest */
     MESSAGE_SUMMARY_ANSWER = 36, /* mine of the same */
     MESSAGE_ALL_SAME = 37,       /* to that: they are equal */
+    /* From PROTOCOL_WITH_SYNCS on, these replace TREE, KEYS and WANT: */
+    MESSAGE_SYNC_OFFER = 150,   /* u16* partitions that differ, and whose roots asked for an answer */
+    MESSAGE_SYNC_REQUEST = 151, /* u64 id, u16 partition, digest of the ring, u8 is mutual */
+    MESSAGE_SYNC_END = 152,     /* u64 id, u16 partition, u8 outcome, horizons as in a summary */
 };
+
+enum { PROTOCOL_WITH_SYNCS = 11 };
 
 enum { EXCHANGE_SEGMENTS = 256 };
 
@@ -67,6 +73,28 @@ struct message_roots {
     struct reader roots;
 };
 
+struct message_sync_request {
+    uint64_t id; /* not 0 */
+    struct partition partition;
+    struct digest ring;
+    bool is_mutual; /* the receiver should request a sync from the sender afterwards */
+};
+
+enum sync_outcome {
+    SYNC_FAILED,
+    SYNC_NEEDS_BOOTSTRAP,      /* the target lacks most of the partition, and nothing was sent */
+    SYNC_FOUND_EQUAL,          /* from here on, the target has all that the source had when the sync began */
+    SYNC_DELIVERED,            /* after the objects that it lacked were sent */
+    SYNC_DELIVERED_OTHER_KEYS, /* it may also have cache keys that the source lacks */
+};
+
+struct message_sync_end {
+    uint64_t id; /* of the request */
+    struct partition partition;
+    enum sync_outcome outcome;
+    struct horizon_report horizons; /* of the source, at the end */
+};
+
 void message_encode_summary(struct buffer *buffer, enum exchange_message_kind kind,
                             const struct message_summary *message);
 bool message_decode_summary(struct view body, struct message_summary *ret_message);
@@ -75,7 +103,9 @@ size_t message_begin_roots(struct buffer *buffer, const struct message_roots *he
 void message_add_root(struct buffer *buffer, const struct exchange_root *root);
 /* `losses`: as the ROOTS said that this answers. */
 size_t message_begin_same(struct buffer *buffer, uint32_t losses);
-void message_add_same(struct buffer *buffer, struct partition partition);
+size_t message_begin_sync_offer(struct buffer *buffer);
+/* To SAME or SYNC_OFFER. */
+void message_add_partition(struct buffer *buffer, struct partition partition);
 void message_encode_tree(struct buffer *buffer, const struct message_tree *message);
 size_t message_begin_keys(struct buffer *buffer, enum exchange_message_kind kind, struct partition partition,
                           uint64_t place_from, uint64_t place_last);
@@ -87,10 +117,15 @@ bool message_decode_roots(struct view body, struct message_roots *ret_message);
 bool message_decode_same(struct view body, uint32_t *ret_losses, struct reader *ret_same);
 /* False at the end; then reader_finished() tells whether it was one. */
 bool message_next_root(struct reader *roots, struct exchange_root *ret_root);
-bool message_next_same(struct reader *same, struct partition *ret_partition);
+bool message_next_partition(struct reader *list, struct partition *ret_partition);
 bool message_decode_tree(struct view body, struct message_tree *ret_message);
 /* False on anything malformed, the list included. */
 bool message_decode_keys(struct view body, struct message_keys *ret_message);
 bool exchange_next_key(struct reader *list, struct exchange_key *ret_key);
+
+void message_encode_sync_request(struct buffer *buffer, const struct message_sync_request *message);
+bool message_decode_sync_request(struct view body, struct message_sync_request *ret_message);
+void message_encode_sync_end(struct buffer *buffer, const struct message_sync_end *message);
+bool message_decode_sync_end(struct view body, struct message_sync_end *ret_message);
 
 #endif

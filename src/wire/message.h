@@ -102,7 +102,7 @@ struct message_ping {
 
 enum put_flag {
     PUT_NAME_KEPT = 1 << 0, /* answer with what you keep beside this */
-    PUT_REPAIR = 1 << 1,    /* no answer wanted; its request id is 0 */
+    PUT_REPAIR = 1 << 1,    /* background repair. Its request id is 0, unless a sync waits for the answer */
     PUT_HINT = 1 << 2,      /* to a fallback: keep it for the owner `hint_for`, who is out of reach */
     PUT_HANDOFF = 1 << 3,   /* a hint on its way home: the answer lets a copy be deleted, so it means fsynced */
     PUT_CHANGE = 1 << 4,    /* what a command changed of a collection: only for who holds what it was, `before` */

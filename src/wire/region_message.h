@@ -59,8 +59,9 @@ bool message_decode_receipt(struct view body, struct message_receipt *ret_messag
 enum sync_question { SYNC_COMPARE, SYNC_LIST, SYNC_KEEP_LEASE, SYNC_END_LEASE };
 
 enum sync_flag {
-    SYNC_IS_ROUTINE = 1, /* the sender knows of no unshipped write */
-    SYNC_INSISTS = 2,    /* every replica has declined before */
+    SYNC_IS_ROUTINE = 1,       /* the sender knows of no unshipped write */
+    SYNC_INSISTS = 2,          /* every replica has declined before */
+    SYNC_LISTS_CACHE_KEYS = 4, /* all keys of caches count as evictable; only within a region */
 };
 
 struct message_sync {

@@ -50,6 +50,24 @@ static void check_tracking(struct view body) {
     }
 }
 
+static void check_sync(uint8_t kind, struct view body) {
+    struct message_sync_request request;
+    struct message_sync_end end;
+    struct buffer encoded = {0};
+    if (kind == MESSAGE_SYNC_OFFER) {
+        struct partition partition;
+        for (struct reader list = reader_of(body); message_next_partition(&list, &partition);) {
+        }
+    } else if (kind == MESSAGE_SYNC_REQUEST && message_decode_sync_request(body, &request)) {
+        ENSURE(request.id != 0);
+        message_encode_sync_request(&encoded, &request);
+        ENSURE(view_equal(view_slice(buffer_view(&encoded), buffer_size(&encoded) - body.size, body.size), body));
+    } else if (kind == MESSAGE_SYNC_END && message_decode_sync_end(body, &end)) {
+        ENSURE(end.id != 0 && end.outcome <= SYNC_DELIVERED_OTHER_KEYS && end.horizons.list.size < body.size);
+    }
+    buffer_release(&encoded);
+}
+
 static void check_exchange(uint8_t kind, struct view body) {
     struct message_summary summary;
     struct message_roots roots;
@@ -70,7 +88,7 @@ static void check_exchange(uint8_t kind, struct view body) {
         horizon_report_apply((struct horizon_report){.list = body}, &table, times);
         (void)message_decode_summary(body, &summary);
     } else if (kind == MESSAGE_SAME && message_decode_same(body, &losses, &list)) {
-        while (reader_left(&list) > 0 && message_next_same(&list, &partition)) {
+        while (reader_left(&list) > 0 && message_next_partition(&list, &partition)) {
         }
     } else if (kind == MESSAGE_TREE) {
         (void)message_decode_tree(body, &tree);
@@ -581,6 +599,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_farewell(kind, body);
     } else if (kind >= MESSAGE_ROOTS && kind <= MESSAGE_ALL_SAME) {
         check_exchange(kind, body);
+    } else if (kind >= MESSAGE_SYNC_OFFER && kind <= MESSAGE_SYNC_END) {
+        check_sync(kind, body);
     } else {
         check_request(kind, body);
     }

@@ -175,6 +175,9 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_RECEIPT:
     case MESSAGE_SYNC:
     case MESSAGE_SYNC_ANSWER:
+    case MESSAGE_SYNC_OFFER:
+    case MESSAGE_SYNC_REQUEST:
+    case MESSAGE_SYNC_END:
     case MESSAGE_UNSHIPPED:
         keep_message(rig, fake, frame);
         break;

@@ -2,6 +2,8 @@
 
 #include "base/mutant.h"
 #include "repair/filling.h"
+#include "repair/sync_requests.h"
+#include "repair/sync_source.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/unsynced_batches.h"
@@ -25,11 +27,21 @@ struct exchange_job {
 
 static scan_handler on_scanned;
 
+void exchange_forget_comparisons(struct shard *shard) {
+    struct exchange *exchange = shard->exchange;
+    memset(exchange->compared, 0, sizeof(*exchange->compared) * ring_partition_count(shard->ring));
+    exchange->compared_until = instant_after_ms(shard_now(shard), EXCHANGE_BUSY_MS);
+}
+
 void exchange_init(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     list_init(&exchange->jobs);
     buffer_init(&exchange->wants);
     pool_init(&exchange->job_pool, sizeof(struct exchange_job), 64);
+    exchange->compared = ARENA_ARRAY(&shard->permanent, uint16_t, ring_partition_count(shard->ring));
+    exchange_forget_comparisons(shard);
+    sync_sources_init(shard);
+    sync_requests_init(shard);
     /* Soon, but not all nodes at once: a new or wiped node is believed only when it has met the others. */
     exchange->young_until = EXCHANGE_FIRST_ROUNDS;
     uint64_t soonest = shard->options.exchange_period_ms / EXCHANGE_FIRST_DIVISOR;
@@ -40,6 +52,14 @@ void exchange_init(struct shard *shard) {
 void exchange_release(struct shard *shard) {
     buffer_release(&shard->exchange->wants);
     pool_release(&shard->exchange->job_pool);
+    sync_sources_release(shard);
+    sync_requests_release(shard);
+}
+
+void exchange_adopt(struct shard *shard) {
+    sync_sources_clear(shard);
+    sync_requests_clear(shard);
+    exchange_forget_comparisons(shard);
 }
 
 /* ---- jobs ---- */
@@ -111,6 +131,11 @@ void exchange_beat(struct shard *shard) {
         informed_meet_nobody(shard);
     }
     exchange->bytes_left = load_share(shard, EXCHANGE_BYTES_A_BEAT);
+    sync_sources_tick(shard, exchange->bytes_left);
+    sync_requests_tick(shard);
+    if (shard_now(shard).ns >= exchange->compared_until.ns) {
+        exchange_forget_comparisons(shard);
+    }
     notice_news(shard);
     bool is_due = shard_now(shard).ns >= exchange->next_round.ns;
     if (is_due && shard->informed->rounds > 0 && lanes_reach_all(shard)) {
@@ -294,7 +319,7 @@ static bool lacks_much(const struct hash_tree *tree, const struct message_tree *
         had += (is_ours ? is_there : is_here) ? 1 : 0;
         lacking += is_here != is_there && is_there == is_ours ? 1 : 0;
     }
-    return lacking > EXCHANGE_SEGMENTS_APART && lacking * 2 >= had;
+    return filling_is_worthwhile(lacking, had);
 }
 
 /* Few differences are told apart, so that one key among a million costs a segment; whoever lacks much is filled. */
@@ -330,21 +355,13 @@ static void add_differences(struct shard *shard, struct member_index peer, const
     }
 }
 
-static void note_difference(struct exchange *exchange, struct instant now) {
-    exchange->trees_differing++;
-    if (exchange->trees_differing == 1 && exchange->stalled_rounds < EXCHANGE_STALLED_MOST) {
-        exchange->next_round = instant_after_ms(now, EXCHANGE_HURRY_MS);
-    }
-}
-
 static void on_tree(struct shard *shard, struct member_index peer, struct view body) {
     struct message_tree message;
-    struct exchange *exchange = shard->exchange;
     if (!message_decode_tree(body, &message) || !exchange_is_comparable(shard, peer, message.partition)) {
         return;
     }
     add_differences(shard, peer, &message);
-    note_difference(exchange, shard_now(shard));
+    exchange_note_difference(shard);
 }
 
 static void on_keys(struct shard *shard, struct member_index peer, enum job_kind kind, struct view body) {
@@ -388,8 +405,9 @@ void exchange_on_message(struct shard *shard, const struct source *source, uint8
 
 void exchange_figures(const struct shard *shard, const struct figure_list *list) {
     const struct exchange *exchange = shard->exchange;
+    const struct sync_sources *syncs = shard->sync_sources;
     figure_count(list, VIEW("gramme_exchange_trees_sent"), exchange->trees_sent);
-    figure_count(list, VIEW("gramme_exchange_keys_compared"), exchange->keys_compared);
-    figure_count(list, VIEW("gramme_exchange_repairs"), exchange->repairs_sent);
-    figure_count(list, VIEW("gramme_exchange_bytes"), exchange->bytes_sent);
+    figure_count(list, VIEW("gramme_exchange_keys_compared"), exchange->keys_compared + syncs->keys_compared);
+    figure_count(list, VIEW("gramme_exchange_repairs"), exchange->repairs_sent + syncs->objects_sent);
+    figure_count(list, VIEW("gramme_exchange_bytes"), exchange->bytes_sent + syncs->bytes);
 }

@@ -1,29 +1,28 @@
-/* Exchange: anti-entropy between the owners of a partition (Dynamo, section 4.7), so that replicas become equal without
- * anybody reading. Of each pair of nodes one begins, every exchange_period_ms, and soon again while it finds
- * differences. Whom a partition was found equal with is kept in replica/informed.h:
+/* Anti-entropy between the replicas of a partition (Dynamo, section 4.7). One node of each pair begins a round every
+ * exchange_period_ms, and soon again while it finds differences:
  *
- *      beginner                                     other
+ *      initiator                                    peer
  *      SUMMARY: all roots, as one digest      --->
- *      the same? ALL SAME, and done           <---  SUMMARY ANSWER: its own
- *      ROOTS of all partitions that both own  --->  the same? then done (and SAME, to one that asked)
- *                                             <---  TREE of some that are not
- *      the segments that differ: scanned
- *      KEYS with a hash of each object        --->  the same range scanned, compared
- *      merged                                 <---  repairs: its objects that the beginner lacks, or has others of
- *                                             <---  WANT: keys the other way round
- *      scanned again: repairs                 --->  merged
+ *      the same? ALL_SAME, and done           <---  SUMMARY_ANSWER: its own
+ *      ROOTS of all partitions that both own  --->  equal roots: SAME, for those that asked
+ *                                                   others: a sync in each direction (sync_requests.h)
  *
- * Where one end lacks much of a partition there is nothing to compare: it fills itself (repair/filling.h). If it is the
- * other that does, it gets the tree to see it.
+ * Equal roots and a completed sync prove the same thing: this replica has all that the peer had. Both lead to
+ * exchange_met(). A replica that lacks most of a partition bootstraps it first (filling.h).
  *
- * Who has not met another owner since its process began does not wait for that one to begin, nor for a period to end:
- * it begins with all that it has to meet, at the latest when the last of its trees is known, and when a peer comes into
- * reach after that. So a node that starts is well as soon as its data is read and compared.
+ * A replica that has not got a peer's data since its process began waits neither for that peer nor for the period. It
+ * begins a round when the last of its trees is known, and whenever a peer becomes reachable after that.
  *
- * Each message stands alone, so nothing has to be undone when one is lost: what still differs is found in the next
- * round. Scans wait in a bounded queue, one at a time, and stop for the rest of a heartbeat once its bytes are used up;
- * trees in doubt take no part. What holds: a repair is merged, never written over, and goes from one replica to another
- * of the same partition. */
+ * Release 0.3.0 has no syncs within a region. With such a peer, the jobs of exchange.c repair differences in both
+ * directions, and only equal roots prove anything:
+ *
+ *                                             <---  TREE of some partitions that differ
+ *      KEYS: entries of differing segments    --->
+ *                                             <---  objects that the initiator lacks; WANT for the others
+ *      the wanted objects                     --->
+ *
+ * Nothing has to be undone when a message is lost, because the next round finds the same difference. Trees in doubt
+ * take no part. Invariant: a repair is merged like any other write, and never overwrites. */
 #ifndef GRAMME_CORE_REPAIR_EXCHANGE_H
 #define GRAMME_CORE_REPAIR_EXCHANGE_H
 
@@ -38,7 +37,7 @@ enum {
     EXCHANGE_FIRST_ROUNDS = 40,  /* after a start come sooner, while this node has not met all owners ... */
     EXCHANGE_FIRST_DIVISOR = 8,  /* ... by so much */
     EXCHANGE_QUIET_MS = 500,     /* not written for so long: what differs is not just under way ... */
-    EXCHANGE_BUSY_MS = 60000,    /* ... or it was not found equal for so long */
+    EXCHANGE_BUSY_MS = 60000,    /* ... or it was not compared in this period */
     EXCHANGE_STALLED_MOST = 4,   /* stalled rounds in a row; after them one waits out its period */
     EXCHANGE_HURRY_MS = 150,     /* until the next round, while differences are found */
     EXCHANGE_TREES_A_ROUND = 32, /* that are sent for one ROOTS */
@@ -53,6 +52,8 @@ struct exchange {
     uint32_t trees_differing; /* in this round */
     uint32_t trees_before;    /* in the one before */
     uint32_t stalled_rounds;  /* in a row that found no fewer: what no repair can mend, or busy keys */
+    uint16_t *compared; /* by partition, a bit for each replica: its data was found here in this EXCHANGE_BUSY_MS */
+    struct instant compared_until;
     struct list jobs;
     uint32_t job_count;
     struct pool job_pool;
@@ -69,12 +70,17 @@ struct exchange {
 void exchange_init(struct shard *shard);
 void exchange_release(struct shard *shard);
 
-/* What others said of their data until now does not count. */
+/* The ring has changed. */
+void exchange_adopt(struct shard *shard);
+
+/* Only comparisons and syncs that begin from now on count. The next rounds compare every partition, busy or not. */
 void exchange_ask_anew(struct shard *shard);
-/* This replica lost some of what it had: nothing that was found equal before counts. */
+/* This replica lost some of what it had: no earlier comparison or sync counts. */
 void exchange_on_lost(struct shard *shard);
 /* There is something to meet about: rounds follow each other soon for a while. */
 void exchange_hurry(struct shard *shard);
+/* Syncs the partition from each other replica and back, even while it is busy. */
+void exchange_compare_soon(struct shard *shard, struct partition partition);
 void exchange_beat(struct shard *shard);
 /* All of wire/exchange_message.h. */
 void exchange_on_message(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
@@ -87,6 +93,18 @@ void exchange_figures(const struct shard *shard, const struct figure_list *list)
 /* A message took so much of the heartbeat's budget. */
 void exchange_spend(struct shard *shard, uint64_t bytes);
 void exchange_begin_round(struct shard *shard);
+/* Every partition needs a comparison with every other replica. */
+void exchange_forget_comparisons(struct shard *shard);
+/* The next round comes soon, unless the last ones have made no progress. */
+void exchange_note_difference(struct shard *shard);
+/* Every conclusion that this replica has all that the peer had passes through here. The horizons are the peer's, and
+ * must be empty unless this replica has no cache key that the peer lacked. */
+void exchange_met(struct shard *shard, struct partition partition, struct member_index peer,
+                  struct horizon_report horizons);
+/* Whether this replica is catching up or joining, and has not got the peer's data and horizons yet. */
+bool exchange_needs_horizons(const struct shard *shard, struct partition partition, struct member_index peer);
+/* Whether this replica must get the peer's data even if the partition is never quiet. */
+bool exchange_needs_comparison(const struct shard *shard, struct partition partition, struct member_index peer);
 void exchange_send_tree(struct shard *shard, struct member_index peer, struct partition partition);
 /* Both own it, and its tree is known here. */
 bool exchange_is_comparable(const struct shard *shard, struct member_index peer, struct partition partition);

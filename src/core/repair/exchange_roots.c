@@ -1,4 +1,4 @@
-/* Which partitions two owners hold the same of: a round, from summaries to trees (repair/exchange.h). */
+/* Which partitions two owners hold the same of: a round, from summaries to syncs (repair/exchange.h). */
 #include "links/lane.h"
 #include "consensus/vote_copies.h"
 #include "repair/equalizing.h"
@@ -6,6 +6,7 @@
 #include "repair/filling.h"
 #include "repair/moves.h"
 #include "repair/recovery.h"
+#include "repair/sync_requests.h"
 #include "replica/horizons.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
@@ -21,14 +22,34 @@ void exchange_spend(struct shard *shard, uint64_t bytes) {
 
 /* ---- meetings ---- */
 
-/* A replica that is being filled takes over the peer's eviction horizon, as it has taken over its tombstones. The two
- * must be equal at that moment, or the replica may have accepted an evicted key in between. */
-static void met(struct shard *shard, struct partition partition, struct member_index peer,
-                struct horizon_report horizons) {
+/* The peer's bit in `compared`, or 0 if it is no replica. */
+static uint16_t bit_of(const struct shard *shard, struct partition partition, struct member_index peer) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
+    for (uint32_t place = 0; place < replicas.count; place++) {
+        if (member_index_equal(replicas.members[place], peer)) {
+            return (uint16_t)(1U << place);
+        }
+    }
+    return 0;
+}
+
+bool exchange_needs_horizons(const struct shard *shard, struct partition partition, struct member_index peer) {
+    return informed_lacks(shard, partition, peer) || moves_lacks(shard, partition, peer);
+}
+
+bool exchange_needs_comparison(const struct shard *shard, struct partition partition, struct member_index peer) {
+    return (shard->exchange->compared[partition.value] & bit_of(shard, partition, peer)) == 0 ||
+           exchange_needs_horizons(shard, partition, peer) || recovery_lacks(shard, partition, peer) || equalizing_lacks(shard, partition, peer);
+}
+
+/* A replica that is being filled takes over the peer's eviction horizon, as it has taken over its tombstones. */
+void exchange_met(struct shard *shard, struct partition partition, struct member_index peer,
+                  struct horizon_report horizons) {
     if (informed_lacks(shard, partition, peer) || moves_must_meet(shard, partition)) {
         horizons_adopt(shard, partition, horizons);
     }
-    recovery_found_equal(shard, partition, peer);
+    shard->exchange->compared[partition.value] |= bit_of(shard, partition, peer);
+    recovery_met(shard, partition, peer);
     equalizing_met(shard, partition, peer);
     if (!vote_copies_have(shard, partition, peer)) {
         return;
@@ -42,15 +63,45 @@ static void met(struct shard *shard, struct partition partition, struct member_i
 void exchange_ask_anew(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     exchange->losses++;
+    exchange_forget_comparisons(shard);
     exchange_hurry(shard);
+}
+
+static void begin_round_soon(struct shard *shard) {
+    struct exchange *exchange = shard->exchange;
+    struct instant soon = instant_after_ms(shard_now(shard), EXCHANGE_HURRY_MS);
+    exchange->next_round = soon.ns < exchange->next_round.ns ? soon : exchange->next_round;
 }
 
 void exchange_on_lost(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     exchange->losses++;
     exchange->young_until = shard->informed->rounds + EXCHANGE_FIRST_ROUNDS;
-    struct instant soon = instant_after_ms(shard_now(shard), EXCHANGE_HURRY_MS);
-    exchange->next_round = soon.ns < exchange->next_round.ns ? soon : exchange->next_round;
+    begin_round_soon(shard);
+}
+
+void exchange_note_difference(struct shard *shard) {
+    struct exchange *exchange = shard->exchange;
+    exchange->trees_differing++;
+    if (exchange->trees_differing == 1 && exchange->stalled_rounds < EXCHANGE_STALLED_MOST) {
+        exchange->next_round = instant_after_ms(shard_now(shard), EXCHANGE_HURRY_MS);
+    }
+}
+
+static bool supports_syncs(struct shard *shard, struct member_index peer) {
+    return peer_of(shard, peer)->version >= PROTOCOL_WITH_SYNCS;
+}
+
+/* If a sync fails, the cleared bits make the next rounds try again. */
+void exchange_compare_soon(struct shard *shard, struct partition partition) {
+    const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
+    shard->exchange->compared[partition.value] = 0;
+    for (uint32_t place = 0; place < replicas.count; place++) {
+        const struct member_index peer = replicas.members[place];
+        if (!member_index_equal(peer, shard->self) && supports_syncs(shard, peer)) {
+            sync_requests_add(shard, partition, peer, REQUEST_MUTUAL | REQUEST_FRESH);
+        }
+    }
 }
 
 void exchange_hurry(struct shard *shard) {
@@ -106,7 +157,7 @@ static void met_shared(struct shard *shard, struct member_index peer, uint32_t p
                        struct horizon_report horizons) {
     struct partition partition;
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
-        met(shard, partition, peer, horizons);
+        exchange_met(shard, partition, peer, horizons);
     }
 }
 
@@ -201,17 +252,10 @@ static size_t begin_roots(struct shard *shard, struct member_index peer, struct 
                                                                .your_losses = their_losses});
 }
 
-/* Whether this replica must be found equal to the others even if the partition is never quiet. */
-static bool needs_comparison(const struct shard *shard, struct partition partition) {
-    const struct instant last_equal = shard->informed->met[partition.value];
-    return last_equal.ns == 0 || moves_must_meet(shard, partition) ||
-           shard_now(shard).ns >= instant_after_ms(last_equal, EXCHANGE_BUSY_MS).ns;
-}
-
-static void add_root(struct shard *shard, struct buffer *output, struct partition partition) {
+static void add_root(struct shard *shard, struct member_index peer, struct buffer *output, struct partition partition) {
     struct exchange_root root = {
         .partition = partition,
-        .wants_answer = needs_comparison(shard, partition),
+        .wants_answer = exchange_needs_comparison(shard, partition, peer),
         .root = root_of(shard, partition),
     };
     message_add_root(output, &root);
@@ -230,7 +274,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
     for (uint32_t from = 0; next_shared(shard, peer, source->lane->peer_shard, from, &partition);
          from = partition.value + 1u) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            add_root(shard, output, partition);
+            add_root(shard, peer, output, partition);
         }
     }
     message_end(output, begun);
@@ -315,7 +359,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
             }
             begun = begin_roots(shard, peer, output, their_losses);
         }
-        add_root(shard, output, partition);
+        add_root(shard, peer, output, partition);
     }
     if (output != NULL) {
         message_end(output, begun);
@@ -325,14 +369,46 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
 
 /* The replicas of a busy partition differ by the writes in flight, so a search would cost more than it finds. It runs
  * anyway if either replica needs it, because that replica may be the one that begins every round. */
-static bool is_worth_comparing(const struct shard *shard, const struct exchange_root *root) {
+static bool is_worth_comparing(const struct shard *shard, struct member_index peer, const struct exchange_root *root) {
     struct partition partition = root->partition;
     uint64_t now = shard_now(shard).ns;
     bool is_quiet = now >= shard->trees->changed[partition.value].ns + EXCHANGE_QUIET_MS * NS_PER_MS;
-    return is_quiet || root->wants_answer || needs_comparison(shard, partition) || digest_equal(root->root, empty_root);
+    return is_quiet || root->wants_answer || exchange_needs_comparison(shard, partition, peer) ||
+           digest_equal(root->root, empty_root);
+}
+
+/* The replica that needs the comparison is the first target, because its own objects are more often the older ones. */
+static void begin_syncs(struct shard *shard, struct member_index peer, const struct exchange_root *differing,
+                        uint32_t count) {
+    struct buffer offer = {0};
+    struct buffer *output = NULL;
+    const size_t begun = message_begin_sync_offer(&offer);
+    for (uint32_t index = 0; index < count; index++) {
+        const struct partition partition = differing[index].partition;
+        if (differing[index].wants_answer && !exchange_needs_horizons(shard, partition, peer)) {
+            message_add_partition(&offer, partition);
+            output = lane_output(shard, peer, partition, 0);
+        } else {
+            sync_requests_add(shard, partition, peer, REQUEST_MUTUAL);
+        }
+    }
+    if (output != NULL) {
+        message_end(&offer, begun);
+        buffer_append_view(output, buffer_view(&offer));
+        exchange_spend(shard, buffer_size(&offer));
+    }
+    buffer_release(&offer);
 }
 
 /* Of more differences than are taken up at once, others each time: those that come first must not starve the rest. */
+static void send_trees(struct shard *shard, struct member_index peer, const struct exchange_root *differing,
+                       uint32_t count) {
+    uint32_t first = count > EXCHANGE_TREES_A_ROUND ? (uint32_t)rng_below(&shard->rng, count) : 0;
+    for (uint32_t index = 0; index < count && index < EXCHANGE_TREES_A_ROUND; index++) {
+        exchange_send_tree(shard, peer, differing[(first + index) % count].partition);
+    }
+}
+
 void exchange_on_roots(struct shard *shard, struct member_index peer, struct view body) {
     struct message_roots message;
     struct exchange_root root;
@@ -355,19 +431,19 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
             continue;
         }
         if (!digest_equal(root.root, root_of(shard, root.partition))) {
-            if (is_worth_comparing(shard, &root)) {
+            if (is_worth_comparing(shard, peer, &root)) {
                 differing[count++] = root;
             }
             continue;
         }
         if (message.your_losses == shard->exchange->losses) {
-            met(shard, root.partition, peer, message.horizons);
+            exchange_met(shard, root.partition, peer, message.horizons);
         }
         if (root.wants_answer) {
             if (has_horizon) {
                 message_add_root(&shard->encoded, &(struct exchange_root){root.partition, false, root.root});
             } else {
-                message_add_same(&shard->encoded, root.partition);
+                message_add_partition(&shard->encoded, root.partition);
             }
             is_same_to_tell = true;
             last = root.partition;
@@ -379,10 +455,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         buffer_append_view(output, buffer_view(&shard->encoded));
     }
     count = leave_empty(shard, peer, message.losses, differing, count);
-    uint32_t first = count > EXCHANGE_TREES_A_ROUND ? (uint32_t)rng_below(&shard->rng, count) : 0;
-    for (uint32_t index = 0; index < count && index < EXCHANGE_TREES_A_ROUND; index++) {
-        exchange_send_tree(shard, peer, differing[(first + index) % count].partition);
-    }
+    (supports_syncs(shard, peer) ? begin_syncs : send_trees)(shard, peer, differing, count);
 }
 
 void exchange_on_same(struct shard *shard, struct member_index peer, struct view body) {
@@ -392,9 +465,9 @@ void exchange_on_same(struct shard *shard, struct member_index peer, struct view
     if (!message_decode_same(body, &losses, &same) || losses != shard->exchange->losses) {
         return;
     }
-    while (reader_left(&same) > 0 && message_next_same(&same, &partition)) {
+    while (reader_left(&same) > 0 && message_next_partition(&same, &partition)) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            met(shard, partition, peer, (struct horizon_report){0});
+            exchange_met(shard, partition, peer, (struct horizon_report){0});
         }
     }
 }

@@ -91,6 +91,11 @@ void filling_beat(struct shard *shard);
 void filling_begin(struct shard *shard, struct partition partition);
 /* That peer has much that is not here. False: nothing is lacking as a whole; the two are to compare keys. */
 bool filling_begin_from(struct shard *shard, struct partition partition, struct member_index peer);
+/* Whether a replica should bootstrap if it has nothing in `lacking` of the `occupied` segments of a peer's tree. */
+static inline bool filling_is_worthwhile(uint32_t lacking, uint32_t occupied) {
+    enum { FEW_SEGMENTS = 8 };
+    return lacking > FEW_SEGMENTS && lacking * 2 >= occupied;
+}
 /* It is not to be compared now. */
 bool filling_is_wanted(const struct shard *shard, struct partition partition);
 /* Nothing is being filled. */

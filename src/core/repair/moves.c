@@ -78,6 +78,16 @@ bool moves_must_meet(const struct shard *shard, struct partition partition) {
     return shard->moves->is_filling && !shard->moves->is_filled[partition.value] && is_to_fill(shard, partition);
 }
 
+bool moves_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
+    const struct member_index *list = ring_preference(shard->ring, partition);
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        if (member_index_equal(list[place], peer)) {
+            return (shard->moves->met_with[partition.value] >> place & 1) == 0 && moves_must_meet(shard, partition);
+        }
+    }
+    return false;
+}
+
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     if (!shard->moves->is_filling || !is_to_fill(shard, partition)) {

@@ -50,10 +50,12 @@ void moves_adopt(struct shard *shard);
 /* `oldest`: no request under way goes by an earlier version. */
 void moves_beat(struct shard *shard, uint64_t oldest);
 
-/* Exchange found the partition equal to that peer's. */
+/* This replica has all that the peer had of the partition. */
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer);
-/* Whether the move still waits for this shard to equal the partition's old replicas. */
+/* Whether the move still waits for this shard to get the data of the partition's old replicas. */
 bool moves_must_meet(const struct shard *shard, struct partition partition);
+/* Whether it still waits for the data of that one. */
+bool moves_lacks(const struct shard *shard, struct partition partition, struct member_index peer);
 /* This replica lost some of it: it is to be filled anew. */
 void moves_lost(struct shard *shard, struct partition partition);
 /* A new owner compares itself with the owners of the old placement alone. */

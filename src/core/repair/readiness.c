@@ -33,7 +33,7 @@ static bool is_joining(const struct shard *shard) {
            ring_replica_owned_count(shard->ring, shard->self) == 0;
 }
 
-/* Counts the pairs of an owned partition and another owner that anti-entropy has not found equal yet. */
+/* Counts the pairs of an owned partition and another owner whose data this replica has yet to get. */
 static uint64_t pending_comparisons(const struct shard *shard, bool counts_unreachable) {
     uint64_t pending = 0;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {

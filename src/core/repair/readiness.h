@@ -2,8 +2,8 @@
  * "the next node may be replaced", and load balancers take it to mean "send clients here".
  *
  *      JOINING --the ring makes the node an owner--+
- *      COMPARING --equal to every reachable owner--+--> READY
- *      REFILLING --equal to every other owner--> AWAITING_HINTS --no member holds hints--> READY
+ *      COMPARING --has met each reachable owner----+--> READY
+ *      REFILLING --has met every other owner--> AWAITING_HINTS --no member holds hints--> READY
  *      AWAITING_REGIONS --none of its incomplete replicas is withheld (region_recovery.h)--> one of the above
  *
  * A shard whose data is intact starts as READY, and so does a new store once it is known to be the node's first one

@@ -261,14 +261,23 @@ void recovery_link_up(struct shard *shard, struct link *link) {
     }
 }
 
-void recovery_found_equal(struct shard *shard, struct partition partition, struct member_index peer) {
-    if (shard->recovery->states[partition.value] != REPLICA_COMPLETE && ring_is_owner(shard->ring, partition, peer) &&
-        recovery_state_of(shard, partition, peer) == REPLICA_COMPLETE) {
-        if (recovery_has_regions(shard) && shard->recovery->states[partition.value] == REPLICA_LOST) {
-            shard->recovery->has_survived[partition.value] = true;
-        } else {
-            recovery_set_state(shard, partition, REPLICA_COMPLETE);
-        }
+bool recovery_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
+    const struct recovery *recovery = shard->recovery;
+    const uint8_t state = recovery->states[partition.value];
+    const bool awaits_regions =
+        recovery_has_regions(shard) && state == REPLICA_LOST && recovery->has_survived[partition.value];
+    return state != REPLICA_COMPLETE && !awaits_regions && ring_is_owner(shard->ring, partition, peer) &&
+           recovery_state_of(shard, partition, peer) == REPLICA_COMPLETE;
+}
+
+void recovery_met(struct shard *shard, struct partition partition, struct member_index peer) {
+    if (!recovery_lacks(shard, partition, peer)) {
+        return;
+    }
+    if (recovery_has_regions(shard) && shard->recovery->states[partition.value] == REPLICA_LOST) {
+        shard->recovery->has_survived[partition.value] = true;
+    } else {
+        recovery_set_state(shard, partition, REPLICA_COMPLETE);
     }
 }
 

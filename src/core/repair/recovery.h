@@ -12,10 +12,10 @@
  *
  * Each replica that the shard owns has a state (wire/recovery_message.h):
  *
- *      UNVERIFIED --the store is the FIRST, or the replica equals a COMPLETE one--> COMPLETE
+ *      UNVERIFIED --the store is the FIRST, or it has synced from a COMPLETE one--> COMPLETE
  *          |                                                                         |    ^
  *          +--the store is a REPLACEMENT--> LOST <--records are damaged--------------+    |
- *                                            +--it equals a COMPLETE replica, or the loss is reported--+
+ *                                            +--a COMPLETE one syncs to it, or the loss is reported----+
  *
  * A shard tells its peers which replicas are not complete when a link comes up, ahead of all anti-entropy messages on
  * that link, and again whenever a state changes. A peer that says nothing, as older versions do, counts as complete.
@@ -70,15 +70,17 @@ void recovery_adopt(struct shard *shard, const struct ring *before);
 void recovery_beat(struct shard *shard);
 /* A link for small messages has come up. */
 void recovery_link_up(struct shard *shard, struct link *link);
-/* Must precede any message from which a peer could conclude that its replica equals this shard's. */
+/* Must precede any message from which a peer could conclude that it has all of this shard's replica. */
 void recovery_tell_changes(struct shard *shard);
 /* All of wire/recovery_message.h. */
 void recovery_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
 /* This shard's replica lacks some of what it should hold (replica_lost()). */
 void recovery_partition_lost(struct shard *shard, struct partition partition);
-/* Anti-entropy found this shard's replica equal to the peer's. */
-void recovery_found_equal(struct shard *shard, struct partition partition, struct member_index peer);
+/* Whether this shard's replica is not complete, and still needs the data of that complete one. */
+bool recovery_lacks(const struct shard *shard, struct partition partition, struct member_index peer);
+/* This shard's replica has all that the peer's had. The peer's state has not changed since it had that. */
+void recovery_met(struct shard *shard, struct partition partition, struct member_index peer);
 
 /* The node lost its store and knows only the founders, which have not refilled it. The cluster may have gained members
  * or a region since its configuration was written, so the node gives them time to connect. */

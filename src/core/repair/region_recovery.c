@@ -134,8 +134,8 @@ static enum other_regions other_regions_of(const struct ring *ring) {
     return others;
 }
 
-/* A move proves only that a new replica equals the old ones that were alive. In a new region it proves only that the
- * data was delivered, perhaps to an earlier store. */
+/* A move proves only that a new replica has the data of the old ones that were alive. In a new region it proves only
+ * that the data was delivered, perhaps to an earlier store. */
 static bool was_bootstrapped_in_part(const struct shard *shard, const struct ring *before, struct partition partition) {
     uint32_t dead = 0;
     if (!recovery_is_owned(shard, partition) || ring_is_owner(before, partition, shard->self)) {

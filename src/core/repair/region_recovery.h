@@ -3,8 +3,8 @@
  * A region that has lost too many replicas of a partition (region_loss_threshold()) may lack writes that another region
  * has, even when its own replicas are equal again. All its nodes then *withhold* the partition (replica/informed.h).
  *
- *      LOST --it equals all replicas of its region-------------------------------------------------> COMPLETE
- *        +--too many are lost--> LOST, with a refill --it equals them, and all regions have answered--^
+ *      LOST --it has met all replicas of its region------------------------------------------------> COMPLETE
+ *        +--too many are lost--> LOST, with a refill --it met them, and all regions have answered-----^
  *
  * A replica stays LOST until it has compared with all its neighbours, so two that lost their data at the same time
  * always see each other as LOST. A refill (region_refill.h) delivers to all replicas of the region, so the other nodes

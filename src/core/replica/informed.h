@@ -1,5 +1,6 @@
-/* Whether this shard has all of a partition that was acknowledged: it has when, at some time since the process began,
- * it was found equal to that of every other owner (repair/exchange.h). Until then an absence here may be an amnesia. */
+/* Whether this shard has all of a partition that was acknowledged. It has once it has *met* every other replica since
+ * the process began: their roots were equal, or a sync from that replica has ended (repair/exchange.h). Until then a
+ * missing key may be a lost one. */
 #ifndef GRAMME_CORE_REPLICA_INFORMED_H
 #define GRAMME_CORE_REPLICA_INFORMED_H
 
@@ -10,12 +11,12 @@
 struct shard;
 
 struct informed {
-    struct instant *met;  /* by partition: when the roots last were the same as every other owner's; 0: not yet */
-    uint8_t *met_with;    /* by partition: bit i: the same as the i-th owner's, since the process began */
-    uint32_t met_count;   /* of the partitions that this shard holds */
-    bool has_lost;        /* since the process began: a doubt to settle */
-    bool is_idle_settled; /* see informed_settle_idle() */
-    uint64_t rounds;      /* of exchange that this shard began */
+    struct instant *met;           /* by partition: when it last met a replica, once it has met all; 0: not yet */
+    uint8_t *met_with;             /* by partition: bit i: it has met the i-th replica since the process began */
+    uint32_t met_count;            /* of the partitions that this shard holds */
+    bool has_lost;                 /* since the process began: a doubt to settle */
+    bool is_idle_settled;          /* see informed_settle_idle() */
+    uint64_t rounds;               /* of exchange that this shard began */
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
     bool *is_withheld;             /* by partition */
     uint32_t withheld_count;
@@ -31,21 +32,21 @@ void informed_check_doubt(struct shard *shard);
  * after every restart. Call this while all members are reachable, so that the ring is current. */
 void informed_settle_idle(struct shard *shard);
 
-/* It was found equal to that peer's. */
+/* This replica has all that the peer had. */
 void informed_meet(struct shard *shard, struct partition partition, struct member_index peer);
 /* N is 1: all that this node owns counts as met. */
 void informed_meet_nobody(struct shard *shard);
-/* This replica lost some of the partition: nothing that was found equal before counts. */
+/* This replica lost some of the partition: it must meet all others again. */
 void informed_forget(struct shard *shard, struct partition partition);
 
 /* A partition is withheld while this region may have lost writes that another region has (repair/region_recovery.h).
  * No copy of it in this region is read, and no replica of it is in sync. Nodes that are no replicas know that too. */
 void informed_withhold(struct shard *shard, struct partition partition, bool is_withheld);
 bool informed_is_withheld(const struct shard *shard, struct partition partition);
-/* Whether the replica was found equal to all others of its region, even if it is withheld. */
+/* Whether the replica has met all others of its region, even if it is withheld. */
 bool informed_equals_neighbours(const struct shard *shard, struct partition partition);
 
-/* The roots were the same as every other owner's at some time since the process began: what they had then is here. */
+/* This replica has met every other one since the process began: what they had then is here. */
 bool informed_has_met_all(const struct shard *shard, struct partition partition);
 /* The partition has not met all owners yet, and that peer is one that is missing. */
 bool informed_lacks(const struct shard *shard, struct partition partition, struct member_index peer);

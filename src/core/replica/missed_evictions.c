@@ -4,10 +4,15 @@
 #include "version/object_codec.h"
 
 void missed_evictions_list(struct shard *shard, struct buffer *list, struct view key, struct view object,
-                           struct hybrid_time horizon) {
-    struct object decoded;
-    if (horizon.value != 0 && object_bytes_have_lifetime(object) && object_decode(object, &shard->scratch, &decoded) &&
-        lifetime_is_over((struct lifetime){decoded.lifetime.born, horizon})) {
+                           const struct message_sync *question) {
+    const bool is_wanted = (question->flags & SYNC_LISTS_CACHE_KEYS) != 0 &&
+                           keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key));
+    struct object decoded = {0};
+    if ((is_wanted || question->horizon.value != 0) && object_bytes_have_lifetime(object) &&
+        !object_decode(object, &shard->scratch, &decoded)) {
+        return;
+    }
+    if (is_wanted || lifetime_is_over((struct lifetime){decoded.lifetime.born, question->horizon})) {
         evictable_key_add(list, &(struct evictable_key){key, decoded.lifetime.born});
     }
 }

@@ -9,9 +9,9 @@
 #include "shared/shard_state.h"
 #include "wire/region_message.h"
 
-/* At the target: appends the key to the list if that horizon covers its object. */
+/* At the target: appends the key to the list if the question asks for it. */
 void missed_evictions_list(struct shard *shard, struct buffer *list, struct view key, struct view object,
-                           struct hybrid_time horizon);
+                           const struct message_sync *question);
 
 /* At the sender, for a listed key that it lacks: the placeholder in `shard->encoded`, or an empty view. */
 struct view missed_evictions_placeholder(struct shard *shard, struct partition partition,

@@ -134,6 +134,8 @@ void replica_init(struct shard *shard) {
     memset(replica->is_lost, 0, sizeof(*replica->is_lost) * partitions);
     replica->losses = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
     memset(replica->losses, 0, sizeof(*replica->losses) * partitions);
+    replica->new_cache_keys = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
+    memset(replica->new_cache_keys, 0, sizeof(*replica->new_cache_keys) * partitions);
     replica->refreshed = ARENA_ARRAY(&shard->permanent, uint64_t, partitions);
     memset(replica->refreshed, 0, sizeof(*replica->refreshed) * partitions);
     replica->roles = ARENA_ARRAY(&shard->permanent, enum replica_role, partitions);
@@ -359,6 +361,14 @@ static void note_refusal(struct shard *shard, enum storage_status status) {
     }
 }
 
+static void count_new_cache_key(struct shard *shard, struct partition partition, struct view key,
+                                const struct copy *copy) {
+    if ((copy->stored.size == 0 || object_is_absent(&copy->object)) &&
+        keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key))) {
+        shard->replica->new_cache_keys[partition.value]++;
+    }
+}
+
 static enum storage_status write_record(struct shard *shard, struct partition partition, struct view key,
                                         const struct copy *copy, const struct object *object,
                                         enum durability durability, struct waiting_write *waiting) {
@@ -374,6 +384,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         shard->up.storing(shard, partition, key, copy, object);
     }
     absences_on_store(shard, key, object);
+    count_new_cache_key(shard, partition, key, copy);
     change_times_note(shard->change_times, key, shard_now(shard));
     trees_expect(shard, partition, key);
     buffer_clear(&shard->record);

@@ -36,7 +36,8 @@ struct replica {
     struct pool write_pool;
     bool *is_lost;    /* by partition: lacks some of what it held, until it has met all other owners again */
     uint32_t *losses; /* by partition: how often it lost something in this run: what was read before is not known now */
-    uint64_t *refreshed; /* by partition: the round of exchange in which its disk was last written from memory */
+    uint64_t *refreshed;      /* by partition: the round of exchange in which its disk was last written from memory */
+    uint32_t *new_cache_keys; /* by partition: how often a key of a cache was stored that this replica lacked */
     uint64_t puts, reads, merges, refusals, damaged;
     uint32_t tree_writes[TREE_WRITE_COUNTERS]; /* by hash of key */
 };
@@ -112,9 +113,9 @@ enum storage_status replica_store_merged(struct shard *shard, struct partition p
                                          struct copy *copy, const struct object *merged, struct node_id hint_for);
 
 /* An absence or a copy here may be taken for all that was acknowledged. It may not in a new or wiped store, nor after a
- * record was lost, nor, in a keyspace that is not `sync`, after an unclean stop, until exchange found this partition
- * equal to that of every other owner at some time since: then it had all that they had. (Amnesia: Riak's kv679 began
- * with an absence believed.) Without a keyspace, the question is about writes that were fsynced. */
+ * record was lost, nor, in a keyspace that is not `sync`, after an unclean stop, until this replica has got all that
+ * every other one had at some time since (informed.h). (Amnesia: Riak's kv679 began with an absence believed.) Without
+ * a keyspace, the question is about writes that were fsynced. */
 bool replica_is_informed(const struct shard *shard, const struct keyspace *keyspace, struct partition partition);
 
 /* Partitions that this shard owns and may lack data of, in one keyspace or another. */

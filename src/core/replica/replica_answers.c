@@ -183,6 +183,15 @@ static bool put_fits(struct shard *shard, const struct message_put *put, struct 
     return fits;
 }
 
+/* A sync finds a record in memory even if the disk has lost it, so a replica can be in sync again before its disk is
+ * whole. In a busy partition, a repair that changes nothing has usually just been overtaken by a write. */
+static bool may_lack_on_disk(const struct shard *shard, struct partition partition) {
+    enum { QUIET_MS = 500 };
+    return shard->replica->is_lost[partition.value] ||
+           (shard->replica->losses[partition.value] > 0 &&
+            shard_now(shard).ns >= instant_after_ms(shard->trees->changed[partition.value], QUIET_MS).ns);
+}
+
 /* Another owner repairs what memory has here: then it is the disk that lacks it, and the tree, built from the disk. Or
  * that owner only has something older, and is to get ours: for that the tree must stand for some rounds in between. */
 static void refresh_disk(struct shard *shard, struct partition partition) {
@@ -251,7 +260,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
         turn_down(shard, source, put, ANSWER_FAILED);
         return;
     }
-    bool wants_answer = (put->flags & PUT_REPAIR) == 0 && merge->progress != MERGE_BEHIND;
+    bool wants_answer = ((put->flags & PUT_REPAIR) == 0 || put->request != 0) && merge->progress != MERGE_BEHIND;
     struct view kept = {0};
     if (wants_answer && (put->flags & PUT_NAME_KEPT) != 0) {
         kept = kept_context(shard, put, copy, merge, incoming);
@@ -266,7 +275,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     }
     enum storage_status status;
     if (!changes && (put->flags & PUT_REPAIR) != 0 && merge->progress == MERGE_COMPLETE &&
-        shard->replica->is_lost[put->partition.value]) {
+        may_lack_on_disk(shard, put->partition)) {
         refresh_disk(shard, put->partition);
     }
     if (changes) {

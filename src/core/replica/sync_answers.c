@@ -11,12 +11,14 @@ struct range_listing {
     struct list_node node;
     struct source asker;
     struct message_sync question;
+    uint32_t scan;
 };
 
 static scan_handler on_scanned;
 
 void sync_answers_init(struct shard *shard) {
-    list_init(&shard->sync_answers->listings);
+    list_init(&shard->sync_answers->waiting);
+    list_init(&shard->sync_answers->scanning);
     pool_init(&shard->sync_answers->pool, sizeof(struct range_listing), 32);
 }
 
@@ -57,8 +59,8 @@ void sync_answers_compare(struct shard *shard, const struct source *asker, const
 
 /* ---- listing ---- */
 
-static struct range_listing *first_listing(const struct sync_answers *answers) {
-    return CONTAINER_OF(list_first(&answers->listings), struct range_listing, node);
+static struct range_listing *listing_of(struct list_node *node) {
+    return CONTAINER_OF(node, struct range_listing, node);
 }
 
 static void end_listing(struct sync_answers *answers, struct range_listing *listing) {
@@ -69,16 +71,19 @@ static void end_listing(struct sync_answers *answers, struct range_listing *list
 
 static void scan_next(struct shard *shard) {
     struct sync_answers *answers = shard->sync_answers;
-    while (answers->listing_count > 0) {
-        struct range_listing *listing = first_listing(answers);
+    while (!list_empty(&answers->waiting) && answers->scan_count < load_share(shard, SYNC_SCANS_MAX)) {
+        struct range_listing *listing = listing_of(list_take_first(&answers->waiting));
         const struct message_sync *question = &listing->question;
         const struct scan_range range = {STORAGE_OBJECTS,      question->partition,         question->first_place,
                                          question->last_place, shard->options.scan_records, SYNC_SCAN_BYTES};
-        if (scan_begin(shard, &range, on_scanned, 0)) {
-            return;
+        listing->scan = ++answers->last_scan;
+        list_push_back(&answers->scanning, &listing->node);
+        if (scan_begin(shard, &range, on_scanned, listing->scan)) {
+            answers->scan_count++;
+        } else {
+            sync_answers_refuse(shard, &listing->asker, question->id, SYNC_DECLINED);
+            end_listing(answers, listing);
         }
-        sync_answers_refuse(shard, &listing->asker, question->id, SYNC_DECLINED);
-        end_listing(answers, listing);
     }
 }
 
@@ -90,7 +95,7 @@ static void answer_listing(struct shard *shard, const struct range_listing *list
         struct view object;
         if (replica_scanned_object(shard, &result->records[i], &object)) {
             entries[count++] = htole64(trees_entry(shard, result->records[i].key, object).low);
-            missed_evictions_list(shard, &evictable, result->records[i].key, object, listing->question.horizon);
+            missed_evictions_list(shard, &evictable, result->records[i].key, object, &listing->question);
         }
     }
     /* After a failed scan, an empty list makes the asker ship the whole range. */
@@ -104,8 +109,14 @@ static void answer_listing(struct shard *shard, const struct range_listing *list
 
 static void on_scanned(struct shard *shard, const struct scan_page *result) {
     struct sync_answers *answers = shard->sync_answers;
-    struct range_listing *listing = first_listing(answers);
-    if (result->status == STORAGE_FOUND || listing->question.horizon.value == 0) {
+    struct range_listing *listing = listing_of(list_first(&answers->scanning));
+    while (listing->scan != result->id) {
+        listing = listing_of(list_next(&answers->scanning, &listing->node));
+    }
+    answers->scan_count--;
+    const bool lists_keys =
+        listing->question.horizon.value != 0 || (listing->question.flags & SYNC_LISTS_CACHE_KEYS) != 0;
+    if (result->status == STORAGE_FOUND || !lists_keys) {
         answer_listing(shard, listing, result);
     } else {
         /* The asker would miss evictable keys. */
@@ -123,8 +134,7 @@ void sync_answers_list(struct shard *shard, const struct source *asker, const st
     }
     struct range_listing *listing = pool_take(&answers->pool);
     *listing = (struct range_listing){.asker = *asker, .question = *question};
-    list_push_back(&answers->listings, &listing->node);
-    if (answers->listing_count++ == 0) {
-        scan_next(shard);
-    }
+    list_push_back(&answers->waiting, &listing->node);
+    answers->listing_count++;
+    scan_next(shard);
 }

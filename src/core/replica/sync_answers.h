@@ -12,8 +12,10 @@
 struct shard;
 
 struct sync_answers {
-    struct list listings; /* the first one is being scanned */
-    uint32_t listing_count;
+    struct list waiting, scanning; /* the lists that were asked for */
+    uint32_t listing_count;        /* of both */
+    uint32_t scan_count;
+    uint32_t last_scan;
     struct pool pool;
 };
 

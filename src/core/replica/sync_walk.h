@@ -16,7 +16,10 @@
 #include "shared/hash_tree.h"
 #include "wire/region_message.h"
 
-enum { SYNC_SCAN_BYTES = 1024 * 1024 };
+enum {
+    SYNC_SCAN_BYTES = 1024 * 1024,
+    SYNC_SCANS_MAX = 4, /* at a time, because a scan spends most of its time waiting for another thread */
+};
 
 struct sync_walk {
     struct partition partition;

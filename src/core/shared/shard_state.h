@@ -185,6 +185,8 @@ struct shard {
     struct sync_answers *sync_answers;
     struct hints *hints;
     struct exchange *exchange;
+    struct sync_sources *sync_sources;
+    struct sync_requests *sync_requests;
     struct flush_sweep *flush_sweep;
     struct node_sweep *node_sweep;
     struct filling *filling;

@@ -134,7 +134,7 @@ static const struct {
     {"gramme_hints_delivered", NULL, "Hints handed off to their replicas"},
     {"gramme_uninformed_partitions", NULL, "Partitions that are catching up on this node and may lack data"},
     {"gramme_partitions_owned", NULL, "Partitions of which this node is a replica"},
-    {"gramme_partitions_met", NULL, "Partitions found equal to all their other replicas since the node started"},
+    {"gramme_partitions_met", NULL, "Partitions synced from all their other replicas since the node started"},
     {"gramme_partitions_to_fill", NULL, "Partitions that this node still has to bootstrap in a membership change"},
     {"gramme_partitions_to_bring_home", NULL, "Partitions that this node still has to hand off to their new replicas"},
     {"gramme_partitions_wanted", NULL, "Partitions that this node is still fetching from other replicas"},

@@ -97,12 +97,43 @@ static void keys_come_back_and_damaged_ones_do_not(void **state) {
     buffer_release(&frames);
 }
 
+static void sync_requests_come_back(void **state) {
+    (void)state;
+    struct buffer frames = {0};
+    struct message_sync_request read;
+    message_encode_sync_request(&frames, &(struct message_sync_request){7, {900}, {1, 2}, true});
+    struct view body = body_of(&frames, MESSAGE_SYNC_REQUEST);
+    assert_true(message_decode_sync_request(body, &read));
+    assert_true(read.id == 7 && read.partition.value == 900 && read.is_mutual);
+    assert_true(digest_equal(read.ring, (struct digest){1, 2}));
+    for (size_t size = 0; size < body.size; size++) {
+        assert_false(message_decode_sync_request(view_slice(body, 0, size), &read));
+    }
+    buffer_clear(&frames);
+    message_encode_sync_request(&frames, &(struct message_sync_request){.id = 0});
+    assert_false(message_decode_sync_request(body_of(&frames, MESSAGE_SYNC_REQUEST), &read));
+    buffer_release(&frames);
+}
+
+static void the_end_of_a_sync_comes_back_with_its_horizons(void **state) {
+    (void)state;
+    struct buffer frames = {0};
+    struct message_sync_end read;
+    message_encode_sync_end(&frames, &(struct message_sync_end){7, {900}, SYNC_DELIVERED, {{77}, VIEW("list")}});
+    assert_true(message_decode_sync_end(body_of(&frames, MESSAGE_SYNC_END), &read));
+    assert_true(read.id == 7 && read.partition.value == 900 && read.outcome == SYNC_DELIVERED);
+    assert_true(read.horizons.greatest.value == 77 && view_equal(read.horizons.list, VIEW("list")));
+    buffer_clear(&frames);
+    message_encode_sync_end(&frames, &(struct message_sync_end){.id = 7, .outcome = SYNC_DELIVERED_OTHER_KEYS + 1});
+    assert_false(message_decode_sync_end(body_of(&frames, MESSAGE_SYNC_END), &read));
+    buffer_release(&frames);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(roots_come_back),
-        cmocka_unit_test(summaries_come_back),
-        cmocka_unit_test(trees_come_back),
-        cmocka_unit_test(keys_come_back_and_damaged_ones_do_not),
+        cmocka_unit_test(roots_come_back),         cmocka_unit_test(summaries_come_back),
+        cmocka_unit_test(trees_come_back),         cmocka_unit_test(keys_come_back_and_damaged_ones_do_not),
+        cmocka_unit_test(sync_requests_come_back), cmocka_unit_test(the_end_of_a_sync_comes_back_with_its_horizons),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
