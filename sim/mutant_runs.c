@@ -243,6 +243,7 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_SYNC_SOURCE_MAY_CHANGE] = "tests/scenarios/lost_data/source_is_refilled_during_a_sync.scenario",
     [MUTANT_SYNC_SKIPS_EVICTIONS] = "tests/scenarios/eviction/sync_removes_an_evicted_key.scenario",
     [MUTANT_SYNC_IGNORES_NEW_KEYS] = "tests/scenarios/eviction/evicted_key_arrives_during_a_sync.scenario",
+    [MUTANT_HANDOFF_IGNORES_FAILURE] = "tests/scenarios/replication/handoff_keeps_the_last_copy.scenario",
     [MUTANT_READ_ONE] = "tests/scenarios/replication/read_asks_a_quorum.scenario",
 };
 

@@ -138,6 +138,7 @@
     X(JOINT_WRITES_ONE, "joint-writes-one", "while partitions move, writes need a quorum of the old owners alone")     \
     X(COMMIT_UNFILLED, "commit-unfilled", "reads go by the new owners before these were filled")                       \
     X(FAREWELL_UNPROVEN, "farewell-unproven", "a former owner deletes before the owners have what it has")             \
+    X(HANDOFF_IGNORES_FAILURE, "handoff-ignores-failure", "a former replica deletes its copy after a failed sync")     \
     X(FAREWELL_SAYS_NOTHING, "farewell-says-nothing", "who leaves is done while it still keeps hints and copies")      \
     X(HINT_FOR_NOBODY, "hint-for-nobody", "a hint for one who is no owner any more stays where it is")                 \
     X(REAP_IN_A_MOVE, "reap-in-a-move", "tombstones are reaped while the owners change")                               \

@@ -103,6 +103,9 @@ void message_encode_sync(struct buffer *buffer, const struct message_sync *messa
     write_u8(buffer, message->flags);
     if (message->question == SYNC_COMPARE) {
         write_digest(buffer, message->root);
+        if ((message->flags & SYNC_IS_HANDOFF) != 0) {
+            write_varint(buffer, message->version);
+        }
     } else if (message->question == SYNC_LIST) {
         write_u64(buffer, message->first_place);
         write_u64(buffer, message->last_place);
@@ -120,6 +123,7 @@ bool message_decode_sync(struct view body, struct message_sync *ret_message) {
     ret_message->flags = read_u8(&reader);
     if (question == SYNC_COMPARE) {
         ret_message->root = read_digest(&reader);
+        ret_message->version = (ret_message->flags & SYNC_IS_HANDOFF) != 0 ? read_varint(&reader) : 0;
     } else if (question == SYNC_LIST) {
         ret_message->first_place = read_u64(&reader);
         ret_message->last_place = read_u64(&reader);

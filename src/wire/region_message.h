@@ -2,8 +2,8 @@
  *
  *      SHIPMENT    = varint id, varint size before compression (0: not compressed), (u32 length, body of a GROUP)*
  *      RECEIPT     = varint id, u8* for each GROUP: the replicas that have stored it, or RECEIPT_RETRY
- *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root (COMPARE), or u64 first
- *                    place, u64 last place and varint horizon (LIST)
+ *      SYNC        = varint id, u16 partition, u8 question, u8 flags, then a 16-byte root and for a handoff a varint
+ *                    version (COMPARE), or u64 first place, u64 last place and varint horizon (LIST)
  *      SYNC_ANSWER = varint id, u8 verdict, u64 last place, sized (sized key, u64 birth)* evictable keys,
  *                    u64* segments or entries
  *      UNSHIPPED   = u64 the sender's monotonic ns, varint partition + 1 (0: all), u8 is a confirmation,
@@ -62,6 +62,7 @@ enum sync_flag {
     SYNC_IS_ROUTINE = 1,       /* the sender knows of no unshipped write */
     SYNC_INSISTS = 2,          /* every replica has declined before */
     SYNC_LISTS_CACHE_KEYS = 4, /* all keys of caches count as evictable; only within a region */
+    SYNC_IS_HANDOFF = 8,       /* from a former replica of the same region; its COMPARE ends with `version` */
 };
 
 struct message_sync {
@@ -70,6 +71,7 @@ struct message_sync {
     enum sync_question question;
     uint8_t flags;
     struct digest root;   /* COMPARE */
+    uint64_t version;     /* COMPARE with SYNC_IS_HANDOFF: of the sender's membership log */
     uint64_t first_place; /* LIST */
     uint64_t last_place;
     struct hybrid_time horizon; /* LIST: of the sender's evictions, or 0 */

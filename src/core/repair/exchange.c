@@ -405,7 +405,7 @@ void exchange_on_message(struct shard *shard, const struct source *source, uint8
 
 void exchange_figures(const struct shard *shard, const struct figure_list *list) {
     const struct exchange *exchange = shard->exchange;
-    const struct sync_sources *syncs = shard->sync_sources;
+    const struct sync_counts *syncs = &exchange->synced;
     figure_count(list, VIEW("gramme_exchange_trees_sent"), exchange->trees_sent);
     figure_count(list, VIEW("gramme_exchange_keys_compared"), exchange->keys_compared + syncs->keys_compared);
     figure_count(list, VIEW("gramme_exchange_repairs"), exchange->repairs_sent + syncs->objects_sent);

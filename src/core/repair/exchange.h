@@ -30,6 +30,7 @@
 #include "base/list.h"
 #include "base/pool.h"
 #include "links/lane.h"
+#include "repair/sync_source.h"
 #include "replica/trees.h"
 #include "wire/exchange_message.h"
 
@@ -65,6 +66,7 @@ struct exchange {
     bool was_whole;       /* at the last beat: no tree was in doubt ... */
     uint32_t reached;     /* ... and so many members were in reach */
     uint64_t trees_sent, keys_compared, repairs_sent, bytes_sent, dropped;
+    struct sync_counts synced;
 };
 
 void exchange_init(struct shard *shard);

@@ -163,6 +163,51 @@ static void delete_scanned(struct shard *shard, const struct storage_scanned *re
     }
 }
 
+/* ---- syncing ---- */
+
+static void on_sync_ended(struct shard *shard, const struct sync_order *order, enum sync_outcome outcome) {
+    struct farewell *farewell = shard->farewell;
+    ENSURE(farewell->state == FAREWELL_SYNCING && order->id == farewell->attempt);
+    farewell->has_failed = farewell->has_failed || (outcome < SYNC_FOUND_EQUAL && !MUTANT(HANDOFF_IGNORES_FAILURE));
+    if (--farewell->missing == 0) {
+        (farewell->has_failed ? begin_anew : begin_deleting)(shard);
+    }
+}
+
+/* Returns false if the handoff cannot use syncs. */
+static bool begin_syncs(struct shard *shard) {
+    struct farewell *farewell = shard->farewell;
+    const struct member_index *list = ring_preference(shard->ring, farewell->partition);
+    uint8_t targets = 0;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        if (!ring_is_awaited(shard->ring, list[place])) {
+            continue;
+        }
+        if (peer_of(shard, list[place])->version < PROTOCOL_WITH_SYNCS) {
+            return false;
+        }
+        targets |= (uint8_t)(1U << place);
+        farewell->runs[place] = peer_of(shard, list[place])->run;
+    }
+    if (targets == 0) {
+        return false;
+    }
+    farewell->state = FAREWELL_SYNCING;
+    farewell->answered = targets;
+    farewell->missing = (uint32_t)__builtin_popcount(targets);
+    for (uint32_t place = 0; targets >> place != 0; place++) {
+        if ((targets >> place & 1) != 0) {
+            sync_source_start(shard, &(struct sync_order){.partition = farewell->partition,
+                                                          .target = list[place],
+                                                          .is_handoff = true,
+                                                          .counts = &farewell->synced,
+                                                          .on_end = on_sync_ended,
+                                                          .id = farewell->attempt});
+        }
+    }
+    return true;
+}
+
 /* ---- asking ---- */
 
 static void ask(struct shard *shard, struct partition partition) {
@@ -180,6 +225,9 @@ static void ask(struct shard *shard, struct partition partition) {
     memset(farewell->lacks, 0, sizeof(farewell->lacks));
     if (tree_is_empty(tree) || goes_to_another_region(shard, partition) || MUTANT(FAREWELL_UNPROVEN)) {
         begin_deleting(shard);
+        return;
+    }
+    if (begin_syncs(shard)) {
         return;
     }
     farewell->root = hash_tree_hashed(tree);
@@ -382,7 +430,7 @@ static void go_on(struct shard *shard) {
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct farewell *farewell = shard->farewell;
     farewell->is_scanning = false;
-    if (farewell->state == FAREWELL_IDLE || farewell->state == FAREWELL_ASKING) {
+    if (farewell->state != FAREWELL_BRINGING && farewell->state != FAREWELL_DELETING) {
         return;
     }
     if (page->status == STORAGE_ERROR) {
@@ -414,7 +462,8 @@ void farewell_beat(struct shard *shard) {
     bool is_settling = ring_phase(shard->ring) == RING_SETTLING && advance_all_have_drained(shard);
     shard->replica->former_is_closed = is_settling || is_late;
     farewell->asks_left = load_share(shard, FAREWELL_ASKS_A_BEAT);
-    if (farewell->state != FAREWELL_IDLE && !farewell->is_scanning && !timer_is_scheduled(&farewell->rest.timer) &&
+    const bool can_time_out = farewell->state != FAREWELL_IDLE && farewell->state != FAREWELL_SYNCING;
+    if (can_time_out && !farewell->is_scanning && !timer_is_scheduled(&farewell->rest.timer) &&
         shard_now(shard).ns >= farewell->until.ns) {
         begin_anew(shard);
     }
@@ -424,6 +473,7 @@ void farewell_beat(struct shard *shard) {
 /* ---- for those who look ---- */
 
 void farewell_figures(const struct shard *shard, const struct figure_list *list) {
-    figure_count(list, VIEW("gramme_farewell_objects"), shard->farewell->brought);
-    figure_count(list, VIEW("gramme_farewell_bytes"), shard->farewell->bytes);
+    figure_count(list, VIEW("gramme_farewell_objects"),
+                 shard->farewell->brought + shard->farewell->synced.objects_sent);
+    figure_count(list, VIEW("gramme_farewell_bytes"), shard->farewell->bytes + shard->farewell->synced.bytes);
 }

@@ -1,22 +1,24 @@
-/* Farewell: how a former owner lets go of a partition. It holds what it held until every owner has proved, from fsynced
- * data, that it has all of that; then it deletes it.
+/* Partition handoff: how a former replica gives up a partition. It begins once every member has drained the end of the
+ * move, so that nothing is written here any more. It takes one partition at a time:
  *
- *      former owner                                        each owner that reads ask
- *      everybody has drained the end of the move:
- *      nobody writes here any more
- *      FAREWELL: my tree's root                      --->
+ *      IDLE --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> DELETING --> IDLE
+ *
+ * After any failure it starts again, with less to send. Release 0.3.0 has no such syncs, so if a replica runs it, the
+ * states ASKING and BRINGING take the place of SYNCING:
+ *
+ *      former replica                                      each replica
+ *      FAREWELL: the tree's root                     --->
  *                                                    <---  ANSWER: the same, fsynced; or all segments, fsynced
- *      objects of those that differ, as hints go home --->
+ *      all objects of the segments that differ       --->
  *                                                    <---  stored, fsynced
- *      all of all owners: deletes it, and is a fallback like others
  *
- * One partition at a time, and a rest after each step; what is cut off begins anew, with less to bring. What holds: a
- * copy is deleted only when all awaited owners of the placement that reads ask have what it has, or something that
- * follows it. */
+ * Invariant: a copy is deleted only when all replicas that reads ask, except those declared dead, have fsynced the same
+ * data or newer. */
 #ifndef GRAMME_CORE_REPAIR_FAREWELL_H
 #define GRAMME_CORE_REPAIR_FAREWELL_H
 
 #include "base/figure.h"
+#include "repair/sync_source.h"
 #include "ring/ring.h"
 #include "shared/alarm.h"
 #include "shared/hash_tree.h"
@@ -35,7 +37,7 @@ enum {
     FAREWELL_OBJECTS_MOST = 512, /* brought at once; more than fit, which may lie in memory, begin anew */
 };
 
-enum farewell_state { FAREWELL_IDLE, FAREWELL_ASKING, FAREWELL_BRINGING, FAREWELL_DELETING };
+enum farewell_state { FAREWELL_IDLE, FAREWELL_ASKING, FAREWELL_BRINGING, FAREWELL_DELETING, FAREWELL_SYNCING };
 
 /* An object on its way to an owner. */
 struct farewell_object {
@@ -58,11 +60,12 @@ struct farewell {
     bool is_scanning;
     uint64_t next_hash;
     uint64_t runs[LIMIT_REPLICAS];     /* of the owners' processes that answered: what they said is theirs alone */
-    uint8_t answered;                  /* ASKING: bit i: the i-th owner */
+    uint8_t answered;                  /* bit i: the i-th owner has an entry in `runs` */
     uint8_t lacks[HASH_TREE_SEGMENTS]; /* by segment: bit i: the i-th owner has something else */
     struct farewell_object *under_way; /* of one scan; ids ascend */
     uint32_t under_way_count;
     uint64_t brought, bytes; /* objects, and all that was sent: for those who look */
+    struct sync_counts synced;
 };
 
 void farewell_init(struct shard *shard);

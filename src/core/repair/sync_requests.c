@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "members/roster.h"
 #include "repair/exchange.h"
 #include "repair/filling.h"
 #include "repair/recovery.h"
@@ -186,6 +187,13 @@ static void on_offer(struct shard *shard, struct member_index peer, struct view 
     }
 }
 
+/* A former replica deletes its copy afterwards, so this shard must be one that reads ask, under the same ring. */
+static bool can_compare(const struct shard *shard, const struct message_sync *question) {
+    return trees_known(shard, question->partition) != NULL &&
+           ((question->flags & SYNC_IS_HANDOFF) == 0 || (question->version == roster_version(shard) &&
+                                                         ring_is_owner(shard->ring, question->partition, shard->self)));
+}
+
 static void on_question(struct shard *shard, const struct source *source, struct view body) {
     struct message_sync question;
     if (!message_decode_sync(body, &question) || question.partition.value >= ring_partition_count(shard->ring)) {
@@ -193,7 +201,7 @@ static void on_question(struct shard *shard, const struct source *source, struct
     }
     const struct hash_tree *tree = trees_known(shard, question.partition);
     if (replica_role(shard, question.partition) != ROLE_HOLDER || shard->has_failed_store ||
-        (question.question == SYNC_COMPARE && tree == NULL)) {
+        (question.question == SYNC_COMPARE && !can_compare(shard, &question))) {
         sync_answers_refuse(shard, source, question.id, SYNC_DECLINED);
     } else if (question.question == SYNC_COMPARE) {
         shard->exchange->trees_sent += digest_equal(tree->sum, question.root) ? 0 : 1;
@@ -277,6 +285,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
     const struct sync_order order = {
         .partition = request.partition,
         .target = source->lane->peer->member,
+        .counts = &shard->exchange->synced,
         .on_end = on_sync_ended,
         .id = request.id,
         .asker = *source,

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "members/roster.h"
 #include "repair/filling.h"
 #include "repair/recovery.h"
 #include "replica/horizons.h"
@@ -73,9 +74,9 @@ static bool is_over(const struct shard *shard, struct instant since, uint64_t ms
     return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
 }
 
-static void spend(struct shard *shard, uint64_t bytes) {
+static void spend(struct shard *shard, const struct sync *sync, uint64_t bytes) {
     struct sync_sources *sources = shard->sync_sources;
-    sources->bytes += bytes;
+    sync->order.counts->bytes += bytes;
     sources->bytes_left -= bytes < sources->bytes_left ? bytes : sources->bytes_left;
 }
 
@@ -177,12 +178,14 @@ static void ask(struct shard *shard, struct sync *sync, enum sync_question quest
                                     .id = sync->by_id.hash,
                                     .partition = partition,
                                     .question = question,
-                                    .flags = sync->lists_cache_keys ? SYNC_LISTS_CACHE_KEYS : 0,
+                                    .flags = (uint8_t)((sync->lists_cache_keys ? SYNC_LISTS_CACHE_KEYS : 0) |
+                                                       (sync->order.is_handoff ? SYNC_IS_HANDOFF : 0)),
+                                    .version = roster_version(shard),
                                     .root = trees_known(shard, partition)->sum,
                                     .first_place = sync->walk.place,
                                     .last_place = sync->walk.last_place,
                                 });
-    spend(shard, buffer_size(output) - before);
+    spend(shard, sync, buffer_size(output) - before);
 }
 
 void sync_source_start(struct shard *shard, const struct sync_order *order) {
@@ -201,7 +204,7 @@ void sync_source_start(struct shard *shard, const struct sync_order *order) {
         .order = *order,
         .standing = standing_of(shard, order->partition),
         .progress_at = shard_now(shard),
-        .lists_cache_keys = shard->horizons->greatest.value != 0,
+        .lists_cache_keys = !order->is_handoff && shard->horizons->greatest.value != 0,
     };
     sync_walk_init(&sync->walk, order->partition);
     list_init(&sync->objects);
@@ -269,7 +272,7 @@ void sync_sources_on_answer(struct shard *shard, struct member_index from, struc
         return;
     }
     shard->sync_sources->answered_at = shard_now(shard);
-    spend(shard, body.size);
+    spend(shard, sync, body.size);
     if (sync->state == COMPARING && answer.verdict == SYNC_SAME) {
         end(shard, sync, SYNC_FOUND_EQUAL);
     } else if (sync->state == COMPARING && answer.verdict == SYNC_SEGMENTS && can_go_on(shard, sync)) {
@@ -291,7 +294,7 @@ static bool send_put(struct shard *shard, const struct sync *sync, const struct 
     }
     const size_t before = buffer_size(output);
     message_encode_put(output, put);
-    spend(shard, buffer_size(output) - before);
+    spend(shard, sync, buffer_size(output) - before);
     return true;
 }
 
@@ -299,7 +302,7 @@ static void send_object(struct shard *shard, struct sync *sync, struct view key,
     struct sync_sources *sources = shard->sync_sources;
     struct message_put put = replica_put_message(shard, shard->ring, sync->order.partition, key, bytes);
     put.request = SYNC_WIRE_ID_BIT | shard->next_request++;
-    put.flags = PUT_REPAIR;
+    put.flags = sync->order.is_handoff ? PUT_HANDOFF : PUT_REPAIR;
     if (!send_put(shard, sync, &put)) {
         sync->was_refused = true;
         return;
@@ -315,7 +318,7 @@ static void send_object(struct shard *shard, struct sync *sync, struct view key,
     map_insert(&sources->objects, &object->by_id, put.request);
     list_push_back(&sync->objects, &object->node);
     sync->object_count++;
-    sources->objects_sent++;
+    sync->order.counts->objects_sent++;
 }
 
 static void send_unlisted(struct shard *shard, void *self, struct view key, struct view object, uint64_t entry) {
@@ -342,7 +345,7 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
     sources->scan_count--;
     sources->scanned_at = shard_now(shard);
     if (sync != NULL && can_go_on(shard, sync)) {
-        sources->keys_compared += page->count;
+        sync->order.counts->keys_compared += page->count;
         sync_walk_compare(shard, &sync->walk, page, &(struct sync_visitor){sync, send_unlisted, send_eviction});
     }
     if (sync != NULL && page->status == STORAGE_FOUND && can_go_on(shard, sync)) {

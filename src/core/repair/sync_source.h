@@ -8,6 +8,8 @@
  * answer. For a large collection that object is the header. While the target fetches the elements, the source repeats
  * the same header, and not the current one, which a busy collection would always have left behind.
  *
+ * Anti-entropy (sync_requests.h) and partition handoff (farewell.h) start syncs.
+ *
  * A sync fails if the target refuses an object or stops answering, or if the source loses or regains data meanwhile.
  * Nothing is retried here. models/sync.pml checks these rules. */
 #ifndef GRAMME_CORE_REPAIR_SYNC_SOURCE_H
@@ -28,9 +30,15 @@ struct shard;
 struct sync_order;
 typedef void sync_end_handler(struct shard *shard, const struct sync_order *order, enum sync_outcome outcome);
 
+struct sync_counts {
+    uint64_t keys_compared, objects_sent, bytes;
+};
+
 struct sync_order {
     struct partition partition;
     struct member_index target;
+    bool is_handoff; /* the target fsyncs every object, and takes it even if its disk is nearly full */
+    struct sync_counts *counts;
     sync_end_handler *on_end;
     /* These are for `on_end`. */
     uint64_t id;
@@ -49,7 +57,6 @@ struct sync_sources {
     struct instant scanned_at;
     struct instant answered_at;
     uint64_t bytes_left; /* in this tick */
-    uint64_t keys_compared, objects_sent, bytes;
 };
 
 void sync_sources_init(struct shard *shard);
