@@ -50,7 +50,7 @@ static inline uint32_t hash_tree_segment(uint64_t place) {
 }
 /* The places of a segment: from the first to the last, both included. */
 static inline uint64_t hash_tree_first_place(uint32_t segment) {
-    return (uint64_t)segment << 56;
+    return segment * (UINT64_C(1) << 56);
 }
 static inline uint64_t hash_tree_last_place(uint32_t segment) {
     return hash_tree_first_place(segment) | UINT64_MAX >> 8;
