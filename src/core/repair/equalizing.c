@@ -72,11 +72,6 @@ static void begin_comparing(struct shard *shard) {
     exchange_ask_anew(shard);
 }
 
-bool equalizing_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
-    return shard->equalizing->state == EQUALIZING_COMPARING &&
-           (shard->equalizing->lacking[partition.value] & places_of(shard, partition, &peer)) != 0;
-}
-
 void equalizing_met(struct shard *shard, struct partition partition, struct member_index peer) {
     if (shard->equalizing->state == EQUALIZING_COMPARING) {
         shard->equalizing->lacking[partition.value] &= (uint8_t)~places_of(shard, partition, &peer);

@@ -35,7 +35,6 @@ void equalizing_reset(struct shard *shard);
 bool equalizing_has_reached(struct shard *shard, const struct message_question *message);
 /* The garbage-collection epoch that the switch waits for, or 0. */
 uint64_t equalizing_wanted_epoch(const struct shard *shard);
-bool equalizing_lacks(const struct shard *shard, struct partition partition, struct member_index peer);
 /* This replica has all that the peer had at some time since the last call of exchange_ask_anew(). */
 void equalizing_met(struct shard *shard, struct partition partition, struct member_index peer);
 

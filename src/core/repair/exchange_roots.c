@@ -46,7 +46,7 @@ bool exchange_needs_horizons(const struct shard *shard, struct partition partiti
 
 bool exchange_needs_comparison(const struct shard *shard, struct partition partition, struct member_index peer) {
     return (shard->exchange->compared[partition.value] & bit_of(shard, partition, peer)) == 0 ||
-           exchange_needs_horizons(shard, partition, peer) || recovery_lacks(shard, partition, peer) || equalizing_lacks(shard, partition, peer);
+           exchange_needs_horizons(shard, partition, peer) || recovery_lacks(shard, partition, peer);
 }
 
 /* A replica that is being filled takes over the peer's eviction horizon, as it has taken over its tombstones. */
