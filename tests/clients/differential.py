@@ -2,13 +2,16 @@
 """Generated commands to redis-server and to Gramme, side by side: the replies must be the same, errors included,
 but for what is documented to differ.
 
-Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny] [--reference PROGRAM]
+Usage: differential.py [--commands N] [--seed S] [--nodes N] [--scripts] [--tiny] [--linearizable]
+                       [--reference PROGRAM]
 
   --commands N  so many, 50,000 unless told
   --seed S      of the first batch; a batch that differs says its seed
   --nodes N     of Gramme, 1 unless told: commands of one batch go to one of them, the next batch to another
   --scripts     commands on keys are sent by scripts, several together
   --tiny        tree nodes are tiny, so that a few elements make a deep tree
+  --linearizable
+                all keys are linearizable
   --reference PROGRAM
                 any redis-server or valkey-server: compare those commands of generated_recent.py that it has
 
@@ -410,11 +413,13 @@ def become_cache(gramme, policy):
         harness.replies(gramme.nodes[0], [harness.encode("SET", key, "v", "EX", 999) for key in range(8000)])
 
 
-def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None, program=None):
+def run(count, seed, nodes, by_scripts=False, is_tiny=False, most_told=20, policy=None, program=None,
+        is_linearizable=False):
     """The number of commands, and lines that tell of differences."""
     reference = Reference(program) if program else None
     sent, told = 0, []
     settings = {"storage": "memory", "partitions": 16, "answers-for": "cluster", "moved-port-offset": MOVED_OFFSET}
+    settings.update(harness.LINEARIZABLE if is_linearizable else {})
     with harness.Cluster(nodes, start=False, settings=settings, room=MOVED_OFFSET, timeouts=harness.PATIENT) as gramme:
         for node in gramme.nodes if is_tiny else ():
             node.environment["GRAMME_TINY_TREE_NODES"] = "1"
@@ -442,11 +447,12 @@ def main():
     parser.add_argument("--nodes", type=int, default=1)
     parser.add_argument("--scripts", action="store_true")
     parser.add_argument("--tiny", action="store_true")
+    parser.add_argument("--linearizable", action="store_true")
     parser.add_argument("--reference")
     arguments = parser.parse_args()
     began = time.monotonic()
     sent, told = run(arguments.commands, arguments.seed, arguments.nodes, arguments.scripts, arguments.tiny,
-                     program=arguments.reference)
+                     program=arguments.reference, is_linearizable=arguments.linearizable)
     for line in told:
         print(line)
     print(redis_versions.report())

@@ -29,6 +29,12 @@ def test_scripts_say_what_redis_scripts_say():
     agree(4_000, 3, by_scripts=True)
 
 
+def test_linearizable_keys_say_what_redis_says():
+    for seed, by_scripts, is_tiny in ((2001, False, True), (3001, True, False)):
+        sent, told = differential.run(2400, seed, 3, by_scripts, is_tiny, is_linearizable=True)
+        assert sent >= 2400 and not told, "\n".join(told)
+
+
 def test_a_cache_says_what_redis_says():
     for policy in ("allkeys-lru", "volatile-lfu"):
         sent, told = differential.run(4000, 1, 1, policy=policy)

@@ -1,7 +1,8 @@
 """Runs real nodes on this machine for the tests of this folder: configurations in a temporary folder, free ports on
 loopback, processes that are gone when the test is, however it ends.
 
-GRAMME names the binary; without it, build/release/gramme beside the sources.
+GRAMME names the binary; without it, build/release/gramme beside the sources. With
+GRAMME_TEST_CONSISTENCY=linearizable, every cluster's default keyspace is linearizable, unless the test chooses.
 
 A program named test_*.py must pass on a busy machine, so its clusters get long timeouts, 64 partitions and, if there is
 room, a temporary folder in memory. Benchmarks and acceptance runs get the shipped defaults and a real disk.
@@ -44,6 +45,7 @@ IS_TEST = os.path.basename(sys.argv[0]).startswith("test_")
 SHARDS = 2 if os.path.basename(os.path.dirname(os.path.abspath(sys.argv[0]))) == "clients" else 1
 # No test waits this long unless it is going to fail.
 WAIT_SECONDS = int(os.environ.get("GRAMME_TEST_WAIT_SECONDS", 120))
+LINEARIZABLE = {"consistency": "linearizable", "durability": "sync"}
 
 Timeouts = collections.namedtuple("Timeouts", "deadline_ms extra_silence_ms")
 PATIENT = Timeouts(10000, 30000)  # a node is unreachable only if its connections close, as when it is killed
@@ -440,6 +442,8 @@ class Cluster:
         self.secret = os.urandom(16).hex()
         self.host = host
         self.settings = {"shards": SHARDS, **(settings or {})}
+        if os.environ.get("GRAMME_TEST_CONSISTENCY") == "linearizable" and "consistency" not in self.settings:
+            self.settings.update(LINEARIZABLE)
         self.nodes = [Node(self, index) for index in range(nodes)]
         for index, offset_ms in enumerate(clock_offsets_ms):
             self.nodes[index].environment["GRAMME_CLOCK_OFFSET_MS"] = str(offset_ms)
