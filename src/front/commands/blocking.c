@@ -83,6 +83,10 @@ bool blocking_found_nothing(const struct answer *answer) {
     return view_equal(reply, VIEW("*-1\r\n")) || view_equal(reply, VIEW("$-1\r\n")) || view_equal(reply, VIEW("_\r\n"));
 }
 
+bool blocking_met_other_type(const struct answer *answer) {
+    return blocking_of(answer->pending)->turn > 0 && view_starts_with(answer->result->object, VIEW("-WRONGTYPE"));
+}
+
 /* ---- clients that have left ---- */
 
 enum client_presence blocking_client_presence(const struct front *front, const struct pending *pending) {

@@ -64,6 +64,8 @@ void blocking_make_joint(struct call *call, struct pending *pending);
 struct operation blocking_joint_attempt(const struct answer *answer);
 /* Whether the reply of an attempt is a null. */
 bool blocking_found_nothing(const struct answer *answer);
+/* Whether a joint attempt has failed with WRONGTYPE after the command has waited. */
+bool blocking_met_other_type(const struct answer *answer);
 
 /* From a chain's next(), when nothing was there under any key. False: try again at once. True: next() ends now, and is
  * called once more when there may be something, or when the time is over; then `is_over` says so. */

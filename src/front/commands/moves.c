@@ -23,11 +23,16 @@
 
 enum move_state { MOVE_OFFER, MOVE_EMPTY, MOVE_PUSH, MOVE_TAKE, MOVE_LEAVE, MOVE_OVER };
 
+/* A blocked move outwaits a source of another type, but fails on such a destination. A joint attempt reports both
+ * alike, so the source's length is read, and only an attempt that follows a length above 0 may fail. */
+enum source_check { SOURCE_UNCHECKED, SOURCE_IS_ASKED, SOURCE_HAD_ITEMS };
+
 /* The start of the pending command's `extra`, followed by the source and the destination, each sized. Its pieces are
  * the reply, the item's position and the item's bytes. */
 struct move {
     struct blocking blocking;
     enum move_state state;
+    enum source_check source_check;
     bool from_right;
     bool to_right;
     bool was_repeated; /* the step in flight has failed once */
@@ -127,9 +132,22 @@ static void take_failure(struct answer *answer, struct move *move) {
 static void take_joint_attempt(struct answer *answer, struct move *move) {
     answer_count(answer);
     const bool has_failed = answer->pending->tally.failed > 0;
+    const struct view reply = answer->result->object;
+    const enum source_check check = move->source_check;
+    move->source_check = SOURCE_UNCHECKED;
+    if (!has_failed && check == SOURCE_IS_ASKED) {
+        const bool has_items = view_starts_with(reply, VIEW(":")) && !view_equal(reply, VIEW(":0\r\n"));
+        move->source_check = has_items ? SOURCE_HAD_ITEMS : SOURCE_UNCHECKED;
+        move->state = has_items ? MOVE_OFFER : MOVE_EMPTY;
+        return;
+    }
+    if (!has_failed && check == SOURCE_UNCHECKED && blocking_met_other_type(answer)) {
+        move->source_check = SOURCE_IS_ASKED;
+        return;
+    }
     move->state = !has_failed && blocking_found_nothing(answer) ? MOVE_EMPTY : MOVE_OVER;
     if (!has_failed && move->state == MOVE_OVER) {
-        keep(answer, answer->result->object, (struct view){0}, (struct view){0});
+        keep(answer, reply, (struct view){0}, (struct view){0});
     }
 }
 
@@ -191,6 +209,16 @@ static struct operation next_step(struct answer *answer, const struct move *move
                         move->state != MOVE_LEAVE);
 }
 
+static struct operation next_joint_step(struct answer *answer, const struct move *move) {
+    if (move->source_check != SOURCE_IS_ASKED) {
+        return blocking_joint_attempt(answer);
+    }
+    const struct view from = names_of(answer).from;
+    struct operation query = command_on(answer, from, (struct view[]){VIEW("llen"), from}, 2);
+    query.kind = OPERATION_QUERY;
+    return query;
+}
+
 static bool next_move(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;
     struct move *move = move_of(pending);
@@ -211,7 +239,7 @@ static bool next_move(struct answer *answer, struct operation *ret_operation) {
         return false;
     }
     if (move->blocking.is_joint) {
-        *ret_operation = blocking_joint_attempt(answer);
+        *ret_operation = next_joint_step(answer, move);
         return true;
     }
     *ret_operation = next_step(answer, move);

@@ -132,7 +132,7 @@ static void gather_pop(struct answer *answer) {
         gather_step(answer, pops);
         return;
     }
-    if (pops->blocking.is_joint && pops->blocking.turn > 0 && view_starts_with(reply, VIEW("-WRONGTYPE"))) {
+    if (pops->blocking.is_joint && blocking_met_other_type(answer)) {
         pops->blocking.is_joint = false; /* a key of another type now counts as empty, so each is tried by itself */
         pops->next = 0;
         return;

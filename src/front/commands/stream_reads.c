@@ -132,6 +132,11 @@ static struct operation joint_attempt(struct answer *answer, const struct reads 
 }
 
 static void take_joint_attempt(struct answer *answer, struct reads *reads) {
+    if (!has_group(reads) && blocking_met_other_type(answer)) {
+        reads->blocking.is_joint = false; /* a key of another type now counts as empty, so each is read by itself */
+        begin_round(reads);
+        return;
+    }
     answer_count(answer);
     reads->phase = blocking_found_nothing(answer) ? READS_RESOLVING : READS_ANSWERED;
     if (answer->pending->tally.failed == 0 && reads->phase == READS_ANSWERED) {
