@@ -37,5 +37,13 @@ def test_a_blocked_move_fails_on_a_destination_of_another_type(cluster):
     assert node.ask("LLEN", "jobs") == 1
 
 
+def test_a_large_transaction_turns_no_later_command_away(cluster):
+    """Each node is still merging more keys than `max-requests` when the client gets its reply."""
+    keys = [f"key{index}" for index in range(6000)]
+    with cluster.nodes[0].connect() as client:
+        assert client.command("MSET", *[word for key in keys for word in (key, "v")]) == "OK"
+        assert client.command("MGET", *keys[:20]) == [b"v"] * 20
+
+
 if __name__ == "__main__":
     sys.exit(run_tests_on(Cluster(3, settings={**LINEARIZABLE, "max-requests": 1500}), globals()))

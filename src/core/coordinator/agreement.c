@@ -65,6 +65,12 @@ void agreement_enter(struct request *request) {
     request->agreement.phase = AGREEMENT_PROPOSED;
 }
 
+void agreement_count_as_part(struct shard *shard, struct request *request) {
+    ENSURE(!request->agreement.is_part && request->state != REQUEST_LOCKED);
+    request->agreement.is_part = true;
+    shard->load.intent_parts++;
+}
+
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest) {
     struct leader *leader = leader_find(shard, request->partition);
     struct buffer *intent = &shard->record;

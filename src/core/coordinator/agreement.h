@@ -26,6 +26,9 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
 void agreement_enter(struct request *request);
 /* The lock of an AGREEING request need not outlast the merge of its delta any more. */
 void agreement_release(struct shard *shard, struct request *request);
+/* The request locks or merges one of an intent's several keys, so it no longer counts towards `max-requests`. A
+ * transaction is admitted as one request, and its thousands of keys would otherwise turn all other clients away. */
+void agreement_count_as_part(struct shard *shard, struct request *request);
 /* The deadline of an AGREEING request has passed. Its client gets an answer, but its lock stays. */
 void agreement_on_deadline(struct shard *shard, struct request *request);
 

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "consensus/open_lists.h"
+#include "coordinator/agreement.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/merge_write.h"
@@ -158,7 +159,11 @@ static void submit_merge(struct shard *shard, const struct intent *intent, uint3
         .merge.holder = key->holder,
     };
     const struct origin origin = origin_of(&merger, intent->id << TOKEN_KEY_BITS | index);
-    merge_write_begin(shard, request_new(shard, &operation, &origin, intent->partition));
+    struct request *request = request_new(shard, &operation, &origin, intent->partition);
+    if (index > 0) {
+        agreement_count_as_part(shard, request);
+    }
+    merge_write_begin(shard, request);
 }
 
 /* A merge may end before it is submitted, and its intent with it. */
@@ -345,6 +350,7 @@ static uint64_t lock_again(struct shard *shard, const struct intent *intent, str
     request->state = REQUEST_AGREEING;
     request->write.round = 1;
     request->agreement.phase = AGREEMENT_PROPOSED;
+    agreement_count_as_part(shard, request);
     return request->id;
 }
 

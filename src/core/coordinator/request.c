@@ -128,6 +128,7 @@ void request_free(struct shard *shard, struct request *request) {
         }
     }
     load_ended(shard, request->bytes.size);
+    shard->load.intent_parts -= request->agreement.is_part ? 1 : 0;
     coordinator->large_bytes -= request->large_bytes;
     blob_give(&shard->blobs, &request->read.own_object);
     blob_give(&shard->blobs, &request->write.computed);

@@ -176,6 +176,7 @@ struct request_agreement {
     struct wall_time judged_at; /* PROPOSED: when it was applied */
     size_t bytes;               /* of its intent */
     struct blob result;         /* CONFIRMING: encoded */
+    bool is_part;               /* see agreement_count_as_part() */
 };
 
 struct request {

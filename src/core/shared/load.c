@@ -19,7 +19,7 @@ bool load_step_is_full(const struct shard *shard) {
 }
 
 static uint32_t working_requests(const struct shard *shard) {
-    return shard->load.requests - shard->load.locks;
+    return shard->load.requests - shard->load.locks - shard->load.intent_parts;
 }
 
 bool load_is_crowded(const struct shard *shard) {

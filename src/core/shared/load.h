@@ -58,6 +58,7 @@ struct load {
     uint64_t bytes;        /* of these */
     uint32_t locks;        /* of these, keys that are locked for transactions; they wait, and crowd nobody out */
     uint64_t locked_bytes; /* of those */
+    uint32_t intent_parts; /* requests for the keys of linearizable transactions, which crowd nobody out either */
     bool memory_is_short;  /* of the node, as its driver says */
     bool disk_is_full;     /* likewise */
     uint64_t turned_away;  /* operations */

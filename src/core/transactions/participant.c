@@ -353,6 +353,7 @@ static void take_written_locks(struct shard *shard, const struct two_phase_messa
             locks_end(shard, request);
             agreement_enter(request);
             request->agreement.kept = message->keeps_locks ? LOCK_KEPT : LOCK_ENDS_WITH_MERGE;
+            agreement_count_as_part(shard, request);
             blob_give(&shard->blobs, &request->reply.object);
             request->origin = (struct origin){.kind = ORIGIN_NOBODY};
             request->write.version.after.n = change.last_dot;
