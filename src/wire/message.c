@@ -278,7 +278,8 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
 }
 
 static size_t value_bytes_max(enum operation_kind kind) {
-    if (kind == OPERATION_SETTLE || kind == OPERATION_REDO || kind == OPERATION_MERGE) {
+    if (kind == OPERATION_SETTLE || kind == OPERATION_REDO || kind == OPERATION_MERGE ||
+        kind == OPERATION_COMMIT_STEP) {
         return LIMIT_MESSAGE_BYTES;
     }
     return kind == OPERATION_RESTORE ? LIMIT_RESTORED_BYTES : LIMIT_VALUE_BYTES;

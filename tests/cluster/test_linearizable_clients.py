@@ -45,5 +45,16 @@ def test_a_large_transaction_turns_no_later_command_away(cluster):
         assert client.command("MGET", *keys[:20]) == [b"v"] * 20
 
 
+def test_a_commit_at_another_node_may_be_larger_than_a_value(cluster):
+    def leader(key):
+        return cluster.replicas_and_others(key)[0][0]
+
+    script = "for i = 2, 3 do redis.call('SET', KEYS[i], string.rep('x', 9e6)) end return redis.call('INCR', KEYS[1])"
+    counter = next(key for key in map(str, range(100)) if leader(key) is not leader("{large}"))
+    with leader(counter).connect() as client:
+        assert client.command("EVAL", script, 3, counter, "{large}1", "{large}2") == 1
+        assert client.command("STRLEN", "{large}2") == 9_000_000
+
+
 if __name__ == "__main__":
     sys.exit(run_tests_on(Cluster(3, settings={**LINEARIZABLE, "max-requests": 1500}), globals()))
