@@ -162,6 +162,10 @@ static enum recipe_end recipes_follow(const struct operation *operation, const s
 #define TOO_FEW_TO_TRANSFER                                                                                            \
     "NOREPLICAS too few of the destination's own replicas are reachable to write a large collection; nothing was done"
 
+#define TOO_LARGE_TO_AGREE_ON                                                                                          \
+    "ERR collection is too large for this command on linearizable keys, which must commit it in one step of at most "  \
+    "131072 elements; nothing was written. Read it in parts, as with SSCAN or LRANGE, and write each part"
+
 static struct result replied(struct view reply) {
     return (struct result){.outcome = OUTCOME_DONE, .object = reply};
 }
@@ -236,6 +240,17 @@ static struct result write_result_of_recipe(struct execution *execution, const s
     return has_failed ? written : replied(result->reply);
 }
 
+static struct result refuse_as_too_large(struct execution *execution, struct view key, bool is_alone) {
+    if (keyspace_is_linearizable(keyspace_of_key(execution->shard->options.keyspaces, key))) {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW(TOO_LARGE_TO_AGREE_ON));
+    } else if (is_alone) {
+        (void)execution_refuse(execution, REASON_NONE, VIEW(TOO_FEW_TO_TRANSFER));
+    } else {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_ONE_STEP));
+    }
+    return execution_abandoned();
+}
+
 struct result execution_run_recipe(struct execution *execution, const struct operation *operation) {
     struct shard *shard = execution->shard;
     const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&execution->workspace));
@@ -270,7 +285,5 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     if (may_transfer) {
         return leave_to_transfer(execution, operation, &recipe);
     }
-    (void)execution_refuse(execution, is_alone ? REASON_NONE : REASON_LIMIT,
-                           is_alone ? VIEW(TOO_FEW_TO_TRANSFER) : VIEW(LIMIT_ERROR_ONE_STEP));
-    return execution_abandoned();
+    return refuse_as_too_large(execution, operation->key, is_alone);
 }
