@@ -3,7 +3,10 @@
  *      listed in STAGING_LIST --> filled, step by step --> length checked --> renamed --> unlisted
  *
  * Invariant: the real key gets the whole collection or nothing. The temporary name is random, so others can only delete
- * that key, and then its length is wrong or the rename fails. */
+ * that key, and then its length is wrong or the rename fails.
+ *
+ * The exception is a linearizable collection that is too large to rename. The real key is then filled step by step,
+ * while a marker key exists. The marker keeps a later restore from taking half a collection for a key to be kept. */
 #ifndef GRAMME_CLI_RESTORE_STAGING_H
 #define GRAMME_CLI_RESTORE_STAGING_H
 
@@ -22,7 +25,7 @@ struct staging {
     char error[256]; /* after STAGING_FAILED */
 };
 
-/* Whether the stored name is STAGING_LIST or that of a temporary key. */
+/* Whether the stored name is STAGING_LIST or that of a temporary key or a marker. */
 bool staging_owns_key(struct view stored);
 /* Deletes what interrupted restores have left behind. */
 void staging_clean_up(struct remote *remote);
