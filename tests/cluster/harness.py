@@ -35,6 +35,7 @@ PORT_OFFSETS = (0, HTTP_PORT_OFFSET, DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET)  #
 # which the kernel gives ports to clients.
 PORT_THOUSANDS = (10000, 12000, 18000)
 PORTS_A_BLOCK = 20
+BROWSERS_REFUSE_PORT = 10080  # the only one of the Fetch standard's bad ports that lies in these ranges
 WINDOW = 400  # requests under way on a connection
 BATCH = 100  # requests in one write
 _clusters = []
@@ -269,6 +270,8 @@ def die_with_parent():
 
 
 def _is_free(port):
+    if port == BROWSERS_REFUSE_PORT:
+        return False
     with socket.socket() as probe:
         probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
         try:

@@ -15,7 +15,7 @@
 #include "wire/old_reasons.h"
 #include "wire/two_phase_message.h"
 
-enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, LINE_MOST = 8 };
+enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, LINE_MOST = 8 };
 
 struct relay {
     struct map_node node;
@@ -204,10 +204,15 @@ static uint64_t relay_left_ms(const struct shard *shard, const struct relay *rel
     return relay->deadline.ns > now ? (relay->deadline.ns - now) / NS_PER_MS : 0;
 }
 
-/* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. */
+/* A coordinator's deadline leaves out the margin that its answer needs, unless no more than that is left. Without a
+ * margin, a refusal at the deadline would arrive just too late, and the client would be left in doubt. A transaction
+ * repeats its own requests, and takes the leases of its locks from their deadlines, so those need none. */
 static uint32_t coordinator_deadline_ms(const struct shard *shard, const struct relay *relay) {
-    uint64_t left_ms = relay_left_ms(shard, relay);
-    return (uint32_t)(left_ms > relay->distance_ms ? left_ms - relay->distance_ms : left_ms);
+    const uint64_t left_ms = relay_left_ms(shard, relay);
+    const bool is_of_transaction = relay->operation.kind == OPERATION_LOCK || relay->operation.kind == OPERATION_SETTLE;
+    const uint64_t margin_ms =
+        relay->distance_ms + (relay->by_mail || is_of_transaction ? 0 : left_ms / MARGIN_DIVISOR);
+    return (uint32_t)(left_ms > margin_ms ? left_ms - margin_ms : left_ms);
 }
 
 /* Each owner gets one: all but the last may decline. */

@@ -25,9 +25,6 @@ enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
 /* A batch is written in one step, so a larger one would keep other clients waiting. A commit sends about this much at
  * a time, too. */
 enum { BATCH_KEYS_MAX = 1024, BATCH_BYTES_MAX = 8 * 1024 * 1024 };
-/* A commit with a record cannot be aborted, so its locks must not expire under it. It begins only while this fraction
- * of the transaction's time is left. */
-enum { COMMIT_TIME_DIVISOR = 8 };
 
 static struct transaction_key *key_of(const struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct transaction_key, link);
@@ -394,7 +391,7 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
                flush_was_under_way(shard, transaction->flush_words) ||
                (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
         transaction->must_restart = true;
-    } else if (transaction_left_ms(shard, transaction) < transaction->operation.deadline_ms / COMMIT_TIME_DIVISOR) {
+    } else if (!transaction_has_time_to_commit(shard, transaction)) {
         refuse(shard, transaction, OUTCOME_REFUSED, LOCK_TIMEOUT_ERROR);
     }
 }

@@ -141,6 +141,11 @@ uint32_t transaction_left_ms(const struct shard *shard, const struct transaction
     return now < transaction->until.ns ? (uint32_t)((transaction->until.ns - now) / NS_PER_MS) : 0;
 }
 
+bool transaction_has_time_to_commit(const struct shard *shard, const struct transaction *transaction) {
+    enum { COMMIT_TIME_DIVISOR = 8 };
+    return transaction_left_ms(shard, transaction) > transaction->operation.deadline_ms / COMMIT_TIME_DIVISOR;
+}
+
 void transaction_take_failure(struct shard *shard, struct transaction *transaction, const struct result *result) {
     transaction->failure = result->outcome;
     transaction->reason = result->reason;

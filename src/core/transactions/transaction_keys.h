@@ -170,6 +170,9 @@ static inline bool transaction_converts(const struct transaction *transaction) {
 }
 
 uint32_t transaction_left_ms(const struct shard *shard, const struct transaction *transaction);
+/* A commit with a record cannot be aborted, so its locks must not expire under it. Such a commit begins, and a failed
+ * attempt is repeated, only while an eighth of the transaction's time is left. */
+bool transaction_has_time_to_commit(const struct shard *shard, const struct transaction *transaction);
 /* Keeps the result as the transaction's answer, for when its outstanding answers have come. */
 void transaction_take_failure(struct shard *shard, struct transaction *transaction, const struct result *result);
 

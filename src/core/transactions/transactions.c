@@ -310,7 +310,7 @@ static void lock_again(struct shard *shard, struct transaction *transaction) {
 }
 
 static bool has_failed_too_often(const struct shard *shard, const struct transaction *transaction) {
-    return transaction_left_ms(shard, transaction) == 0 ||
+    return !transaction_has_time_to_commit(shard, transaction) ||
            (transaction->operation.transaction.is_impatient && transaction->failed_attempts >= REPEATED_FAILURES);
 }
 
