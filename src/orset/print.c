@@ -47,6 +47,17 @@ uint64_t object_print(const struct object *object, struct wall_time now) {
     return has_live ? print : 0;
 }
 
+uint64_t object_exact_print(const struct object *object, struct wall_time now) {
+    const struct expiry hour = object_hour(object);
+    uint64_t parts[] = {object_print(object, now), 0};
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        const bool counts = value_is_live_in(value, hour, now) && value->expiry.stamp.value > parts[1];
+        parts[1] = counts ? value->expiry.stamp.value : parts[1];
+    }
+    return parts[0] != 0 ? hash64(view_of(parts, sizeof(parts)), 0) | 1 : 0;
+}
+
 struct hybrid_time object_last_write(const struct object *object) {
     struct hybrid_time last = object->collection != NULL ? object->collection->added : (struct hybrid_time){0};
     for (uint32_t i = 0; i < object->value_count; i++) {

@@ -10,6 +10,10 @@
  * A value that is not live counts beside a live one, because it may hide that (version/shown.h). */
 uint64_t object_print(const struct object *object, struct wall_time now);
 
+/* Also covers when each expiry was set, so that a TTL which is changed and changed back counts as a change. Release
+ * 0.3.0 does not know this print. It is 0 if the other one is. */
+uint64_t object_exact_print(const struct object *object, struct wall_time now);
+
 /* When a value, a tombstone or an element was last written. This reveals that an absent key has come and gone. Unlike
  * the object's greatest timestamp, it never grows through background work. */
 struct hybrid_time object_last_write(const struct object *object);

@@ -517,6 +517,28 @@ bool ring_is_owner(const struct ring *ring, struct partition partition, struct m
     return list_has(ring_preference(ring, partition), ring->read.owners, member);
 }
 
+uint8_t ring_replica_bit(const struct ring *ring, struct partition partition, struct member_index member) {
+    const struct member_index *replicas = ring_preference(ring, partition);
+    for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
+        if (member_index_equal(replicas[place], member)) {
+            return (uint8_t)(1U << place);
+        }
+    }
+    return 0;
+}
+
+uint8_t ring_other_replica_bits(const struct ring *ring, struct partition partition, struct member_index self) {
+    const struct member_index *replicas = ring_preference(ring, partition);
+    unsigned bits = 0;
+    for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
+        const struct member_index member = replicas[place];
+        if (!member_index_equal(member, self) && ring_is_awaited(ring, member) && ring_is_local(ring, member)) {
+            bits |= 1U << place;
+        }
+    }
+    return (uint8_t)bits;
+}
+
 bool ring_is_holder(const struct ring *ring, struct partition partition, struct member_index member) {
     uint32_t count;
     const struct member_index *others = ring_other_owners(ring, partition, &count);

@@ -108,6 +108,11 @@ struct partition ring_partition_of_key(const struct ring *ring, struct view key)
 const struct member_index *ring_preference(const struct ring *ring, struct partition partition);
 size_t ring_preference_length(const struct ring *ring);
 bool ring_is_owner(const struct ring *ring, struct partition partition, struct member_index member);
+/* A set of a partition's replicas is a bitmap, with bit i for place i of the preference list. Returns the member's bit,
+ * or 0 if it is no replica. */
+uint8_t ring_replica_bit(const struct ring *ring, struct partition partition, struct member_index member);
+/* The replicas other than `self` that are in its region and are awaited. */
+uint8_t ring_other_replica_bits(const struct ring *ring, struct partition partition, struct member_index self);
 
 /* The owners in the other placement, whom writes need too: `count` of them; 0 where they are the same, or nothing
  * moves. */

@@ -36,27 +36,9 @@ void vote_copies_adopt(struct shard *shard) {
 
 /* A bit for each replica whose vote is still needed. */
 static unsigned missing_places(const struct shard *shard, struct partition partition) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    unsigned missing = 0;
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        const bool is_needed = !member_index_equal(replicas[place], shard->self) &&
-                               ring_is_awaited(shard->ring, replicas[place]) &&
-                               ring_is_local(shard->ring, replicas[place]);
-        missing |= is_needed ? 1U << place : 0;
-    }
+    const unsigned missing = ring_other_replica_bits(shard->ring, partition, shard->self);
     return shard->vote_copies->of == NULL ? missing
                                           : missing & ~(unsigned)shard->vote_copies->of[partition.value].places;
-}
-
-/* 0 if the member is no replica. */
-static unsigned place_bit(const struct shard *shard, struct partition partition, struct member_index member) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (member_index_equal(replicas[place], member)) {
-            return 1U << place;
-        }
-    }
-    return 0;
 }
 
 /* Returns whether it has sent anything. */
@@ -115,11 +97,12 @@ bool vote_copies_take(struct shard *shard, struct member_index from, const struc
         (void)acceptor_merge(shard, vote);
     }
     if (acceptor->promise.counter == 0 || acceptor_store(shard, vote->partition, 0) != STORAGE_ERROR) {
-        copies->of[vote->partition.value].places |= (uint8_t)place_bit(shard, vote->partition, from);
+        copies->of[vote->partition.value].places |= ring_replica_bit(shard->ring, vote->partition, from);
     }
     return true;
 }
 
 bool vote_copies_have(const struct shard *shard, struct partition partition, struct member_index peer) {
-    return !shard->has_leaders || (missing_places(shard, partition) & place_bit(shard, partition, peer)) == 0;
+    return !shard->has_leaders ||
+           (missing_places(shard, partition) & ring_replica_bit(shard->ring, partition, peer)) == 0;
 }

@@ -9,6 +9,11 @@ static bool is_on_key(const struct operation *operation) {
            !operation_transaction(operation).on_keys;
 }
 
+bool consistency_persist_needs_ttl(const struct shard *shard, const struct operation *operation) {
+    return operation->kind == OPERATION_EXPIRE && operation->expires_at_ms == 0 &&
+           keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, operation->key));
+}
+
 struct operation consistency_classify(const struct shard *shard, const struct operation *operation) {
     struct operation classified = *operation;
     classified.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
@@ -17,6 +22,7 @@ struct operation consistency_classify(const struct shard *shard, const struct op
          keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, operation->key)))) {
         classified.flags |= OPERATION_LINEARIZABLE;
         classified.flags &= ~(uint32_t)OPERATION_MAY_SKIP_READ;
+        classified.ttl_conditions |= consistency_persist_needs_ttl(shard, operation) ? TTL_IF_SOME : 0;
     }
     return classified;
 }

@@ -44,20 +44,6 @@ static bool has_drained(struct shard *shard) {
 
 /* ---- comparing ---- */
 
-/* A bit for each other replica of this region, or only for `peer` if that is not NULL. */
-static uint8_t places_of(const struct shard *shard, struct partition partition, const struct member_index *peer) {
-    const struct member_index *replicas = ring_preference(shard->ring, partition);
-    unsigned places = 0;
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        const bool counts = (peer == NULL || member_index_equal(replicas[place], *peer)) &&
-                            !member_index_equal(replicas[place], shard->self) &&
-                            ring_is_awaited(shard->ring, replicas[place]) &&
-                            ring_is_local(shard->ring, replicas[place]);
-        places |= counts ? 1U << place : 0;
-    }
-    return (uint8_t)places;
-}
-
 static void begin_comparing(struct shard *shard) {
     struct equalizing *equalizing = shard->equalizing;
     const uint32_t count = ring_partition_count(shard->ring);
@@ -66,7 +52,9 @@ static void begin_comparing(struct shard *shard) {
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct partition partition = {(uint16_t)i};
-        equalizing->lacking[i] = replica_role(shard, partition) == ROLE_HOLDER ? places_of(shard, partition, NULL) : 0;
+        equalizing->lacking[i] = replica_role(shard, partition) == ROLE_HOLDER
+                                     ? ring_other_replica_bits(shard->ring, partition, shard->self)
+                                     : 0;
     }
     equalizing->state = EQUALIZING_COMPARING;
     exchange_ask_anew(shard);
@@ -74,7 +62,7 @@ static void begin_comparing(struct shard *shard) {
 
 void equalizing_met(struct shard *shard, struct partition partition, struct member_index peer) {
     if (shard->equalizing->state == EQUALIZING_COMPARING) {
-        shard->equalizing->lacking[partition.value] &= (uint8_t)~places_of(shard, partition, &peer);
+        shard->equalizing->lacking[partition.value] &= (uint8_t)~ring_replica_bit(shard->ring, partition, peer);
     }
 }
 

@@ -24,14 +24,11 @@ void exchange_spend(struct shard *shard, uint64_t bytes) {
 
 /* The peer's bit in `compared`, or 0 if it is no replica. */
 static uint16_t bit_of(const struct shard *shard, struct partition partition, struct member_index peer) {
-    const struct member_index *list = ring_preference(shard->ring, partition);
-    uint32_t count = ring_replica_count(shard->ring);
-    for (uint32_t place = 0; place < count; place++) {
-        if (member_index_equal(list[place], peer)) {
-            return (uint16_t)(1U << place);
-        }
+    if (ring_is_owner(shard->ring, partition, peer)) {
+        return ring_replica_bit(shard->ring, partition, peer);
     }
-    list = ring_other_owners(shard->ring, partition, &count);
+    uint32_t count;
+    const struct member_index *list = ring_other_owners(shard->ring, partition, &count);
     for (uint32_t place = 0; place < count; place++) {
         if (member_index_equal(list[place], peer)) {
             return (uint16_t)(1U << (LIMIT_REPLICAS + place));

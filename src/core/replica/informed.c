@@ -55,17 +55,6 @@ static void met_all(struct shard *shard, struct partition partition) {
     }
 }
 
-/* Its bit in `met_with`; 0: reads don't ask it. */
-static uint8_t bit_of(const struct shard *shard, struct partition partition, struct member_index member) {
-    const struct member_index *list = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (member_index_equal(list[place], member)) {
-            return (uint8_t)(1u << place);
-        }
-    }
-    return 0;
-}
-
 bool informed_equals_neighbours(const struct shard *shard, struct partition partition) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
@@ -79,7 +68,7 @@ bool informed_equals_neighbours(const struct shard *shard, struct partition part
 
 void informed_meet(struct shard *shard, struct partition partition, struct member_index peer) {
     shard->informed->met_with[partition.value] |=
-        bit_of(shard, partition, peer) | bit_of(shard, partition, shard->self);
+        ring_replica_bit(shard->ring, partition, peer) | ring_replica_bit(shard->ring, partition, shard->self);
     if (informed_equals_neighbours(shard, partition) || MUTANT(INFORMED_BY_ONE)) {
         met_all(shard, partition);
     }
@@ -140,7 +129,7 @@ bool informed_has_met_all(const struct shard *shard, struct partition partition)
 bool informed_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
     const struct informed *informed = shard->informed;
     return informed->met[partition.value].ns == 0 &&
-           (bit_of(shard, partition, peer) & ~informed->met_with[partition.value]) != 0;
+           (ring_replica_bit(shard->ring, partition, peer) & ~informed->met_with[partition.value]) != 0;
 }
 
 uint32_t informed_count(const struct shard *shard) {

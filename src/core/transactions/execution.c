@@ -1,5 +1,6 @@
 #include "transactions/execution.h"
 
+#include "coordinator/consistency.h"
 #include "coordinator/no_ops.h"
 #include "queues/woken_clients.h"
 #include "replica/collection_parts.h"
@@ -224,6 +225,12 @@ struct result execution_apply_to_key(struct execution *execution, const struct o
     const struct execution_job *job = &execution->run.job;
     struct execution_key *key = execution_lock_key(execution, operation->key);
     uint64_t seed = rng_next(&execution->run.rng);
+    struct operation persist;
+    if (consistency_persist_needs_ttl(execution->shard, operation)) {
+        persist = *operation;
+        persist.ttl_conditions |= TTL_IF_SOME;
+        operation = &persist;
+    }
     for (uint32_t attempts = 0; key != NULL; attempts++) {
         struct result result = apply_to_copy(execution, key, operation, seed);
         if (key->copy.trees->failed == NULL) {

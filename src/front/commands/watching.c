@@ -1,12 +1,22 @@
 /* WATCH: EXEC runs only if the keys are as they were. What they hold is read here, and once more where they are held.
  */
 #include "front/commands/commands.h"
+#include "front/key_consistency.h"
 #include "front/watched.h"
 #include "version/object_codec.h"
 #include "orset/print.h"
 #include "wire/message.h"
 
-static void gather_watch(struct answer *answer) {
+/* PERSIST on an ordinary key without a TTL must not spoil a watch. It does write a timestamp, so that it wins against
+ * an earlier EXPIRE which it has not seen. Such a key therefore gets the print that ignores those timestamps. */
+static uint64_t print_of(const struct answer *answer, const struct object *object, bool is_linearizable) {
+    const struct front_port *port = &answer->front->port;
+    const bool is_exact = is_linearizable || (object_life(object).expires_at_ms != 0 &&
+                                              port->all_speak(port->self, PROTOCOL_WITH_ABSENT_WATCHES));
+    return is_exact ? object_exact_print(object, answer->wall) : object_print(object, answer->wall);
+}
+
+static void keep_watched(struct answer *answer, bool is_linearizable) {
     struct object object = object_empty();
     struct view bytes = answer->result->object;
     answer_count(answer);
@@ -20,7 +30,7 @@ static void gather_watch(struct answer *answer) {
                                   "once it has been converted; retry shortly"));
         return;
     }
-    struct watched_key watched = {.print = object_print(&object, answer->wall)};
+    struct watched_key watched = {.print = print_of(answer, &object, is_linearizable)};
     if (watched.print != 0 && object.collection != NULL &&
         object.collection->field_expiries.last.ms > answer->wall.ms) {
         watched.since_ms = answer->wall.ms;
@@ -31,6 +41,14 @@ static void gather_watch(struct answer *answer) {
         watched.absent_since = answer->result->absent_since;
     }
     (void)answer_keep(answer, view_of(&watched, sizeof(watched)));
+}
+
+static void gather_watch(struct answer *answer) {
+    keep_watched(answer, false);
+}
+
+static void gather_linearizable_watch(struct answer *answer) {
+    keep_watched(answer, true);
 }
 
 static void finish_watch(struct answer *answer) {
@@ -53,6 +71,13 @@ static void finish_watch(struct answer *answer) {
 
 static const struct pending_kind watch_kind = {
     .gather = gather_watch,
+    .finish = finish_watch,
+    .operation = {.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true},
+    .is_alone = true,
+};
+
+static const struct pending_kind linearizable_watch_kind = {
+    .gather = gather_linearizable_watch,
     .finish = finish_watch,
     .operation = {.kind = OPERATION_READ, .flags = OPERATION_AT_FIRST, .read.is_watch = true},
     .is_alone = true,
@@ -83,8 +108,10 @@ void run_watch(struct call *call) {
     }
     uint32_t parts = (uint32_t)(call->count - 1);
     const bool is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_ABSENT_WATCHES);
-    struct pending *pending =
-        pending_begin(front, call->session, is_upgraded ? &watch_kind : &watch_before_upgrade_kind, parts);
+    const struct pending_kind *kind = call_key_mix(call) == KEYS_LINEARIZABLE ? &linearizable_watch_kind
+                                      : is_upgraded                           ? &watch_kind
+                                                                              : &watch_before_upgrade_kind;
+    struct pending *pending = pending_begin(front, call->session, kind, parts);
     pending->extra = blob_copy(&front->blobs, buffer_view(&front->encoding));
     pending_gather_parts(front, pending, parts);
     scatter_begin(front, pending, call->arguments + 1);
