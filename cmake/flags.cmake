@@ -8,8 +8,9 @@ if(NOT CMAKE_BUILD_TYPE)
     set(CMAKE_BUILD_TYPE Release)
 endif()
 
-# CMake's own Release flags define NDEBUG. Assertions stay on in what we ship.
-set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
+# CMake's own Release flags define NDEBUG. Assertions stay on in what we ship. Backtraces and profiles need only
+# lines and functions, and full debug information would add a quarter to the build time.
+set(CMAKE_C_FLAGS_RELEASE "-O2 -g1")
 set(CMAKE_C_FLAGS_DEBUG "-g3")
 if(GRAMME_SANITIZE)
     # What sanitizers report is files and lines; more would only take longer to write and to link.

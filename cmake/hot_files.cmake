@@ -6,11 +6,18 @@ if(NOT GRAMME_SANITIZE OR GRAMME_FUZZ)
     return()
 endif()
 
+# The other files call a function for each of ASan's checks, which compiles faster than the inlined check.
+set(hot_options -O1)
+if(GRAMME_SANITIZE MATCHES address AND CMAKE_C_COMPILER_ID STREQUAL "Clang")
+    add_compile_options(-fsanitize-address-outline-instrumentation)
+    list(APPEND hot_options -fno-sanitize-address-outline-instrumentation)
+endif()
+
 # optimise(<folder> <name or pattern, without .c>...)
 function(optimise folder)
     list(TRANSFORM ARGN REPLACE ".+" "${CMAKE_SOURCE_DIR}/${folder}/\\0.c" OUTPUT_VARIABLE patterns)
     file(GLOB sources ${patterns})
-    set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS -O1)
+    set_property(SOURCE ${sources} APPEND PROPERTY COMPILE_OPTIONS ${hot_options})
 endfunction()
 
 optimise(src/base arena blobs buffer codec hash hash_wide heap map pool rng timers view)

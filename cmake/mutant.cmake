@@ -17,5 +17,7 @@ endforeach()
 if(TARGET gramme-sim)
     add_executable(gramme-sim-mutant EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sim/main.c ${mutant_sources})
     target_compile_definitions(gramme-sim-mutant PRIVATE GRAMME_MUTANTS)
+    # These files take longer to optimise fully than all searches for their bugs take to run.
+    target_compile_options(gramme-sim-mutant PRIVATE $<$<CONFIG:Release>:-O1>)
     target_link_libraries(gramme-sim-mutant PRIVATE gramme_sim)
 endif()
