@@ -70,7 +70,8 @@ gramme_layer(core FLAT DEPENDS transactions eviction expiry upgrade tracking adm
 gramme_layer(store DEPENDS shared)
 # A front end links the core, but can include only its API.
 gramme_layer(front DEPENDS api types script users PACKAGES $<LINK_ONLY:gramme_core>)
-gramme_layer(node DEPENDS front core)
+gramme_layer(dynamodb DEPENDS api http users PACKAGES $<LINK_ONLY:gramme_core>)
+gramme_layer(node DEPENDS front dynamodb core)
 
 gramme_layer(sim SOURCE sim DEPENDS node store PACKAGES m)
 gramme_main(gramme-sim SOURCE sim/main.c LAYER sim)
