@@ -28,6 +28,9 @@ set_target_properties(lua PROPERTIES IMPORTED_LOCATION ${LUA_LIBRARY} INTERFACE_
 # Sends Lua's string creation through src/script/string_interning.c.
 target_link_options(lua INTERFACE LINKER:--wrap=luaS_newlstr)
 
+find_package(ZLIB REQUIRED)
+include(cmake/llhttp.cmake)
+
 # Only called where the processor has AVX2.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
     set_source_files_properties(src/base/hash_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)
@@ -70,7 +73,7 @@ gramme_layer(core FLAT DEPENDS transactions eviction expiry upgrade tracking adm
 gramme_layer(store DEPENDS shared)
 # A front end links the core, but can include only its API.
 gramme_layer(front DEPENDS api types script users PACKAGES $<LINK_ONLY:gramme_core>)
-gramme_layer(dynamodb DEPENDS api http users PACKAGES $<LINK_ONLY:gramme_core>)
+gramme_layer(dynamodb DEPENDS api http users PACKAGES llhttp ZLIB::ZLIB $<LINK_ONLY:gramme_core>)
 gramme_layer(node DEPENDS front dynamodb core)
 
 gramme_layer(sim SOURCE sim DEPENDS node store PACKAGES m)

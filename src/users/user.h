@@ -23,8 +23,9 @@ struct selector {
 
 struct user {
     bool is_on;
-    bool needs_no_password;  /* any will do */
-    struct buffer passwords; /* "#scrypt:..." (users/password.h) */
+    bool needs_no_password;    /* any will do */
+    struct buffer passwords;   /* "#scrypt:..." (users/password.h) */
+    struct buffer access_keys; /* "accesskey:ID" (users/access_key.h) */
     struct selector root;
     struct buffer selectors; /* struct selector: those in parentheses */
 };

@@ -62,7 +62,8 @@ DEPENDS = {
     "tracking": ["coordinator"],
     "core": ["transactions", "eviction", "expiry", "upgrade", "tracking", "admin"],
     "store": ["shared"],
-    "node": ["front", "core"],
+    "dynamodb": ["api", "http", "users"],
+    "node": ["front", "dynamodb", "core"],
     "rocksdb": ["store"],
     "tls": ["base"],
     "server": ["node", "store", "rocksdb", "tls", "http"],
@@ -79,7 +80,7 @@ COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "route
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
-        "api", "core", "store", "node"]
+        "api", "core", "store", "dynamodb", "node"]
 
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the
@@ -95,6 +96,8 @@ EXTRA_HEADERS = {
     "base/geohash.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
+    "dynamodb/reply.c": {"zlib.h"},
+    "dynamodb/session.c": {"llhttp.h"},
     "ring/snapshot.h": {"stdatomic.h"},
     "types/geo.c": {"stdio.h"},
     "script": {"lua.h", "lauxlib.h"},
@@ -131,6 +134,10 @@ EXTRA_SYMBOLS = {
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
     "base/pattern.c": {"memmem"},  # searches in linear time
+    "dynamodb/reply.c": {"crc32_z"},
+    # llhttp parses the bytes that it is given, in its caller's memory.
+    "dynamodb/session.c": {f"llhttp_{name}" for name in ("init", "reset", "execute", "should_keep_alive",
+                                                         "get_error_pos", "get_error_reason", "method_name")},
     "types/geo.c": {"snprintf"},
     "script": LUA_SYMBOLS | STRING_SYMBOLS,
     "script/sandbox.c": {"luaopen_base", "luaopen_math"},
@@ -279,7 +286,7 @@ def symbol_problems(root, build, layer):
         yield f"{archive_path(build, layer)}: not built"
         return
     allowed = PURE_SYMBOLS.union(*(defined_symbols(build, name) for name in layers_below(layer)))
-    if layer == "front":
+    if layer in ("front", "dynamodb"):
         allowed |= api_functions(root)
     for member, symbol in sorted(set(nm(build, layer, "--undefined-only"))):
         if symbol in allowed or COMPILER_SYMBOLS.match(symbol):

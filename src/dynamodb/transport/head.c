@@ -1,0 +1,78 @@
+#include "dynamodb/transport/head.h"
+
+void head_clear(struct request_head *head) {
+    buffer_clear(&head->target);
+    buffer_clear(&head->text);
+    buffer_clear(&head->ends);
+}
+
+void head_release(struct request_head *head) {
+    buffer_release(&head->target);
+    buffer_release(&head->text);
+    buffer_release(&head->ends);
+    *head = (struct request_head){0};
+}
+
+void head_append_name(struct request_head *head, struct view piece) {
+    for (size_t i = 0; i < piece.size; i++) {
+        const uint8_t byte = piece.data[i];
+        buffer_append_byte(&head->text, byte >= 'A' && byte <= 'Z' ? (uint8_t)(byte | 0x20) : byte);
+    }
+}
+
+void head_append_value(struct request_head *head, struct view piece) {
+    buffer_append_view(&head->text, piece);
+}
+
+void head_end_part(struct request_head *head) {
+    const uint32_t end = (uint32_t)buffer_size(&head->text);
+    buffer_append(&head->ends, &end, sizeof(end));
+}
+
+size_t head_field_count(const struct request_head *head) {
+    return buffer_size(&head->ends) / (2 * sizeof(uint32_t));
+}
+
+static struct view part_at(const struct request_head *head, size_t index) {
+    const uint32_t *ends = (const void *)head->ends.data;
+    const uint32_t begin = index == 0 ? 0 : ends[index - 1];
+    return view_slice(buffer_view(&head->text), begin, ends[index] - begin);
+}
+
+struct head_field head_field(const struct request_head *head, size_t index) {
+    return (struct head_field){.name = part_at(head, 2 * index), .value = text_trimmed(part_at(head, 2 * index + 1))};
+}
+
+struct view head_value(const struct request_head *head, struct view name) {
+    for (size_t i = 0; i < head_field_count(head); i++) {
+        if (view_equal(part_at(head, 2 * i), name)) {
+            return head_field(head, i).value;
+        }
+    }
+    return VIEW("");
+}
+
+size_t head_count(const struct request_head *head, struct view name) {
+    size_t count = 0;
+    for (size_t i = 0; i < head_field_count(head); i++) {
+        count += view_equal(part_at(head, 2 * i), name) ? 1 : 0;
+    }
+    return count;
+}
+
+struct view text_take_until(struct view *rest, uint8_t separator) {
+    const struct view taken = view_slice(*rest, 0, view_find(*rest, separator));
+    const size_t used = taken.size < rest->size ? taken.size + 1 : taken.size;
+    *rest = view_slice(*rest, used, rest->size - used);
+    return taken;
+}
+
+struct view text_trimmed(struct view text) {
+    while (text.size > 0 && (text.data[0] == ' ' || text.data[0] == '\t')) {
+        text = view_slice(text, 1, text.size - 1);
+    }
+    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t')) {
+        text.size--;
+    }
+    return text;
+}
