@@ -462,7 +462,8 @@ static void shard_launch(struct node *node, struct sim_shard *shard, const struc
                                         .max_pipelined = 64};
     const struct front_driver driver = {
         .self = shard, .session_wake = driver_session_wake, .session_presence = driver_session_presence};
-    assembly_init(&shard->assembly, options, front, &driver, node_moment(node));
+    assembly_init(&shard->assembly, options, front, &driver, &(struct dynamodb_options){.serves = false},
+                  node_moment(node));
     shard->shard = shard->assembly.core;
     shard->tick.happen = tick;
     shard->mail.happen = carry_mail;

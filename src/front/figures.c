@@ -65,6 +65,9 @@ static void tell_of_shard(const struct front *front, struct buffer *text) {
     if (front->port.core != NULL) {
         core_list_metrics(front->port.core, &list);
     }
+    if (front->options.other_metrics.list != NULL) {
+        front->options.other_metrics.list(front->options.other_metrics.self, &list);
+    }
     write_sized(text, VIEW(""));
 }
 

@@ -55,6 +55,8 @@ struct front_driver {
     void (*draw)(void *self, uint8_t *ret_bytes, size_t size); /* random bytes that nobody can guess */
     void (*script_log)(int level, struct view text);           /* redis.log(), with Redis' level */
     void (*flush_log)(const struct flush_report *report);
+    /* Appends the secret of a DynamoDB access key. NULL if the node has no `dynamodb-secret`. */
+    void (*write_secret_key)(void *self, struct view id, struct buffer *secret);
 };
 
 /* Where a front's operations go: to its shard's core, to a transaction's copies, or to a test. */
@@ -94,6 +96,11 @@ struct front_port {
     size_t (*placement)(void *self, struct view key, struct placement *ret_placement);
 };
 
+struct metric_source {
+    const void *self;
+    void (*list)(const void *self, const struct figure_list *list);
+};
+
 struct front_options {
     uint32_t deadline_ms;
     uint32_t shard_index;
@@ -118,6 +125,7 @@ struct front_options {
     uint32_t notify_flags;         /* notify-keyspace-events, until CONFIG SET changes it */
     uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
+    struct metric_source other_metrics; /* of the shard's other front ends, which INFO reports too; optional */
 };
 
 struct front *front_new(struct front_options options, struct front_port port);

@@ -1,17 +1,48 @@
 #include "node/assembly.h"
 
 #include "core/snapshot.h"
+#include "dynamodb/transport/session.h"
 #include "front/figures.h"
 
+static void list_dynamodb_metrics(const void *self, const struct figure_list *list) {
+    const struct assembly *assembly = self;
+    service_list_metrics(assembly->dynamodb, list);
+    transport_list_metrics(&assembly->transport, list);
+}
+
+static void on_table(void *self, enum table_id id, uint64_t version, struct view contents) {
+    (void)version;
+    if (id == TABLE_USERS) {
+        transport_set_users(self, contents);
+    }
+}
+
+static void start_dynamodb(struct assembly *assembly, const struct dynamodb_options *options) {
+    assembly->dynamodb = service_new(assembly->core, options->serves);
+    const struct transport_options transport = {
+        .driver = options->driver,
+        .service = {.service = assembly->dynamodb, .call = service_call, .abandon = service_abandon},
+        .memory = core_facts(assembly->core).memory,
+        .seed = options->serves ? core_random(assembly->core) : 0};
+    transport_init(&assembly->transport, &transport);
+    if (options->serves) {
+        core_add_listener(assembly->core, &(struct core_listener){.self = &assembly->transport, .on_table = on_table});
+    }
+}
+
 void assembly_init(struct assembly *assembly, const struct shard_options *core, struct front_options redis,
-                   const struct front_driver *driver, struct moment moment) {
+                   const struct front_driver *driver, const struct dynamodb_options *dynamodb, struct moment moment) {
     assembly->core = shard_new(core, moment);
     redis.secrets = core->secrets;
+    redis.other_metrics = (struct metric_source){.self = assembly, .list = list_dynamodb_metrics};
     binding_init(&assembly->redis, assembly->core, redis, driver);
+    start_dynamodb(assembly, dynamodb);
 }
 
 void assembly_release(struct assembly *assembly) {
     shard_stop(assembly->core);
+    transport_release(&assembly->transport);
+    service_free(assembly->dynamodb);
     binding_release(&assembly->redis);
     shard_free(assembly->core);
 }
@@ -55,6 +86,24 @@ void assembly_close(struct assembly *assembly, struct session *session, struct m
 void assembly_complete(struct assembly *assembly, uint64_t token, const struct result *result, struct moment moment) {
     shard_begin_step(assembly->core, moment);
     binding_complete(&assembly->redis, token, result);
+}
+
+void assembly_http_input(struct assembly *assembly, struct http_session *session, struct view bytes,
+                         struct moment moment) {
+    shard_begin_client_step(assembly->core, moment);
+    http_session_input(session, bytes, moment);
+    shard_end_client_step(assembly->core);
+}
+
+void assembly_http_resume(struct assembly *assembly, struct http_session *session, struct moment moment) {
+    shard_begin_client_step(assembly->core, moment);
+    http_session_resume(session, moment);
+    shard_end_client_step(assembly->core);
+}
+
+void assembly_http_close(struct assembly *assembly, struct http_session *session, struct moment moment) {
+    shard_begin_step(assembly->core, moment);
+    http_session_close(session);
 }
 
 void assembly_write_snapshot(struct assembly *assembly, struct buffer *text) {

@@ -6,16 +6,26 @@
 #define GRAMME_NODE_ASSEMBLY_H
 
 #include "core/shard.h"
+#include "dynamodb/transport/transport.h"
 #include "front/binding/binding.h"
+
+struct http_session;
 
 struct assembly {
     struct shard *core;
     struct binding redis;
+    struct service *dynamodb;
+    struct transport transport; /* of the DynamoDB API; the driver opens its sessions */
+};
+
+struct dynamodb_options {
+    bool serves; /* the node has a DynamoDB port */
+    struct transport_driver driver;
 };
 
 /* The front's options need nothing that the core's have too. The assembly must not move afterwards. */
 void assembly_init(struct assembly *assembly, const struct shard_options *core, struct front_options redis,
-                   const struct front_driver *driver, struct moment moment);
+                   const struct front_driver *driver, const struct dynamodb_options *dynamodb, struct moment moment);
 void assembly_release(struct assembly *assembly);
 
 /* ---- Redis clients; front/front.h describes the functions that these call ---- */
@@ -31,6 +41,13 @@ void assembly_resume(struct assembly *assembly, struct session *session, struct 
 void assembly_close(struct assembly *assembly, struct session *session, struct moment moment);
 /* The result of a `backup` or an `ask_password` of the front's driver. */
 void assembly_complete(struct assembly *assembly, uint64_t token, const struct result *result, struct moment moment);
+
+/* ---- DynamoDB clients; dynamodb/transport/session.h describes the functions that these call ---- */
+
+void assembly_http_input(struct assembly *assembly, struct http_session *session, struct view bytes,
+                         struct moment moment);
+void assembly_http_resume(struct assembly *assembly, struct http_session *session, struct moment moment);
+void assembly_http_close(struct assembly *assembly, struct http_session *session, struct moment moment);
 
 /* Appends what core/snapshot.h reads. */
 void assembly_write_snapshot(struct assembly *assembly, struct buffer *text);

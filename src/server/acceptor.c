@@ -140,6 +140,7 @@ static const struct {
                              "machine; change that port, or the client address in this node's 'member' line"},
     [LISTENS_FOR_CLUSTER_CLIENTS] =
         {"cluster clients", "another program is using this port; stop it, or change 'moved-port-offset' on all nodes"},
+    [LISTENS_FOR_DYNAMODB] = {"dynamodb", "another program is using this port; stop it, or change 'dynamodb-port'"},
     [LISTENS_FOR_PEERS] =
         {"peers",
          "another program is using this port; stop it, or change the peer address in this node's 'member' line"},
@@ -229,6 +230,7 @@ struct arrival *listening_accept(int listener, enum listens_for listens_for) {
     }
     struct arrival *arrival = arrival_new(descriptor, listens_for == LISTENS_FOR_PEERS);
     arrival->redirects = listens_for == LISTENS_FOR_CLUSTER_CLIENTS;
+    arrival->is_dynamodb = listens_for == LISTENS_FOR_DYNAMODB;
     arrival->is_operator = listens_for == LISTENS_FOR_OPERATOR;
     address_name(arrival->address, &from);
     size = sizeof(from);
@@ -280,12 +282,14 @@ static bool accept_surplus(struct acceptor *acceptor, struct arrival *arrival) {
 }
 
 static void accept_client(struct acceptor *acceptor, struct arrival *arrival) {
-    static const char refusal[] = "-ERR max number of clients reached\r\n";
     struct node *node = acceptor->loop->node;
     bool is_surplus = atomic_fetch_add(&node->clients, 1) >= node->max_clients && !arrival->is_operator;
     if (is_surplus && !accept_surplus(acceptor, arrival)) {
-        ssize_t sent = send(arrival->descriptor, refusal, sizeof(refusal) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+        struct buffer refusal = {0};
+        arrival_protocol(arrival)->write_refusal(acceptor->loop, REFUSE_TOO_MANY_CLIENTS, &refusal);
+        ssize_t sent = send(arrival->descriptor, refusal.data, buffer_size(&refusal), MSG_DONTWAIT | MSG_NOSIGNAL);
         (void)sent;
+        buffer_release(&refusal);
         acceptor_turn_away(node, arrival);
         return;
     }

@@ -12,7 +12,7 @@
 #include "server/loop.h"
 
 enum {
-    LISTENERS_MOST = 8,
+    LISTENERS_MOST = 10,
     GREETINGS_MOST = 128,
     GREETING_LIMIT_MS = 2000,
     GREETING_BYTES_MOST = 512,
@@ -23,6 +23,7 @@ enum {
 enum listens_for {
     LISTENS_FOR_CLIENTS,
     LISTENS_FOR_CLUSTER_CLIENTS, /* who are told MOVED (front/front.h) */
+    LISTENS_FOR_DYNAMODB,
     LISTENS_FOR_PEERS,
     LISTENS_FOR_OPERATOR,
     LISTENS_FOR_HTTP, /* server/monitor/monitor.h; the node serves without it too */

@@ -99,6 +99,10 @@ struct config {
     char listen_peers[MEMBER_ADDRESS_SIZE];
     char listen_http[MEMBER_ADDRESS_SIZE];     /* empty: nowhere */
     uint32_t http_port;                        /* of that address */
+    char listen_dynamodb[MEMBER_ADDRESS_SIZE]; /* empty: the DynamoDB API is off */
+    uint32_t dynamodb_port;                    /* of that address */
+    struct secret dynamodb_secret;
+    bool has_dynamodb_secret;
     char unix_socket[CONFIG_SOCKET_PATH_SIZE]; /* empty: none */
     char path[CONFIG_PATH_SIZE];               /* of the file; empty after config_parse() */
     char data[CONFIG_PATH_SIZE];               /* may be empty when storage is memory */

@@ -1,13 +1,9 @@
 #include "server/connection.h"
 
-#include "base/codec.h"
 #include "base/ensure.h"
-#include "front/session.h"
 #include "server/dial.h"
 #include "server/encryption.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -25,7 +21,8 @@ enum {
 };
 
 static struct buffer *connection_output(const struct connection *connection) {
-    return connection->session != NULL ? session_output(connection->session) : link_output(connection->link);
+    return connection->session != NULL ? connection->protocol->output(connection->session)
+                                       : link_output(connection->link);
 }
 
 /* ---- beginning ---- */
@@ -56,15 +53,6 @@ static void give_read_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *re
     *ret_buffer = uv_buf_init((char *)connection->loop->read_buffer, READ_BUFFER_BYTES);
 }
 
-/* A client without TCP_NODELAY keeps what it writes until all before is acknowledged, which else waits for a reply. */
-static void acknowledge_now(const struct connection *connection) {
-    int descriptor;
-    int yes = 1;
-    if (uv_fileno((const uv_handle_t *)&connection->socket, &descriptor) == 0) {
-        (void)setsockopt(descriptor, IPPROTO_TCP, TCP_QUICKACK, &yes, sizeof(yes));
-    }
-}
-
 static void session_end(struct connection *connection) {
     if (!connection->ending) {
         connection->ending = true;
@@ -81,23 +69,18 @@ static bool connection_break(struct connection *connection) {
         return false;
     }
     connection->is_broken = true;
-    session_skip_reads(connection->session);
+    connection->protocol->notify(connection, CLIENT_SOCKET_FAILED);
     connection->loop->has_work = true;
     connection_mark_dirty(connection);
     return true;
 }
 
 static void session_take(struct connection *connection, struct view bytes) {
-    struct loop *loop = connection->loop;
-    front_counters(loop->assembly.redis.front)->input_bytes += bytes.size;
-    assembly_input(&loop->assembly, connection->session, bytes, loop_step(loop));
-    if (session_listens_meanwhile(connection->session)) {
-        acknowledge_now(connection);
-    }
-    if (session_wants_close(connection->session)) {
+    connection->protocol->input(connection, bytes);
+    if (client_is(connection, CLIENT_WANTS_CLOSE)) {
         connection_mark_dirty(connection);
     }
-    if (!session_wants_input(connection->session)) {
+    if (!client_is(connection, CLIENT_WANTS_INPUT)) {
         connection_stop_reading(connection);
         /* What there was to answer may be answered already: then nobody else would look whether to go on. */
         connection_mark_dirty(connection);
@@ -116,9 +99,9 @@ void connection_end_input(struct connection *connection) {
     session_end(connection);
 }
 
-void connection_refuse(struct connection *connection, const char *line) {
+void connection_refuse(struct connection *connection, enum client_refusal refusal) {
     connection->speech = SPEECH_IGNORED;
-    buffer_append_view(session_output(connection->session), view_of_string(line));
+    connection->protocol->write_refusal(connection->loop, refusal, connection_output(connection));
     session_end(connection);
 }
 
@@ -179,45 +162,16 @@ void connection_established(struct connection *connection, struct link *link) {
 static void connection_drain(struct connection *connection) {
     connection->draining = true;
     connection->draining_since = loop_now(connection->loop);
+    connection->protocol->notify(connection, CLIENT_DRAINING);
     connection_mark_dirty(connection);
 }
 
-/* From another machine, and neither by a certificate nor because everything there is trusted. */
-static bool is_stranger(const struct config *config, const struct arrival *arrival) {
-    bool is_proved = config->tls.clients == CONFIG_DEMAND_YES && config->tls.client_certificates == CONFIG_DEMAND_YES;
-    return !is_proved && !config->insecure_bind && !config_is_loopback(arrival->address);
-}
-
-/* The first name that is a user. */
-static void enter_as_named(struct connection *connection, const struct arrival *arrival) {
-    struct loop *loop = connection->loop;
-    struct reader names = reader_of(buffer_view(&arrival->names));
-    bool is_user = false;
-    while (!is_user && reader_left(&names) > 0 && !names.failed) {
-        is_user = assembly_enter(&loop->assembly, connection->session, read_sized(&names), loop_step(loop));
-    }
-}
-
 static void session_begin(struct connection *connection, const struct arrival *arrival) {
-    struct loop *loop = connection->loop;
-    const struct client_ends ends = {arrival->address, arrival->local_address, arrival->descriptor};
-    connection->session = assembly_open(&loop->assembly, connection, &ends, loop_step(loop));
+    connection->protocol = arrival_protocol(arrival);
     connection->is_surplus = arrival->is_surplus;
-    if (arrival->redirects) {
-        session_redirect(connection->session);
-    }
-    if (arrival->is_operator) {
-        front_enter_as_operator(loop->assembly.redis.front, connection->session);
-    } else {
-        if (arrival->is_by_http) {
-            front_leave_uncounted(loop->assembly.redis.front, connection->session);
-            enter_as_named(connection, arrival);
-        } else {
-            encryption_expect(connection);
-        }
-        if (is_stranger(loop->node->config, arrival)) {
-            session_guard(connection->session);
-        }
+    connection->protocol->open(connection, arrival);
+    if (!arrival->is_operator && !arrival->is_by_http) {
+        encryption_expect(connection);
     }
 }
 
@@ -277,11 +231,11 @@ void connection_close(struct connection *connection) {
 
 void connection_lose(struct connection *connection) {
     struct loop *loop = connection->loop;
-    struct session *session = connection->session;
+    void *session = connection->session;
     struct link *link = connection->link;
     connection_close(connection);
     if (session != NULL) {
-        assembly_close(&loop->assembly, session, loop_step(loop));
+        connection->protocol->close(loop, session);
     } else if (link != NULL) {
         shard_link_closed(loop->shard, link, loop_step(loop));
     }
@@ -374,7 +328,7 @@ void connection_part(struct connection *connection) {
         return;
     }
     if (connection->session != NULL) {
-        assembly_close(&loop->assembly, connection->session, loop_step(loop));
+        connection->protocol->close(loop, connection->session);
     } else {
         shard_link_closed(loop->shard, connection->link, loop_step(loop));
     }
@@ -392,34 +346,24 @@ void connection_part(struct connection *connection) {
 /* True when the client was parted with. Whoever waits for a key (BLPOP) is told the end as well, and may wait
  * elsewhere. */
 static bool session_drain(struct connection *connection) {
-    if (!connection->draining || connection->writing || buffer_size(session_output(connection->session)) > 0) {
+    if (!connection->draining || connection->writing || buffer_size(connection_output(connection)) > 0) {
         return false;
     }
-    bool is_over = connection->ending ? session_is_idle(connection->session)
-                                      : session_is_between_commands(connection->session) && is_drained(connection);
-    bool may_part = is_over || session_sleeps(connection->session);
+    bool is_over = connection->ending ? client_is(connection, CLIENT_IS_IDLE)
+                                      : client_is(connection, CLIENT_IS_BETWEEN_REQUESTS) && is_drained(connection);
+    bool may_part = is_over || client_is(connection, CLIENT_IS_BLOCKED);
     if (may_part) {
         connection_part(connection);
     }
     return may_part;
 }
 
-static void log_foreigner(const struct session *session) {
-    const char *protocol = session_foreign_protocol(session);
-    struct view address = session_address(session);
-    if (protocol != NULL) {
-        log_repeated(CONFIG_LOG_WARNING, "client-refused", (struct log_subject){.kind = "protocol", .name = protocol},
-                     "address=%.*s why=\"the client uses %s, but this port expects the Redis protocol\"",
-                     (int)address.size, (const char *)address.data, protocol);
-    }
-}
-
 /* All is answered and sent: whoever closed his end first is closed, others are told the end. Nothing is taken from a
  * key for somebody who went away while he waited for it. */
 static void session_end_answered(struct connection *connection) {
-    bool is_answered = session_wants_close(connection->session) || session_is_idle(connection->session) ||
-                       session_sleeps(connection->session);
-    if (!is_answered || connection->writing || buffer_size(session_output(connection->session)) > 0) {
+    bool is_answered = client_is(connection, CLIENT_WANTS_CLOSE) || client_is(connection, CLIENT_IS_IDLE) ||
+                       client_is(connection, CLIENT_IS_BLOCKED);
+    if (!is_answered || connection->writing || buffer_size(connection_output(connection)) > 0) {
         return;
     }
     if (connection->hears_nothing) {
@@ -431,18 +375,17 @@ static void session_end_answered(struct connection *connection) {
 
 /* After output was sent, or while it can't be: is there more to do, or to read, or is the session over? */
 static void session_look_again(struct connection *connection) {
-    struct loop *loop = connection->loop;
-    if (session_has_more(connection->session)) {
-        assembly_resume(&loop->assembly, connection->session, loop_step(loop));
+    if (client_is(connection, CLIENT_HAS_MORE)) {
+        connection->protocol->resume(connection);
     }
-    if (session_wants_close(connection->session) && !connection->ending) {
-        log_foreigner(connection->session);
+    if (client_is(connection, CLIENT_WANTS_CLOSE) && !connection->ending) {
+        connection->protocol->notify(connection, CLIENT_ENDED);
         session_end(connection);
     }
     if (session_drain(connection)) {
         return;
     }
-    if (session_wants_input(connection->session)) {
+    if (client_is(connection, CLIENT_WANTS_INPUT)) {
         connection_start_reading(connection);
     }
     if (!connection->closing && connection->ending) {
@@ -461,13 +404,13 @@ static bool connection_send_output(struct connection *connection) {
     bool is_there =
         connection->encryption == NULL ? connection_send(connection, output) : encryption_send(connection, output);
     if (is_there && connection->session != NULL) {
-        front_counters(connection->loop->assembly.redis.front)->output_bytes += before - buffer_size(output);
+        connection->protocol->sent(connection, before - buffer_size(output));
     }
     return is_there;
 }
 
 void connection_flush(struct connection *connection) {
-    if (!connection->closing && connection->session != NULL && session_must_close(connection->session)) {
+    if (!connection->closing && connection->session != NULL && client_is(connection, CLIENT_MUST_CLOSE)) {
         connection_lose(connection);
     }
     if (connection->closing || !connection_send_output(connection)) {
@@ -491,7 +434,7 @@ static bool takes_too_long(const struct connection *connection) {
         return !connection->used || since_ns > PARTING_LIMIT_MS * NS_PER_MS;
     }
     bool waits_for_reader =
-        connection->writing || (connection->session != NULL && buffer_size(session_output(connection->session)) > 0);
+        connection->writing || (connection->session != NULL && buffer_size(connection_output(connection)) > 0);
     return connection->ending && waits_for_reader && since_ns > ENDING_LIMIT_MS * NS_PER_MS;
 }
 
@@ -507,8 +450,11 @@ void connections_tidy(struct loop *loop) {
             buffer_shrink(&connection->under_way, 0);
             encryption_tidy(connection);
             if (connection->session != NULL) {
-                buffer_shrink(session_output(connection->session), 0);
+                buffer_shrink(connection_output(connection), 0);
             }
+        }
+        if (connection->session != NULL) {
+            connection->protocol->notify(connection, CLIENT_TICK);
         }
         if (takes_too_long(connection)) {
             encryption_lose(connection);

@@ -18,7 +18,7 @@
 #ifndef GRAMME_SERVER_CONNECTION_H
 #define GRAMME_SERVER_CONNECTION_H
 
-#include "server/loop.h"
+#include "server/client_protocol.h"
 
 struct dial;
 struct encryption;
@@ -38,7 +38,8 @@ struct connection {
     struct loop *loop;
     struct list_node all;
     struct list_node dirty;
-    struct session *session; /* one of the two, until the connection is given up */
+    const struct client_protocol *protocol; /* of the session */
+    void *session;                          /* one of the two, until the connection is given up */
     struct link *link;
     struct dial *dial; /* while it connects for one */
     enum speech speech;
@@ -62,6 +63,11 @@ struct connection {
     struct instant began;
 };
 
+/* Only for a connection that has a session. */
+static inline bool client_is(const struct connection *connection, enum client_condition condition) {
+    return connection->protocol->is(connection->session, condition);
+}
+
 /* A connection whose socket is not open yet. */
 struct connection *connection_new(struct loop *loop);
 /* Takes the arrival, opens a session or link for it. */
@@ -84,8 +90,8 @@ enum client_presence connection_presence(struct connection *connection);
 /* Sends what it can at once and the rest when the socket takes it; only while nothing is under way. False when the
  * connection is lost. */
 bool connection_send(struct connection *connection, struct buffer *output);
-/* Answers a client that line whatever it says, and parts with it. */
-void connection_refuse(struct connection *connection, const char *line);
+/* Sends the client an error, whatever it has sent, and then ends the connection. */
+void connection_refuse(struct connection *connection, enum client_refusal refusal);
 /* Tells the core that it is gone, and the other end that nothing more comes. */
 void connection_part(struct connection *connection);
 

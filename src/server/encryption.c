@@ -1,10 +1,8 @@
 #include "server/encryption.h"
 
 #include "base/ensure.h"
-#include "front/session.h"
 #include "server/acceptor.h"
 #include "server/certificates.h"
-#include "tls/names.h"
 #include "tls/tls.h"
 #include "wire/message.h"
 
@@ -28,8 +26,6 @@ struct encryption {
     bool is_open;
 };
 
-static const char too_many[] = "-ERR max number of clients reached\r\n";
-
 static const struct config_tls *settings_of(const struct connection *connection) {
     return &connection->loop->node->config->tls;
 }
@@ -52,7 +48,7 @@ static void begin(struct connection *connection, enum tls_role role) {
 
 static void log_refusal(const struct connection *connection, const char *why) {
     if (connection->session != NULL) {
-        struct view address = session_address(connection->session);
+        struct view address = connection->protocol->address(connection->session);
         log_repeated(CONFIG_LOG_WARNING, "client-refused", (struct log_subject){.kind = "tls-client", .name = why},
                      "address=%.*s why=\"TLS: %s\"", (int)address.size, (const char *)address.data, why);
         return;
@@ -93,33 +89,8 @@ void encryption_lose(struct connection *connection) {
 
 /* ---- input ---- */
 
-/* A client may show the certificate of a node. */
-static void recognise(struct connection *connection) {
-    struct cluster_id cluster;
-    struct node_id node;
-    struct buffer uri;
-    buffer_init(&uri);
-    for (size_t nth = 0; tls_uri(connection->encryption->tls, nth, &uri); nth++) {
-        if (tls_read_node(buffer_view(&uri), &cluster, &node) &&
-            memcmp(&cluster, &connection->loop->node->config->secrets.cluster, sizeof(cluster)) == 0) {
-            assembly_enter_as_node(&connection->loop->assembly, connection->session, node);
-        }
-        buffer_clear(&uri);
-    }
-    buffer_release(&uri);
-}
-
-/* The first that is a user. */
-static void enter_as_named(struct connection *connection) {
-    struct loop *loop = connection->loop;
-    struct buffer uri;
-    bool is_user = false;
-    buffer_init(&uri);
-    for (size_t nth = 0; !is_user && tls_uri(connection->encryption->tls, nth, &uri); nth++) {
-        struct view user = tls_read_user(buffer_view(&uri));
-        is_user = assembly_enter(&loop->assembly, connection->session, user, loop_step(loop));
-    }
-    buffer_release(&uri);
+struct tls *encryption_tls(const struct connection *connection) {
+    return connection->encryption->tls;
 }
 
 static void on_open(struct connection *connection) {
@@ -129,12 +100,9 @@ static void on_open(struct connection *connection) {
     if (connection->link != NULL) {
         shard_link_proved(connection->link, tls_peer(encryption->tls));
     } else if (connection->is_surplus) {
-        connection_refuse(connection, too_many);
+        connection_refuse(connection, REFUSE_TOO_MANY_CLIENTS);
     } else {
-        recognise(connection);
-        if (settings_of(connection)->naming == CONFIG_NAMING_URI) {
-            enter_as_named(connection);
-        }
+        connection->protocol->notify(connection, CLIENT_TLS_OPENED);
     }
     connection_mark_dirty(connection);
 }
@@ -182,7 +150,7 @@ void encryption_greet_some(struct loop *loop) {
         buffer_init(&encryption->came);
         take(connection, buffer_view(&came));
         buffer_release(&came);
-        if (!connection->closing && !connection->parting && session_wants_input(connection->session)) {
+        if (!connection->closing && !connection->parting && client_is(connection, CLIENT_WANTS_INPUT)) {
             connection_start_reading(connection);
         }
     }
@@ -196,10 +164,10 @@ static void decide(struct connection *connection, struct view bytes) {
         begin(connection, TLS_FOR_CLIENT);
         wait_for_greeting(connection, bytes);
     } else if (connection->is_surplus) {
-        connection_refuse(connection, too_many);
+        connection_refuse(connection, REFUSE_TOO_MANY_CLIENTS);
     } else if (settings_of(connection)->clients == CONFIG_DEMAND_YES) {
         log_refusal(connection, "the client did not use TLS, but this node has 'tls-clients yes'");
-        connection_refuse(connection, ENCRYPTION_IS_DEMANDED);
+        connection_refuse(connection, REFUSE_WITHOUT_TLS);
     } else {
         connection->speech = SPEECH_PLAIN;
         connection_take(connection, bytes);

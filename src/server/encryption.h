@@ -15,6 +15,8 @@
 
 #include "server/connection.h"
 
+struct tls;
+
 /* To a client that speaks plainly where `tls-clients yes` holds. */
 #define ENCRYPTION_IS_DEMANDED "-ERR this port speaks TLS: connect with --tls, rediss:// or ssl=True\r\n"
 
@@ -24,6 +26,9 @@ void encryption_expect(struct connection *connection);
 void encryption_begin_peer(struct connection *connection, struct view first_bytes);
 /* A peer was dialed: by TLS or not. */
 void encryption_begin_dialed(struct connection *connection);
+
+/* Only for a connection that uses TLS. */
+struct tls *encryption_tls(const struct connection *connection);
 
 /* What came, of all but plain connections. May end the connection. */
 void encryption_take(struct connection *connection, struct view bytes);

@@ -213,8 +213,10 @@ static nfds_t list_polls(struct loading *loading) {
     bool looks_at_all = commands_wait(loading);
     loading->polls[count++] = (struct pollfd){.fd = loading->over, .events = POLLIN};
     for (size_t i = 0; i < loading->listening->count; i++) {
-        bool is_open = loading->has_begun && loading->visitor_count < VISITORS_MOST &&
-                       loading->listening->sockets[i].listens_for != LISTENS_FOR_PEERS;
+        /* DynamoDB clients would not understand -LOADING, so they wait in the listening socket. */
+        enum listens_for purpose = loading->listening->sockets[i].listens_for;
+        bool is_open = loading->has_begun && loading->visitor_count < VISITORS_MOST && purpose != LISTENS_FOR_PEERS &&
+                       purpose != LISTENS_FOR_DYNAMODB;
         int descriptor = loading->listening->sockets[i].descriptor;
         loading->polls[count++] = (struct pollfd){.fd = is_open ? descriptor : -1, .events = POLLIN};
     }

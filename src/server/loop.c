@@ -9,6 +9,7 @@
 #include "server/config_rewrite.h"
 #include "server/connection.h"
 #include "server/dial.h"
+#include "server/dynamodb_protocol.h"
 #include "server/encryption.h"
 #include "server/health/self_check.h"
 #include "server/information.h"
@@ -710,6 +711,7 @@ static struct front_driver front_driver_of(struct loop *loop) {
         .draw = driver_draw,
         .script_log = script_log,
         .flush_log = flush_log,
+        .write_secret_key = loop->node->config->has_dynamodb_secret ? dynamodb_write_secret_key : NULL,
     };
 }
 
@@ -749,7 +751,8 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
         .trace = driver_trace,
     };
     const struct front_driver front_driver = front_driver_of(loop);
-    assembly_init(&loop->assembly, &complete, front_options, &front_driver, moment_of_node(node));
+    const struct dynamodb_options dynamodb = dynamodb_options_of(loop);
+    assembly_init(&loop->assembly, &complete, front_options, &front_driver, &dynamodb, moment_of_node(node));
     loop->shard = loop->assembly.core;
     loop->has_work = true;
     information_publish(loop); /* or all that is not counted yet would look well */

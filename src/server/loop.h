@@ -35,6 +35,7 @@ struct arrival {
     int descriptor;
     bool is_link;
     bool redirects;               /* a client that is told MOVED */
+    bool is_dynamodb;             /* it came by the port of the DynamoDB API */
     bool is_operator;             /* it came by the operator's socket */
     bool is_surplus;              /* one client too many (server/connection.h) */
     bool is_by_http;              /* it asks for a visitor of the node's page (server/monitor/admission.h) */

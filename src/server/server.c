@@ -245,6 +245,8 @@ static bool listen_for_all(struct stage *stage) {
     return listening_add(&stage->listening, config->listen_clients, 0, LISTENS_FOR_CLIENTS) &&
            (offset == 0 ||
             listening_add(&stage->listening, config->listen_clients, offset, LISTENS_FOR_CLUSTER_CLIENTS)) &&
+           (config->listen_dynamodb[0] == '\0' ||
+            listening_add(&stage->listening, config->listen_dynamodb, 0, LISTENS_FOR_DYNAMODB)) &&
            listening_add(&stage->listening, config->listen_peers, 0, LISTENS_FOR_PEERS);
 }
 

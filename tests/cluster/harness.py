@@ -29,11 +29,14 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 BINARY = os.environ.get("GRAMME", os.path.join(ROOT, "build", "release", "gramme"))
 PEER_PORT_OFFSET = 10000
 HTTP_PORT_OFFSET = 1000
+DYNAMODB_PORT_OFFSET = 2000
 DEV_MOVED_PORT_OFFSET = 5000
-PORT_OFFSETS = (0, HTTP_PORT_OFFSET, DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET)  # all that a node may listen on
-# No port of one of these thousands, with any of the offsets, is that of another with any. All lie below the range from
-# which the kernel gives ports to clients.
-PORT_THOUSANDS = (10000, 12000, 18000)
+# All that a node may listen on.
+PORT_OFFSETS = (0, HTTP_PORT_OFFSET, DYNAMODB_PORT_OFFSET, DEV_MOVED_PORT_OFFSET, PEER_PORT_OFFSET)
+# No port of one of these thousands, with any of the offsets, is that of another with any. The last one is used only as far
+# as its ports lie below the range from which the kernel gives ports to clients.
+PORT_THOUSANDS = (10000, 16000, 22000)
+FIRST_EPHEMERAL_PORT = 32768
 PORTS_A_BLOCK = 20
 BROWSERS_REFUSE_PORT = 10080  # the only one of the Fetch standard's bad ports that lies in these ranges
 WINDOW = 400  # requests under way on a connection
@@ -296,7 +299,8 @@ def _claim(port):
 def free_ports(count):
     """The first of `count` ports in a row that are free, and that no other test is given; so are those that lie any of
     PORT_OFFSETS above them."""
-    bases = [base for first in PORT_THOUSANDS for base in range(first, first + 1000 - max(count - 1, 0), PORTS_A_BLOCK)]
+    bases = [base for first in PORT_THOUSANDS for base in range(first, first + 1000 - max(count - 1, 0), PORTS_A_BLOCK)
+             if base + count + max(PORT_OFFSETS) <= FIRST_EPHEMERAL_PORT]
     for base in random.sample(bases, len(bases)):
         if (all(_claim(block) for block in range(base, base + max(count, 1), PORTS_A_BLOCK)) and
                 all(_is_free(port + offset) for port in range(base, base + count) for offset in PORT_OFFSETS)):
@@ -317,6 +321,7 @@ class Node:
         self.port = cluster.base_port + index
         self.peer_port = self.port + PEER_PORT_OFFSET
         self.http_port = self.port + HTTP_PORT_OFFSET
+        self.dynamodb_port = self.port + DYNAMODB_PORT_OFFSET
         self.host = self.peer_host = cluster.host
         self.begin_with = []  # the words of a command that runs the binary elsewhere
         self.binary = BINARY
@@ -431,13 +436,16 @@ class Cluster:
     are those of single nodes, by index; `clock_offsets_ms` makes their clocks differ; there are ports for `room` nodes
     that may come later. Each node is in a zone of its own, or they take turns in so many `zones`.
 
-    `timeouts` is PATIENT, DETECTING or SHIPPED. `on_disk` keeps the data out of the memory folder."""
+    `timeouts` is PATIENT, DETECTING or SHIPPED. `on_disk` keeps the data out of the memory folder. With `dynamodb`,
+    each node serves the DynamoDB API on its `dynamodb_port`."""
 
     timeouts = PATIENT if IS_TEST else SHIPPED
+    dynamodb_secret = None
 
     def __init__(self, nodes=3, start=True, settings=None, node_settings=None, clock_offsets_ms=(), host="127.0.0.1",
-                 room=0, zones=0, timeouts=None, on_disk=False):
+                 room=0, zones=0, timeouts=None, on_disk=False, dynamodb=False):
         self.timeouts = timeouts or self.timeouts
+        self.dynamodb_secret = os.urandom(16).hex() if dynamodb else None
         self.zones = zones
         self.folder = tempfile.mkdtemp(prefix="gramme-test-", dir=DISK_FOLDER if on_disk else None)
         self.base_port = free_ports(nodes + room)
@@ -472,6 +480,8 @@ class Cluster:
         lines += [f"seed {seed.host}:{seed.port}" for seed in seeds]
         defaults = {"http-port": node.http_port, "deadline-ms": self.timeouts.deadline_ms,
                     "partitions": 64 if IS_TEST and not seeds else None}
+        if self.dynamodb_secret:
+            defaults.update({"dynamodb-port": node.dynamodb_port, "dynamodb-secret": self.dynamodb_secret})
         lines += [f"{name} {value}" for name, value in {**defaults, **self.settings, **settings}.items()
                   if value is not None]
         with open(node.config, "w", encoding="utf-8") as file:

@@ -310,7 +310,7 @@ static void start_shard(struct rig *rig, struct shard_options options) {
         .max_pipelined = 128,
     };
     const struct front_driver driver = {.self = rig, .session_wake = rig_session_wake};
-    assembly_init(&rig->assembly, &options, front, &driver, rig->moment);
+    assembly_init(&rig->assembly, &options, front, &driver, &(struct dynamodb_options){.serves = false}, rig->moment);
     rig->shard = rig->assembly.core;
     summaries_release(&summaries);
 }

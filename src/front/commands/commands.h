@@ -185,6 +185,11 @@ void run_object_idletime(struct call *call);
 void run_object_freq(struct call *call);
 void run_memory_usage(struct call *call);
 
+/* access_keys.c */
+void run_gramme_accesskey_create(struct call *call);
+void run_gramme_accesskey_list(struct call *call);
+void run_gramme_accesskey_delete(struct call *call);
+
 /* keyspaces.c */
 void run_gramme_keyspaces(struct call *call);
 void run_gramme_keyspace_set(struct call *call);

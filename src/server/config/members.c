@@ -208,29 +208,45 @@ bool parse_seed(struct parser *parser) {
     return true;
 }
 
-/* For HTTP it listens where it does for clients, unless that is said otherwise. */
-static bool finish_http(struct parser *parser) {
-    struct config *config = &parser->config;
+/* A port that is configured either by its number alone, on the host of the client address, or by a whole address. */
+struct optional_port {
+    const char *port_setting;
+    const char *address_setting;
+    uint32_t *port;
+    char *address; /* of MEMBER_ADDRESS_SIZE bytes */
+};
+
+static bool finish_optional_port(struct parser *parser, struct optional_port optional) {
+    const struct config *config = &parser->config;
     char host[MEMBER_ADDRESS_SIZE];
     uint16_t port = 0;
-    bool has_port = settings_line_of(parser, "http-port") != 0;
-    if (config->listen_http[0] != '\0') {
-        parser->line = settings_line_of(parser, "listen-http");
-        if (has_port) {
-            return parser_fail(parser, "listen-http already includes a port; remove http-port");
+    if (optional.address[0] != '\0') {
+        parser->line = settings_line_of(parser, optional.address_setting);
+        if (settings_line_of(parser, optional.port_setting) != 0) {
+            return parser_fail(parser, "%s already includes a port; remove %s", optional.address_setting,
+                               optional.port_setting);
         }
-        (void)config_split_address(config->listen_http, host, &port);
-        config->http_port = port;
-        return check_bind(parser, config->listen_http, config->tls.clients == CONFIG_DEMAND_YES);
+        (void)config_split_address(optional.address, host, &port);
+        *optional.port = port;
+        return check_bind(parser, optional.address, config->tls.clients == CONFIG_DEMAND_YES);
     }
     (void)config_split_address(config->listen_clients, host, &port);
     int size = 0;
-    if (config->http_port != 0) {
+    if (*optional.port != 0) {
         const char *format = strchr(host, ':') == NULL ? "%s:%u" : "[%s]:%u";
-        size = snprintf(config->listen_http, sizeof(config->listen_http), format, host, config->http_port);
+        size = snprintf(optional.address, MEMBER_ADDRESS_SIZE, format, host, *optional.port);
     }
-    return size < (int)sizeof(config->listen_http) ||
-           parser_fail(parser, "the client address is too long to combine with http-port; use listen-http instead");
+    return size < MEMBER_ADDRESS_SIZE ||
+           parser_fail(parser, "the client address is too long to combine with %s; use %s instead",
+                       optional.port_setting, optional.address_setting);
+}
+
+static bool finish_optional_ports(struct parser *parser) {
+    struct config *config = &parser->config;
+    const struct optional_port http = {"http-port", "listen-http", &config->http_port, config->listen_http};
+    const struct optional_port dynamodb = {"dynamodb-port", "listen-dynamodb", &config->dynamodb_port,
+                                           config->listen_dynamodb};
+    return finish_optional_port(parser, http) && finish_optional_port(parser, dynamodb);
 }
 
 /* A node listens on its own addresses, unless others reach it by those of somebody else. */
@@ -249,7 +265,8 @@ static bool finish_listening(struct parser *parser, const struct member *own) {
     } else {
         parser->line = settings_line_of(parser, "listen-peers");
     }
-    return check_bind(parser, config->listen_peers, config->tls.peers == CONFIG_PEERS_REQUIRE) && finish_http(parser);
+    return check_bind(parser, config->listen_peers, config->tls.peers == CONFIG_PEERS_REQUIRE) &&
+           finish_optional_ports(parser);
 }
 
 bool finish_members(struct parser *parser) {

@@ -165,6 +165,16 @@ static const struct description network[] = {
                           "listens for clients. 0 turns HTTP off. `gramme init` and `gramme dev` choose a port, "
                           "usually 1000 above the client port. See [Monitoring](../operations/monitoring.md)."},
     {"listen-http", .text = "Serves HTTP on a different address. Use either this setting or `http-port`."},
+    {"dynamodb-port",
+     .text = "The port of the [DynamoDB API](../guide/dynamodb.md), on the host where the node listens for clients. 0 "
+             "turns the API off. The port follows `tls-clients` and `max-clients`, like the client port. `gramme dev` "
+             "uses the client port plus 2000."},
+    {"listen-dynamodb",
+     .text = "Serves the DynamoDB API on a different address. Use either this setting or `dynamodb-port`."},
+    {"dynamodb-secret",
+     .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
+             "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "
+             "init` and `gramme dev` generate it."},
     {"unix-socket",
      .text = "A socket for the node's operator, created with mode 0660. Anyone who can open it has every permission, "
              "without a password. `gramme cluster status --config FILE` connects through it."},

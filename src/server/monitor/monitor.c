@@ -1,3 +1,4 @@
+#include "server/host_names.h"
 #include "server/monitor/monitor.h"
 
 #include "base/ensure.h"
@@ -98,29 +99,6 @@ static void answer_with(struct monitor *monitor, struct visitor *visitor, const 
 
 /* ---- who may ask ---- */
 
-static bool names_host(const char *address, struct view name) {
-    char host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
-    return config_split_address(address, host, &port) && view_equal_ignoring_case(view_of_string(host), name);
-}
-
-/* Somebody's page can let a name of its own point here, and a browser would take this node for a part of it. So the
- * browser must have called the node by a name that it has, or by an address. */
-static bool is_meant(const struct node *node, const struct http_request *request) {
-    struct view name = http_host_name(request->host);
-    if (request->host.size == 0 || http_host_is_plain(request->host) || names_host(node->name.http_address, name) ||
-        names_host(node->name.address, name)) {
-        return true;
-    }
-    if (node->certificates == NULL) {
-        return false;
-    }
-    struct tls_credentials *credentials = certificates_now(node->certificates);
-    bool is_ours = tls_credentials_are_for(credentials, name);
-    tls_credentials_release(credentials);
-    return is_ours;
-}
-
 /* What he says, and what he is told, could be read on the way. */
 static bool must_speak_tls(const struct node *node, const struct visitor *visitor) {
     return visitor->tls == NULL && node->certificates != NULL && !config_is_loopback(visitor->arrival->address);
@@ -215,7 +193,7 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
         return;
     } else if (must_speak_tls(node, visitor)) {
         say(monitor, visitor, 403, "This node requires TLS from other machines. Use https://\n");
-    } else if (!is_meant(node, request)) {
+    } else if (!host_names_node(request->host, node->name.http_address, node->name.address, node->certificates)) {
         say(monitor, visitor, 421,
             "This node does not answer to that host name. Use its address, or set the name with 'listen-http'.\n");
     } else if (!is_document && page == NULL) {
