@@ -3,6 +3,7 @@
 #include "base/pattern.h"
 #include "front/categories.h"
 #include "front/commands/commands.h"
+#include "users/dynamodb_rules.h"
 #include "users/words.h"
 
 struct command_rule {
@@ -79,7 +80,7 @@ static const char *read_rule(const struct command_index *commands, struct view r
     size_t bar = view_find(name, '|');
     const struct command *command = command_find(commands, view_slice(name, 0, bar), &refusal);
     if (command == NULL) {
-        return refusal != NULL ? NULL : unknown_name;
+        return refusal != NULL || dynamodb_command_exists(name) ? NULL : unknown_name;
     }
     ret_rule->command = command;
     if (bar == name.size) {

@@ -1,5 +1,6 @@
 #include "users/table.h"
 
+#include "users/access_key.h"
 #include "users/user.h"
 #include "users/words.h"
 
@@ -125,7 +126,8 @@ static bool refuse(struct buffer *ret_problem, struct view problem) {
 
 static size_t user_bytes(const struct user *user) {
     enum { SELECTOR_FRAME_BYTES = sizeof("(resetchannels -@all)") };
-    size_t bytes = buffer_size(&user->passwords) + (user_selector_count(user) - 1) * SELECTOR_FRAME_BYTES;
+    size_t bytes = buffer_size(&user->passwords) + buffer_size(&user->access_keys) +
+                   (user_selector_count(user) - 1) * SELECTOR_FRAME_BYTES;
     for (size_t i = 0; i < user_selector_count(user); i++) {
         const struct selector *selector = user_selector(user, i);
         bytes += buffer_size(&selector->keys) + buffer_size(&selector->channels) + buffer_size(&selector->commands);
@@ -152,10 +154,26 @@ void users_put(struct view table, struct view name, const struct user *user, str
     }
 }
 
+static bool takes_key_of_another(struct view table, struct view name, struct reader rules, uint64_t count) {
+    for (uint64_t i = 0; i < count; i++) {
+        struct view rule = read_sized(&rules);
+        struct view id;
+        struct user_line owner;
+        if (rule_is_of_access_key(rule) && access_keys_next(&rule, &id) && access_key_find(table, id, &owner) &&
+            !view_equal(owner.name, name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool change_user(struct view table, struct view name, struct reader *rules, uint64_t count,
                         struct buffer *ret_table, struct buffer *ret_problem) {
     struct user user;
     struct user_line found;
+    if (takes_key_of_another(table, name, *rules, count)) {
+        return refuse(ret_problem, VIEW("ERR that access key belongs to another user"));
+    }
     user_init(&user);
     if (users_find(table, name, &found)) {
         user_read(&user, found.rules);

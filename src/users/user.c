@@ -1,5 +1,6 @@
 #include "users/user.h"
 
+#include "users/access_key.h"
 #include "users/password.h"
 #include "users/words.h"
 
@@ -36,6 +37,7 @@ void user_release(struct user *user) {
     selector_release(&user->root);
     buffer_release(&user->selectors);
     buffer_release(&user->passwords);
+    buffer_release(&user->access_keys);
 }
 
 static void set_password_need(struct user *user, bool needs_none) {
@@ -94,6 +96,23 @@ static bool apply_user_word(struct user *user, struct view rule) {
         return rule.size == 0 || is(rule, "sanitize-payload") || is(rule, "skip-sanitize-payload"); /* always done */
     }
     return true;
+}
+
+static const char *apply_access_key(struct user *user, struct view rule) {
+    const size_t colon = view_find(rule, ':');
+    const struct view id = view_slice(rule, colon + 1, rule.size - colon - 1);
+    if (!access_key_id_is_valid(id)) {
+        return "An access key's id has 20 capital letters or digits";
+    }
+    struct buffer word = {0};
+    buffer_append_view(&word, VIEW(ACCESS_KEY_ADDING_RULE));
+    buffer_append_view(&word, id);
+    (void)words_remove(&user->access_keys, buffer_view(&word));
+    if (view_equal(rule, buffer_view(&word))) {
+        words_add(&user->access_keys, rule);
+    }
+    buffer_release(&word);
+    return NULL;
 }
 
 /* ---- rules that begin with a sign ---- */
@@ -276,6 +295,9 @@ const char *user_apply(struct user *user, struct view rule) {
     if (rule.data[0] == '#' || rule.data[0] == '!') {
         return apply_password(user, rule);
     }
+    if (rule_is_of_access_key(rule)) {
+        return apply_access_key(user, rule);
+    }
     return rule_is_selector(rule) ? add_selector(user, rule) : selector_apply(&user->root, rule);
 }
 
@@ -323,5 +345,6 @@ void user_write(const struct user *user, struct buffer *text) {
         words_add(text, VIEW("nopass"));
     }
     buffer_append_view(text, buffer_view(&user->passwords));
+    buffer_append_view(text, buffer_view(&user->access_keys));
     write_rights(user, text);
 }

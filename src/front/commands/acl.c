@@ -8,6 +8,7 @@
 #include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
+#include "users/access_key.h"
 #include "wire/message.h"
 
 /* ---- telling ---- */
@@ -294,6 +295,9 @@ static bool replace_passwords(struct call *call, struct view name, const struct 
 static const char *problem_of(const struct front *front, struct user *user, struct view rule) {
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
+    }
+    if (rule_is_of_access_key(rule) && !front->port.all_speak(front->port.self, PROTOCOL_WITH_ACCESS_KEYS)) {
+        return "Access keys need every member to be upgraded to this release";
     }
     const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);

@@ -20,6 +20,21 @@ static const struct command keyspace_table[] = {
     HELP_OF("gramme.keyspace", 0),
 };
 
+static const struct command accesskey_table[] = {
+    {"create", run_gramme_accesskey_create, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
+     "Creates an access key for the DynamoDB API", COST_ENTRIES,
+     "Takes the name of a user. Returns the key's id and its secret, which no command shows again. Needs the setting "
+     "`dynamodb-secret`, and a majority of the members.",
+     PART_OF("gramme.accesskey")},
+    {"list", run_gramme_accesskey_list, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
+     "Lists the id and the user of each access key", COST_ENTRIES, NOTE_NONE, PART_OF("gramme.accesskey")},
+    {"delete", run_gramme_accesskey_delete, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
+     "Deletes an access key on every member", COST_ENTRIES,
+     "Takes the key's id. Returns 1, or 0 if this node knows no such key. Needs a majority of the members.",
+     PART_OF("gramme.accesskey")},
+    HELP_OF("gramme.accesskey", 0),
+};
+
 static const struct command members_table[] = {
     {"log", run_gramme_members_log, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Returns the membership log after a given version", COST_ENTRIES, FOR_JOINING, PART_OF("gramme.members")},
@@ -76,6 +91,8 @@ static const struct command gramme_rows[] = {
      "Lists the keyspaces and the version of their table", "O(N) for N keyspaces", NOTE_NONE, LEAF},
     {"gramme.keyspace", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.1.0", "Commands for managing keyspaces",
      UNDOCUMENTED, PARENT_OF(keyspace_table)},
+    {"gramme.accesskey", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
+     "Commands for managing the access keys of the DynamoDB API", UNDOCUMENTED, PARENT_OF(accesskey_table)},
     {"gramme.members", run_gramme_members, -1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Reports the members and the progress of a membership change", COST_MEMBERS,
      "Returns this node's view as JSON, including staged changes. It does not wait for other members.",

@@ -3,6 +3,7 @@
 #include "front/rights.h"
 #include "server/config/environment.h"
 #include "server/config/parser.h"
+#include "users/access_key.h"
 #include "users/password.h"
 #include "users/table.h"
 #include "users/user.h"
@@ -60,6 +61,9 @@ static const char *check_rule(const struct command_index *commands, struct user 
     }
     if (rule.size > 0 && rule.data[0] == '>') {
         return NULL;
+    }
+    if (rule_is_of_access_key(rule)) { /* only a running cluster can check that all members support them */
+        return "Access keys cannot be set in the configuration; use GRAMME.ACCESSKEY CREATE";
     }
     const char *problem = command_rule_problem(commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
