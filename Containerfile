@@ -23,6 +23,6 @@ RUN --mount=type=bind,from=build,source=/build,target=/build \
 COPY packaging/gramme-stop-hook /usr/bin/
 USER 7001:7001
 VOLUME /var/lib/gramme
-EXPOSE 7001 8001 12001 17001
+EXPOSE 7001 8001 9001 12001 17001
 ENTRYPOINT ["gramme"]
 CMD ["server"]

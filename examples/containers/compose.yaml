@@ -10,6 +10,7 @@ x-node: &node
     GRAMME_FOUNDERS: "3"
     GRAMME_AUTO_JOIN: "yes"
     GRAMME_REDIS_MODE: standalone # changes some replies, so leave it out for a cluster that ran without it
+    GRAMME_DYNAMODB_PORT: "9001"
     GRAMME_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
     GRAMME_REQUIREPASS_FILE: /run/secrets/password
   secrets: [cluster-secret, password]
@@ -23,19 +24,19 @@ services:
     <<: *node
     hostname: gramme-0
     networks: {default: {aliases: [gramme, gramme-0.gramme]}}
-    ports: ["127.0.0.1:7001:7001", "127.0.0.1:8001:8001"]
+    ports: ["127.0.0.1:7001:7001", "127.0.0.1:8001:8001", "127.0.0.1:9001:9001"]
     volumes: ["data-0:/var/lib/gramme"]
   gramme-1:
     <<: *node
     hostname: gramme-1
     networks: {default: {aliases: [gramme, gramme-1.gramme]}}
-    ports: ["127.0.0.1:7002:7001", "127.0.0.1:8002:8001"]
+    ports: ["127.0.0.1:7002:7001", "127.0.0.1:8002:8001", "127.0.0.1:9002:9001"]
     volumes: ["data-1:/var/lib/gramme"]
   gramme-2:
     <<: *node
     hostname: gramme-2
     networks: {default: {aliases: [gramme, gramme-2.gramme]}}
-    ports: ["127.0.0.1:7003:7001", "127.0.0.1:8003:8001"]
+    ports: ["127.0.0.1:7003:7001", "127.0.0.1:8003:8001", "127.0.0.1:9003:9001"]
     volumes: ["data-2:/var/lib/gramme"]
 
 volumes:

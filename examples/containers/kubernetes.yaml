@@ -52,6 +52,8 @@ spec:
               value: "yes"
             - name: GRAMME_REDIS_MODE # changes some replies, so leave it out for a cluster that ran without it
               value: standalone
+            - name: GRAMME_DYNAMODB_PORT
+              value: "9001"
             - name: GRAMME_TLS_NAMES
               value: gramme,gramme.$(NAMESPACE),gramme.$(NAMESPACE).svc,gramme.$(NAMESPACE).svc.cluster.local
             - name: GRAMME_CLUSTER_SECRET_FILE
@@ -61,6 +63,7 @@ spec:
           ports:
             - {name: clients, containerPort: 7001}
             - {name: http, containerPort: 8001}
+            - {name: dynamodb, containerPort: 9001}
             - {name: redis-cluster, containerPort: 12001}
             - {name: peers, containerPort: 17001}
           livenessProbe:
@@ -120,6 +123,7 @@ spec:
   ports:
     - {name: clients, port: 7001}
     - {name: http, port: 8001}
+    - {name: dynamodb, port: 9001}
     - {name: redis-cluster, port: 12001}
 ---
 apiVersion: policy/v1

@@ -49,6 +49,12 @@ static void print_table(const struct dev_nodes *nodes) {
     if (cluster->nodes[0].http_port != 0) {
         printf("Status page: http://127.0.0.1:%u/\n", cluster->nodes[0].http_port);
     }
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (cluster->nodes[i].dynamodb_port != 0) {
+            printf("DynamoDB endpoint: http://127.0.0.1:%u\n", cluster->nodes[i].dynamodb_port);
+            break;
+        }
+    }
 }
 
 static void print_unready(const struct dev_nodes *nodes) {
@@ -124,6 +130,7 @@ enum {
     NODES,
     DATA,
     BASE_PORT,
+    DYNAMODB_PORT,
     STORAGE,
     DURABILITY,
     CONSISTENCY,
@@ -153,7 +160,8 @@ static bool one_of(const struct command *command, const struct option *option, c
 static bool read_shape(const struct command *command, const struct option *options, struct dev_shape *shape) {
     static const char *const storages[] = {"rocksdb", "memory", NULL};
     const uint32_t last_port = UINT16_MAX - DEV_PEER_PORT_STEP - DEV_NODES_MOST;
-    *shape = (struct dev_shape){.storage = options[STORAGE].value,
+    *shape = (struct dev_shape){.has_dynamodb_port = options[DYNAMODB_PORT].value != NULL,
+                                .storage = options[STORAGE].value,
                                 .durability = options[DURABILITY].value,
                                 .consistency = options[CONSISTENCY].value};
     if (options[DATA].value == NULL || options[DATA].value[0] == '\0') {
@@ -163,6 +171,7 @@ static bool read_shape(const struct command *command, const struct option *optio
     return option_number(command, &options[NODES], 1, DEV_NODES_MOST, &shape->nodes) &&
            option_number(command, &options[REGIONS], 2, LIMIT_REGIONS, &shape->regions) &&
            option_number(command, &options[BASE_PORT], 1024, last_port, &shape->base_port) &&
+           option_number(command, &options[DYNAMODB_PORT], 0, UINT16_MAX - DEV_NODES_MOST, &shape->dynamodb_port) &&
            option_number(command, &options[SHARDS], 1, LIMIT_SHARDS, &shape->shards) &&
            option_number(command, &options[REPLICAS], 1, LIMIT_REPLICAS, &shape->replicas) &&
            option_number(command, &options[READ_QUORUM], 1, LIMIT_REPLICAS, &shape->read_quorum) &&
@@ -218,6 +227,7 @@ static int run_dev(const struct command *command, int argc, char **argv) {
         [NODES] = {"--nodes", NULL},
         [DATA] = {"--data", NULL},
         [BASE_PORT] = {"--base-port", NULL},
+        [DYNAMODB_PORT] = {"--dynamodb-port", NULL},
         [STORAGE] = {"--storage", NULL},
         [DURABILITY] = {"--durability", NULL},
         [CONSISTENCY] = {"--consistency", NULL},
@@ -272,6 +282,10 @@ const struct command command_dev = {
             "                    P+K-1. A node's status page is at its client port + 1000,\n"
             "                    its port for cluster-aware clients at + 5000, and its peer\n"
             "                    port at + 10000.\n"
+            "  --dynamodb-port P\n"
+            "                    the port of node 1 for the DynamoDB API (default: its\n"
+            "                    client port + 2000); node K uses P+K-1. 0 turns the API off.\n"
+            "                    For an existing cluster, it applies only to this run.\n"
             "  --storage S       rocksdb (default), or memory, which loses a node's data when\n"
             "                    the node stops\n"
             "  --durability D    when a replica acknowledges a write: sync (default) after\n"

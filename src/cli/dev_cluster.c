@@ -125,16 +125,49 @@ static int check_ports(struct dev_cluster *cluster) {
     return EXIT_CODE_OK;
 }
 
+static uint16_t wanted_dynamodb_port(const struct dev_cluster *cluster, const struct dev_shape *shape, uint32_t index) {
+    if (!shape->has_dynamodb_port) {
+        return (uint16_t)(cluster->nodes[index].client_port + DEV_DYNAMODB_PORT_STEP);
+    }
+    return (uint16_t)(shape->dynamodb_port == 0 ? 0 : shape->dynamodb_port + index);
+}
+
+static bool is_port_of_cluster(const struct dev_cluster *cluster, uint16_t port) {
+    for (const struct dev_node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (port == node->client_port || port == node->http_port || port == node->moved_port ||
+            port == node->peer_port || port == node->proxied_port) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Someone who only wants Redis should not be stopped by another program on a DynamoDB port. */
+static void give_up_taken_dynamodb_ports(struct dev_cluster *cluster) {
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        struct dev_node *node = &cluster->nodes[i];
+        if (node->dynamodb_port != 0 &&
+            (is_port_of_cluster(cluster, node->dynamodb_port) || !port_is_free(loopback, node->dynamodb_port))) {
+            (void)fprintf(stderr,
+                          "gramme dev: warning: port %u of 127.0.0.1 is taken, so node%u does not serve the DynamoDB "
+                          "API; choose another --dynamodb-port\n",
+                          node->dynamodb_port, i + 1);
+            node->dynamodb_port = 0;
+        }
+    }
+}
+
 /* --- A new cluster ----------------------------------------------------------------------------------------------- */
 
 struct birth {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
+    char dynamodb_secret[NODE_ID_TEXT_SIZE];
     char nodes[DEV_NODES_MOST][NODE_ID_TEXT_SIZE];
 };
 
 static bool draw_birth(struct birth *birth, uint32_t nodes) {
-    bool drawn = draw_id(birth->cluster) && draw_id(birth->secret);
+    bool drawn = draw_id(birth->cluster) && draw_id(birth->secret) && draw_id(birth->dynamodb_secret);
     for (uint32_t i = 0; drawn && i < nodes; i++) {
         drawn = draw_id(birth->nodes[i]);
     }
@@ -182,6 +215,8 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
         fprintf(file, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
     }
     fprintf(file, "http-port %u\n", cluster->nodes[own].http_port);
+    (void)fprintf(file, "dynamodb-port %u\ndynamodb-secret %s\n", cluster->nodes[own].dynamodb_port,
+                  birth->dynamodb_secret);
     /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
     fprintf(file, "object-buffer %llumb\n",
             (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
@@ -299,6 +334,10 @@ static int make_cluster(struct dev_cluster *cluster, const char *marker, const s
     int code = name_nodes(cluster, shape->base_port != 0 ? shape->base_port : 7001);
     if (code == EXIT_CODE_OK) {
         assign_regions(cluster);
+        for (uint32_t i = 0; i < cluster->node_count; i++) {
+            struct dev_node *node = &cluster->nodes[i];
+            node->dynamodb_port = node->configured_dynamodb_port = wanted_dynamodb_port(cluster, shape, i);
+        }
         code = check_shape(cluster, &birth, shape);
     }
     if (code == EXIT_CODE_OK) {
@@ -369,6 +408,18 @@ static int compare_shape(struct dev_cluster *cluster, const struct config *confi
     return first_failure(codes, sizeof(codes) / sizeof(codes[0]));
 }
 
+/* A cluster from a release without the API has no such setting, and gets the usual port. */
+static void load_dynamodb_port(struct dev_cluster *cluster, struct dev_node *node, const struct config *config,
+                               const struct dev_shape *shape) {
+    if (config_has_setting(config, "listen-dynamodb")) {
+        return; /* the user has chosen an address, and the node reports any problem with it */
+    }
+    node->configured_dynamodb_port = (uint16_t)config->dynamodb_port;
+    node->dynamodb_port = config_has_setting(config, "dynamodb-port") && !shape->has_dynamodb_port
+                              ? node->configured_dynamodb_port
+                              : wanted_dynamodb_port(cluster, shape, (uint32_t)(node - cluster->nodes));
+}
+
 /* The files may have been edited; what they say is taken, if it still is a cluster of this folder. */
 static int load_node(struct dev_cluster *cluster, struct dev_node *node, const struct dev_shape *shape) {
     struct config config;
@@ -404,6 +455,7 @@ static int load_node(struct dev_cluster *cluster, struct dev_node *node, const s
         memcpy(node->unix_socket, config.unix_socket, sizeof(node->unix_socket));
         node->http_port = port_is_free(loopback, (uint16_t)config.http_port) ? (uint16_t)config.http_port : 0;
         node->moved_port = config.moved_port_offset == 0 ? 0 : (uint16_t)(node->client_port + config.moved_port_offset);
+        load_dynamodb_port(cluster, node, &config, shape);
         code = split ? compare_shape(cluster, &config, shape)
                      : fail(cluster, EXIT_CODE_CONFIGURATION, "%s: bad address", node->config_path);
     }
@@ -448,7 +500,11 @@ int dev_cluster_open(struct dev_cluster *cluster, const char *folder, const stru
     if (!join(marker, cluster->folder, "cluster")) {
         return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long", cluster->folder);
     }
-    return access(marker, F_OK) == 0 ? load_cluster(cluster, marker, shape) : make_cluster(cluster, marker, shape);
+    code = access(marker, F_OK) == 0 ? load_cluster(cluster, marker, shape) : make_cluster(cluster, marker, shape);
+    if (code == EXIT_CODE_OK) {
+        give_up_taken_dynamodb_ports(cluster);
+    }
+    return code;
 }
 
 void dev_cluster_close(struct dev_cluster *cluster) {

@@ -10,6 +10,7 @@
 /* From the port for clients to that for clients of Redis Cluster, and to that for other nodes. That of the page:
  * cli/ports.h. */
 enum { DEV_MOVED_PORT_STEP = 5000, DEV_PEER_PORT_STEP = 10000 };
+enum { DEV_DYNAMODB_PORT_STEP = 2000 };
 
 /* A node's unix-socket, in its folder. */
 #define SOCKET_NAME "clients.sock"
@@ -21,6 +22,8 @@ struct dev_shape {
     uint32_t nodes; /* in each region */
     uint32_t regions;
     uint32_t base_port;
+    uint32_t dynamodb_port; /* of the first node; 0 turns the API off */
+    bool has_dynamodb_port;
     uint32_t shards;
     uint32_t replicas;
     uint32_t read_quorum;
@@ -39,6 +42,8 @@ struct dev_node {
     uint16_t http_port;  /* 0: there is none */
     uint16_t moved_port; /* 0: there is none */
     uint16_t peer_port;
+    uint16_t dynamodb_port;            /* 0: there is none in this run */
+    uint16_t configured_dynamodb_port; /* if it is another, the node's environment overrides it */
     /* In a cluster with regions, `peer_port` belongs to the proxy (cli/dev_network.h). */
     uint16_t proxied_port; /* where the node itself listens; 0 without regions */
     struct node_id id;

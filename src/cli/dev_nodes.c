@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -47,6 +48,11 @@ _Noreturn static void become_node(const struct dev_nodes *nodes, const struct de
     dup2(log, STDOUT_FILENO);
     dup2(log, STDERR_FILENO);
     sigprocmask(SIG_UNBLOCK, &nodes->signals, NULL);
+    if (node->dynamodb_port != node->configured_dynamodb_port) {
+        char port[8];
+        (void)snprintf(port, sizeof(port), "%u", node->dynamodb_port);
+        (void)setenv("GRAMME_DYNAMODB_PORT", port, 1);
+    }
     char *const arguments[] = {(char[]){"gramme"}, (char[]){"server"}, (char[]){"--config"},
                                (char *)(uintptr_t)node->config_path, NULL};
     execv("/proc/self/exe", arguments);

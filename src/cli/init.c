@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, OPTION_COUNT };
+enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, DYNAMODB_PORT, OPTION_COUNT };
 
 /* --- What to do next --------------------------------------------------------------------------------------------- */
 
@@ -100,6 +100,15 @@ static void tell_page(const struct new_nodes *nodes) {
     }
 }
 
+static void print_dynamodb_endpoint(const struct new_nodes *nodes) {
+    const struct new_node *first = &nodes->nodes[0];
+    if (first->dynamodb_port != 0) {
+        const int host_size = (int)(strrchr(first->address, ':') - first->address);
+        printf("\nThe endpoint for DynamoDB clients:\n  http%s://%.*s:%u\n", nodes->speaks_tls ? "s" : "", host_size,
+               first->address, first->dynamodb_port);
+    }
+}
+
 static void tell_clients(const struct new_nodes *nodes) {
     char host[MEMBER_ADDRESS_SIZE];
     uint16_t port;
@@ -146,6 +155,7 @@ static void tell_next(const struct new_nodes *nodes) {
            quote, first->config_path, quote);
     tell_page(nodes);
     tell_clients(nodes);
+    print_dynamodb_endpoint(nodes);
 }
 
 /* --- The command ------------------------------------------------------------------------------------------------- */
@@ -194,6 +204,20 @@ static int make(const struct command *command, struct new_nodes *nodes, const ch
     return EXIT_CODE_OK;
 }
 
+static int check_combination(const struct command *command, const struct option *options, size_t count,
+                             bool is_service) {
+    if (count > 1 && (options[JOIN].value != NULL || options[DATA].value != NULL)) {
+        return command_usage_error(command, "%s can only be used with a single ADDRESS",
+                                   options[JOIN].value != NULL ? "--join" : "--data");
+    }
+    if (is_service && options[DATA].value != NULL) {
+        return command_usage_error(command,
+                                   "--data cannot be used with --service, which keeps its data in " SERVICE_DATA
+                                   ": mount a disk there");
+    }
+    return EXIT_CODE_OK;
+}
+
 static int run_init(const struct command *command, int argc, char **argv) {
     struct option options[OPTION_COUNT + 1] = {
         [FOLDER] = {"--folder", NULL},
@@ -203,6 +227,7 @@ static int run_init(const struct command *command, int argc, char **argv) {
         [JOIN] = {"--join", NULL},
         [AUTHORITY] = {"--authority", NULL},
         [CONSISTENCY] = {"--consistency", NULL},
+        [DYNAMODB_PORT] = {"--dynamodb-port", NULL},
     };
     const char *words[NEW_NODES_MOST];
     size_t count;
@@ -217,14 +242,8 @@ static int run_init(const struct command *command, int argc, char **argv) {
     if (is_insecure && speaks_tls) {
         return command_usage_error(command, "--insecure and --tls cannot be used together");
     }
-    if (count > 1 && (options[JOIN].value != NULL || options[DATA].value != NULL)) {
-        return command_usage_error(command, "%s can only be used with a single ADDRESS",
-                                   options[JOIN].value != NULL ? "--join" : "--data");
-    }
-    if (is_service && options[DATA].value != NULL) {
-        return command_usage_error(command,
-                                   "--data cannot be used with --service, which keeps its data in " SERVICE_DATA
-                                   ": mount a disk there");
+    if (check_combination(command, options, count, is_service) != EXIT_CODE_OK) {
+        return EXIT_CODE_USAGE;
     }
     const char *consistency = options[CONSISTENCY].value != NULL ? options[CONSISTENCY].value : "eventual";
     const bool is_linearizable = strcmp(consistency, "linearizable") == 0;
@@ -249,8 +268,10 @@ static int run_init(const struct command *command, int argc, char **argv) {
     nodes->is_service = is_service;
     nodes->is_insecure = is_insecure;
     nodes->speaks_tls = speaks_tls;
+    nodes->has_dynamodb_port = options[DYNAMODB_PORT].value != NULL;
     int code = EXIT_CODE_USAGE;
     if (option_number(command, &options[PORT], 1, UINT16_MAX - 10000, &port) &&
+        option_number(command, &options[DYNAMODB_PORT], 0, UINT16_MAX - NEW_NODES_MOST, &nodes->dynamodb_port) &&
         add_addresses(command, words, count, port, nodes)) {
         code = make(command, nodes, options[FOLDER].value != NULL ? options[FOLDER].value : "gramme");
     }
@@ -285,6 +306,10 @@ const struct command command_init = {
             "  --port P         the client port (default: 7001). The status page is at\n"
             "                   P+1000, the port for cluster-aware clients at P+5000, and the\n"
             "                   peer port at P+10000.\n"
+            "  --dynamodb-port P\n"
+            "                   serve the DynamoDB API on port P, such as 9001. Further nodes\n"
+            "                   on the same host use P+1 and so on. The API is off by default\n"
+            "                   and with 0; a node that joins serves it if FILE's node does.\n"
             "  --join FILE      create a node that will join an existing cluster; FILE is the\n"
             "                   configuration of one of its members. Its id, secret and\n"
             "                   keyspaces, the authority and ADDRESS are checked against the\n"

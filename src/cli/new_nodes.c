@@ -95,6 +95,7 @@ static const char *const shared_settings[] = {
     "ordering",
     "cluster-secret",
     "previous-cluster-secret",
+    "dynamodb-secret",
     "tls-clients",
     "tls-auth-clients",
     "tls-auth-clients-user",
@@ -167,6 +168,19 @@ static bool read_text(const char *path, struct buffer *text) {
     return is_read;
 }
 
+/* A load balancer expects a new node to serve the API as the members do. The distance from the client port is kept,
+ * because the member may be on the same machine. */
+static void inherit_dynamodb_port(struct new_node *node, const struct config *member) {
+    char host[MEMBER_ADDRESS_SIZE];
+    uint16_t own_port;
+    uint16_t member_port;
+    if (member->dynamodb_port != 0 && config_split_address(node->address, host, &own_port) &&
+        config_split_address(member->members[member->self].client_address, host, &member_port)) {
+        const int64_t port = (int64_t)member->dynamodb_port - member_port + own_port;
+        node->dynamodb_port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : 0;
+    }
+}
+
 /* The cluster that a node joins: its lines are the same on each of the new nodes. */
 static int write_joined(struct new_nodes *nodes, FILE *to) {
     struct config member;
@@ -188,6 +202,9 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     bool is_read = read_text(nodes->member, &text);
     copy_shared(to, &member, buffer_view(&text));
     write_seeds(to, &member);
+    if (!nodes->has_dynamodb_port) {
+        inherit_dynamodb_port(&nodes->nodes[0], &member);
+    }
     nodes->speaks_tls = member.tls.certificate[0] != '\0';
     nodes->is_insecure = nodes->is_insecure || member.insecure_bind;
     buffer_release(&text);
@@ -210,10 +227,11 @@ static void write_regions(const struct new_nodes *nodes, FILE *to) {
 static int write_founded(struct new_nodes *nodes, FILE *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
-    if (!draw_id(cluster) || !draw_id(secret)) {
+    char dynamodb_secret[NODE_ID_TEXT_SIZE];
+    if (!draw_id(cluster) || !draw_id(secret) || !draw_id(dynamodb_secret)) {
         return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
-    (void)fprintf(to, "cluster-id %s\ncluster-secret %s\n", cluster, secret);
+    (void)fprintf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
     (void)fprintf(to, "redis-mode standalone\nanswers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
     if (nodes->speaks_tls) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
@@ -251,6 +269,11 @@ static void write_own(const struct new_nodes *nodes, const struct new_node *node
                   "empty-folder stop\n",
                   node->id, data);
     (void)fprintf(to, "http-port %u\n", node->http_port);
+    if (node->dynamodb_port != 0) {
+        (void)fprintf(to, "dynamodb-port %u\n", node->dynamodb_port);
+    } else {
+        (void)fprintf(to, "# To serve the DynamoDB API, add a line such as: dynamodb-port 9001\n");
+    }
     if (nodes->is_service) {
         (void)fprintf(to, "unix-socket \"" SERVICE_SOCKET "\"\n");
     } else if (strlen(node->folder) + sizeof("/" SOCKET_NAME) <= CONFIG_SOCKET_PATH_SIZE) {
@@ -479,22 +502,36 @@ static bool have_one_host(const struct new_node *one, const struct new_node *oth
 /* One that no other new node of the machine is to have: they come in their order. */
 static uint16_t choose_http_port(const struct new_nodes *nodes, const struct new_node *node) {
     char host[MEMBER_ADDRESS_SIZE];
-    uint16_t planned[2 * NEW_NODES_MOST];
+    uint16_t planned[3 * NEW_NODES_MOST];
     uint16_t port = 0;
     size_t count = 0;
     for (size_t i = 0; i < nodes->count; i++) {
         const struct new_node *other = &nodes->nodes[i];
         if (have_one_host(other, node) && config_split_address(other->address, host, &planned[count])) {
             planned[count + 1] = other->http_port;
-            count += 2;
+            planned[count + 2] = other->dynamodb_port;
+            count += 3;
         }
     }
     return config_split_address(node->address, host, &port) ? port_for_page(host, port, planned, count) : 0;
 }
 
+/* The nodes of one machine get consecutive ports. */
+static void choose_dynamodb_ports(struct new_nodes *nodes) {
+    for (size_t i = 0; nodes->dynamodb_port != 0 && i < nodes->count; i++) {
+        nodes->nodes[i].dynamodb_port = (uint16_t)nodes->dynamodb_port;
+        for (size_t earlier = 0; earlier < i; earlier++) {
+            if (have_one_host(&nodes->nodes[earlier], &nodes->nodes[i])) {
+                nodes->nodes[i].dynamodb_port++;
+            }
+        }
+    }
+}
+
 /* Ids, a password, ports, and whether others than this machine will come. */
 static int begin(struct new_nodes *nodes) {
     bool is_drawn = draw_id(nodes->password);
+    choose_dynamodb_ports(nodes);
     for (size_t i = 0; i < nodes->count; i++) {
         bool is_far = !config_is_loopback(nodes->nodes[i].address);
         nodes->speaks_tls = nodes->speaks_tls || (is_far && !nodes->is_insecure);

@@ -21,24 +21,27 @@ struct new_node {
     char region[REGION_NAME_SIZE];     /* may be empty; otherwise the zone begins with it */
     char address[MEMBER_ADDRESS_SIZE]; /* for clients */
     char peer_address[MEMBER_ADDRESS_SIZE];
-    uint16_t http_port;    /* of its page; 0: none */
-    char folder[PATH_MAX]; /* as its machine knows it */
+    uint16_t http_port;     /* of its page; 0: none */
+    uint16_t dynamodb_port; /* 0: none */
+    char folder[PATH_MAX];  /* as its machine knows it */
     char config_path[PATH_MAX];
     bool is_here;          /* an address of this machine; the caller's to say */
     char staged[PATH_MAX]; /* what stands before its paths on this machine; mostly empty */
 };
 
 struct new_nodes {
-    const char *zone;      /* NULL: each machine is one */
-    const char *data;      /* of a single one; NULL: in its folder */
-    const char *member;    /* configuration of a member of the cluster that it is to join; NULL: it is a new one */
-    const char *authority; /* folder of the one that signs for it; NULL: to be found beside the member's */
-    bool is_linearizable;  /* the default keyspace of a new cluster */
-    bool is_service;       /* each is that of the installed package */
-    bool is_insecure;      /* everything that can reach them is trusted */
-    bool speaks_tls;       /* as wished; then as it became */
-    bool founds_region;    /* the node joins a region that the cluster does not have yet */
-    char folder[PATH_MAX]; /* of them all */
+    const char *zone;       /* NULL: each machine is one */
+    const char *data;       /* of a single one; NULL: in its folder */
+    const char *member;     /* configuration of a member of the cluster that it is to join; NULL: it is a new one */
+    const char *authority;  /* folder of the one that signs for it; NULL: to be found beside the member's */
+    uint32_t dynamodb_port; /* of the first node on each machine; 0: none */
+    bool has_dynamodb_port; /* false: none, or with `member` the same distance from the client port as there */
+    bool is_linearizable;   /* the default keyspace of a new cluster */
+    bool is_service;        /* each is that of the installed package */
+    bool is_insecure;       /* everything that can reach them is trusted */
+    bool speaks_tls;        /* as wished; then as it became */
+    bool founds_region;     /* the node joins a region that the cluster does not have yet */
+    char folder[PATH_MAX];  /* of them all */
     char authority_path[PATH_MAX];
     char trusted[CONFIG_PATH_SIZE];   /* the file with the authorities that the members trust; may be empty */
     char password[NODE_ID_TEXT_SIZE]; /* of a new cluster's `default` */

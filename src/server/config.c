@@ -64,10 +64,12 @@ static bool parse_all(struct parser *parser, struct view text) {
         }
     }
     parser->config.secrets.has_previous = settings_line_of(parser, "previous-cluster-secret") != 0;
+    if (!finish_discovery(parser)) {
+        return false;
+    }
     parser->config.has_dynamodb_secret = settings_line_of(parser, "dynamodb-secret") != 0;
-    return finish_discovery(parser) && settings_check_presence(parser) && check_answers(parser) &&
-           finish_regions(parser) && take_shape(parser) && finish_tls(parser) && finish_members(parser) &&
-           finish_keyspaces(parser) && parser_settle_doubt(parser);
+    return settings_check_presence(parser) && check_answers(parser) && finish_regions(parser) && take_shape(parser) &&
+           finish_tls(parser) && finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
 }
 
 enum sources { TEXT_ONLY, ENVIRONMENT_AND_TEXT };

@@ -164,6 +164,9 @@ void config_release(struct config *config);
 /* Where to connect in order to reach that peer address. */
 const char *config_route_to(const struct config *config, const char *address);
 
+/* Whether the file or the environment has the setting. */
+bool config_has_setting(const struct config *config, const char *setting);
+
 /* Whether the environment describes a node, so that no file is needed. */
 bool config_is_in_environment(void);
 bool config_setting_is_in_environment(const struct config *config, const char *setting);

@@ -157,7 +157,8 @@ static bool add_self_and_seeds(struct parser *parser) {
     char text[VALUE_SIZE];
     char id[NODE_ID_TEXT_SIZE];
     (void)snprintf(text, sizeof(text), "cluster %s", discovery->domain);
-    if (!set_default_id(parser, "cluster-id", &config->secrets.current, view_of_string(text))) {
+    if (!set_default_id(parser, "cluster-id", &config->secrets.current, view_of_string(text)) ||
+        !set_default_id(parser, "dynamodb-secret", &config->secrets.current, VIEW("dynamodb-secret"))) {
         return false;
     }
     struct member self = discovery_member(config, discovery->number, discovery->generation);

@@ -174,7 +174,7 @@ static const struct description network[] = {
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
              "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "
-             "init` and `gramme dev` generate it."},
+             "init` and `gramme dev` generate it. With `discovery`, the default is derived from `cluster-secret`."},
     {"unix-socket",
      .text = "A socket for the node's operator, created with mode 0660. Anyone who can open it has every permission, "
              "without a password. `gramme cluster status --config FILE` connects through it."},

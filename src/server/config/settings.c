@@ -610,6 +610,12 @@ void config_describe(const struct config *config, bool with_live,
     }
 }
 
+bool config_has_setting(const struct config *config, const char *setting) {
+    size_t at = settings_index_of(view_of_string(setting));
+    ENSURE(at < SETTING_COUNT);
+    return config->is_set[at];
+}
+
 void config_hints(const struct config *config, void (*emit)(void *context, struct view hint), void *context) {
     for (size_t i = 0; i < SETTING_COUNT; i++) {
         if (settings[i].hint != NULL && !config->is_set[i]) {

@@ -93,6 +93,7 @@ static void list_restart_settings(const struct config *config, struct buffer *li
     add_setting(list, VIEW("member"), view_of_string(self->peer_address));
     add_setting(list, VIEW("cluster-secret"), view_of(&secrets->current, sizeof(secrets->current)));
     add_setting(list, VIEW("previous-cluster-secret"), view_of(&secrets->previous, sizeof(secrets->previous)));
+    add_setting(list, VIEW("dynamodb-secret"), view_of(&config->dynamodb_secret, sizeof(config->dynamodb_secret)));
     /* Other defaults derive from the memory limit, so it must be compared before them. */
     add_setting(list, VIEW("memory-limit"), view_of(&config->memory_limit_bytes, sizeof(config->memory_limit_bytes)));
     config_describe(config, false, add_setting, list);
