@@ -95,5 +95,29 @@ def test_two_regions():
         upgrade(cluster, (0, 3, 1, 2, 4, 5))
 
 
+def test_access_keys_wait_for_the_last_member():
+    def is_accepted(*words):
+        try:
+            return bool(cluster.nodes[0].ask(*words))
+        except ReplyError as error:
+            assert "every member to be upgraded" in str(error), error
+            return False
+
+    def upgrade_node(node):
+        assert node.stop() == 0
+        node.binary = BINARY
+        cluster.write_config(node, {"dynamodb-secret": "5" * 32})
+        node.start()
+        cluster.wait_ready()
+
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(2, settings={**SETTINGS, "replicas": 2}) as cluster:
+        upgrade_node(cluster.nodes[0])
+        assert is_accepted("ACL", "SETUSER", "shop", "on", "+dynamodb|getitem")
+        assert not is_accepted("GRAMME.ACCESSKEY", "CREATE", "shop")
+        assert not is_accepted("ACL", "SETUSER", "shop", "accesskey:" + "A" * 20)
+        upgrade_node(cluster.nodes[1])
+        wait_until(lambda: is_accepted("GRAMME.ACCESSKEY", "CREATE", "shop"), "access keys can be created")
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))
