@@ -22,6 +22,8 @@ struct http_session {
     void *handle;
     struct buffer address;
     enum http_origin origin;
+    struct instant stranger_deadline; /* 0 until the first tick */
+    bool has_authenticated;
 
     enum phase phase;
     bool is_last; /* the next reply ends the session */
@@ -148,6 +150,7 @@ static void call_service(struct http_session *session) {
                                         .region = session->identity.signed_as.region};
     const struct api_caller caller = {.self = session, .may = caller_may, .reply = caller_reply};
     session->phase = PHASE_CALLING;
+    session->has_authenticated = true;
     struct api_call *call = service->call(service->service, &request, &caller);
     session->call = session->phase == PHASE_CALLING ? call : NULL;
     drop_body(session);
@@ -438,8 +441,21 @@ void http_session_close(struct http_session *session) {
     heap_give(session);
 }
 
+static void expire_stranger(struct http_session *session, struct instant now) {
+    if (session->origin != HTTP_FROM_STRANGER || session->has_authenticated) {
+        return;
+    }
+    if (session->stranger_deadline.ns == 0) {
+        session->stranger_deadline.ns = now.ns + HTTP_STRANGER_TIMEOUT_MS * NS_PER_MS;
+    } else if (now.ns > session->stranger_deadline.ns) {
+        session->is_draining = true; /* a request that has begun still gets its reply */
+        session->phase = session->phase == PHASE_IDLE ? PHASE_ENDED : session->phase;
+    }
+}
+
 void http_session_tick(struct http_session *session, struct moment moment) {
     session->moment = moment;
+    expire_stranger(session, moment.now);
     if (is_receiving(session) && moment.now.ns > session->read_deadline.ns) {
         reject_and_end(session, REJECT_SLOW, VIEW(""));
     }

@@ -25,6 +25,9 @@ enum {
     HTTP_UNSENT_BYTES_MAX = 64 * 1024,
     /* A client that reads none of its output for so long is disconnected. */
     HTTP_WRITE_TIMEOUT_MS = 60000,
+    /* A stranger must send a correctly signed request within this time, or it could hold one of max-clients for ever.
+     */
+    HTTP_STRANGER_TIMEOUT_MS = 30000,
 };
 
 /* This decides who may act as a `default` that needs no password. */

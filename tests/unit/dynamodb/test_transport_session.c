@@ -309,6 +309,10 @@ static void test_who_may_act_as_default(void **state) {
     reconnect(HTTP_FROM_STRANGER);
     send_text(REQUEST);
     expect_reply("from other machines");
+    pass_seconds(1);
+    assert_false(http_session_wants_close(rig.session));
+    pass_seconds(31);
+    assert_true(http_session_wants_close(rig.session));
     reconnect(HTTP_FROM_TRUSTED);
     send_text("POST / HTTP/1.1\r\nHost: balancer\r\nX-Amz-Target: T.Op\r\n" SIGNED_BY("any") "\r\n");
     expect_reply("200 OK");
