@@ -104,18 +104,25 @@ def test_access_keys_wait_for_the_last_member():
             return False
 
     def upgrade_node(node):
-        assert node.stop() == 0
+        assert not node.is_running() or node.stop() == 0
         node.binary = BINARY
         cluster.write_config(node, {"dynamodb-secret": "5" * 32})
+        starts = node.log_text().count('for="peers"')
         node.start()
-        cluster.wait_ready()
+        wait_until(lambda: node.log_text().count('for="peers"') > starts, "the node listens")
+        node.wait_reachable(sum(other.is_running() for other in cluster.nodes))
 
-    with mock.patch.object(harness, "BINARY", OLD), Cluster(2, settings={**SETTINGS, "replicas": 2}) as cluster:
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(3, settings=SETTINGS) as cluster:
         upgrade_node(cluster.nodes[0])
         assert is_accepted("ACL", "SETUSER", "shop", "on", "+dynamodb|getitem")
         assert not is_accepted("GRAMME.ACCESSKEY", "CREATE", "shop")
         assert not is_accepted("ACL", "SETUSER", "shop", "accesskey:" + "A" * 20)
+        # After a restart, the node has never heard which release the stopped member runs.
+        assert cluster.nodes[2].stop() == 0
         upgrade_node(cluster.nodes[1])
+        upgrade_node(cluster.nodes[0])
+        assert not is_accepted("GRAMME.ACCESSKEY", "CREATE", "shop")
+        upgrade_node(cluster.nodes[2])
         wait_until(lambda: is_accepted("GRAMME.ACCESSKEY", "CREATE", "shop"), "access keys can be created")
 
 

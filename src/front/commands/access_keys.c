@@ -1,7 +1,43 @@
 /* GRAMME.ACCESSKEY: the keys with which DynamoDB clients sign their requests (users/access_key.h). */
+#include "front/commands/access_keys.h"
+
 #include "front/commands/commands.h"
 #include "front/table_change.h"
 #include "users/access_key.h"
+
+/* Writes the id and the user of each key, or only counts the keys if `reply` is NULL. */
+static size_t list_keys(struct view table, struct buffer *reply) {
+    struct view rest = users_all(table);
+    size_t count = 0;
+    for (struct user_line user; users_next(&rest, &user);) {
+        for (struct view id; access_keys_next(&user.rules, &id); count++) {
+            if (reply != NULL) {
+                resp_write_array(reply, 2);
+                resp_write_bulk(reply, id);
+                resp_write_bulk(reply, user.name);
+            }
+        }
+    }
+    return count;
+}
+
+static bool are_all_reachable(const struct shard *core) {
+    const struct cluster_view cluster = core_cluster(core);
+    for (struct member_index member = {0}; member.value < ring_member_count(cluster.ring); member.value++) {
+        if (member.value != cluster.self.value && ring_is_present(cluster.ring, member) &&
+            !core_member(core, member).is_reachable) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* all_speak() trusts a member that this node has not heard from since its start, and that member may be an old one. */
+bool access_keys_are_supported(const struct front *front) {
+    const struct front_port *port = &front->port;
+    return port->core != NULL && port->all_speak(port->self, PROTOCOL_WITH_ACCESS_KEYS) &&
+           (list_keys(buffer_view(&front->users), NULL) > 0 || are_all_reachable(port->core));
+}
 
 /* Adds the rule with that prefix and id to the user. */
 static void submit_rule(struct call *call, struct view name, struct view prefix, struct view id, struct view reply) {
@@ -25,8 +61,8 @@ void run_gramme_accesskey_create(struct call *call) {
                               "such as the output of 'openssl rand -hex 16'"));
         return;
     }
-    if (!port->all_speak(port->self, PROTOCOL_WITH_ACCESS_KEYS)) {
-        call_error(call, VIEW("ERR access keys need every member to be upgraded to this release"));
+    if (!access_keys_are_supported(call->front)) {
+        call_error(call, VIEW("ERR the " ACCESS_KEYS_UNSUPPORTED));
         return;
     }
     if (!users_find(buffer_view(&call->front->users), call->arguments[2], &user)) {
@@ -47,22 +83,6 @@ void run_gramme_accesskey_create(struct call *call) {
     buffer_release(&id);
     buffer_release(&secret);
     buffer_release(&reply);
-}
-
-/* Writes the id and the user of each key, or only counts the keys if `reply` is NULL. */
-static size_t list_keys(struct view table, struct buffer *reply) {
-    struct view rest = users_all(table);
-    size_t count = 0;
-    for (struct user_line user; users_next(&rest, &user);) {
-        for (struct view id; access_keys_next(&user.rules, &id); count++) {
-            if (reply != NULL) {
-                resp_write_array(reply, 2);
-                resp_write_bulk(reply, id);
-                resp_write_bulk(reply, user.name);
-            }
-        }
-    }
-    return count;
 }
 
 /* GRAMME.ACCESSKEY LIST */

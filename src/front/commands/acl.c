@@ -1,5 +1,6 @@
 /* ACL: users, told and changed on the whole cluster (users/table.h). */
 #include "front/categories.h"
+#include "front/commands/access_keys.h"
 #include "front/commands/commands.h"
 #include "front/denials.h"
 #include "front/passwords.h"
@@ -296,8 +297,8 @@ static const char *problem_of(const struct front *front, struct user *user, stru
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
     }
-    if (rule_is_of_access_key(rule) && !front->port.all_speak(front->port.self, PROTOCOL_WITH_ACCESS_KEYS)) {
-        return "Access keys need every member to be upgraded to this release";
+    if (rule_is_of_access_key(rule) && !access_keys_are_supported(front)) {
+        return "The " ACCESS_KEYS_UNSUPPORTED;
     }
     const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);
