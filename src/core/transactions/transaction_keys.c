@@ -48,8 +48,10 @@ static void link_in_partition(struct shard *shard, struct transaction_key *key) 
 
 /* Ordinary keys must commit without a majority, and leaders ask only their own region for an outcome. */
 static void note_consistency(const struct shard *shard, struct transaction *transaction, struct view name) {
-    const bool is_linearizable = keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, name));
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, name);
+    const bool is_linearizable = keyspace_is_linearizable(keyspace);
     const struct transaction_key *first = CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
+    transaction->meets_switch = transaction->meets_switch || keyspace->is_switching;
     if (transaction->key_count == 0) {
         transaction->is_linearizable = is_linearizable;
     } else if (is_linearizable != transaction->is_linearizable ||

@@ -124,6 +124,7 @@ struct transaction {
     bool must_restart;     /* a lock has ended */
     bool is_linearizable;  /* its first key is */
     bool is_mixed;         /* another key has a different consistency or home, so it must be refused */
+    bool meets_switch;     /* a key's keyspace is switching, so keys that seem mixed may not be */
     bool has_written;
     bool is_in_doubt;
     uint8_t regions; /* in which it has locked or written keys, as in `struct result` */

@@ -1,6 +1,7 @@
 #include "transactions/transactions.h"
 
 #include "base/mutant.h"
+#include "coordinator/consistency.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
@@ -427,7 +428,9 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
 /* Returns false if the transaction has run out of time or memory, or a request has failed. */
 static bool check_limits(struct shard *shard, struct transaction *transaction) {
     bool is_late = transaction_left_ms(shard, transaction) == 0;
-    if (transaction->is_mixed) {
+    if (transaction->is_mixed && transaction->meets_switch) {
+        end_refused(shard, transaction, REASON_NONE, VIEW(SWITCHING_ERROR));
+    } else if (transaction->is_mixed) {
         end_refused(shard, transaction, REASON_MIXED_KEYS, VIEW(MIXED_KEYS_ERROR));
     } else if (transaction->read_bytes + transaction->postponed_bytes > shard->load.budget.transaction_bytes) {
         end_refused(shard, transaction, REASON_LIMIT, VIEW(LIMIT_ERROR_TRANSACTION_MEMORY));
