@@ -440,10 +440,14 @@ static void end_if_outdated(struct shard *shard, struct leader *leader) {
     }
 }
 
-static void take_vote(struct shard *shard, struct leader *leader, struct voter *voter, const struct vote *vote) {
+static void note_promise(struct leader *leader, const struct vote *vote) {
     if (vote->has_promise && vote->promise.counter > leader->greatest_counter) {
         leader->greatest_counter = vote->promise.counter;
     }
+}
+
+static void take_vote(struct shard *shard, struct leader *leader, struct voter *voter, const struct vote *vote) {
+    note_promise(leader, vote);
     if (vote->kind == VOTE_OUTDATED) {
         end_term(shard, leader);
         return;
@@ -464,6 +468,15 @@ static void take_vote(struct shard *shard, struct leader *leader, struct voter *
     advance(shard, leader);
 }
 
+/* A distant replica's refusal always comes after the round is won. That replica accepts no list of this term, so its
+ * old intents would hold back their epoch until the term ends. */
+static void take_late_refusal(struct shard *shard, struct leader *leader, const struct vote *vote) {
+    if (leader->role == LEADER_SERVES && term_compare(&vote->promise, &leader->list.term) > 0) {
+        note_promise(leader, vote);
+        resign(shard, leader);
+    }
+}
+
 void leaders_on_vote(struct shard *shard, const struct source *source, struct view body) {
     struct vote vote;
     if (source->lane == NULL || !vote_decode(body, &vote) || acceptor_of(shard, vote.partition) == NULL) {
@@ -480,6 +493,8 @@ void leaders_on_vote(struct shard *shard, const struct source *source, struct vi
         if (voter != NULL && voter->state == VOTER_ASKED) {
             take_vote(shard, leader, voter, &vote);
         }
+    } else if (leader != NULL && vote.kind == VOTE_OUTDATED) {
+        take_late_refusal(shard, leader, &vote);
     }
 }
 
