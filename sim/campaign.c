@@ -46,6 +46,8 @@ static void print_workload(const struct run_options *options) {
     static const char *const bank[] = {[BANK_DRAWN] = "", [BANK_NONE] = " --no-bank", [BANK_SOME] = " --bank"};
     static const char *const groups[] = {
         [GROUPS_NONE] = " --no-groups", [GROUPS_DRAWN] = "", [GROUPS_SOME] = " --groups"};
+    static const char *const switches[] = {
+        [SWITCHES_NONE] = " --no-switches", [SWITCHES_DRAWN] = "", [SWITCHES_SOME] = " --switches"};
     printf("%s%s%s%s%s%s", bank[options->bank], groups[options->groups], hashes[options->hashes],
            options->queues == QUEUES_ALONE ? " --queues" : transactions[options->transactions], guests[options->guests],
            options->reads_one ? " --read-one" : "");
@@ -60,7 +62,8 @@ static void print_workload(const struct run_options *options) {
     printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->checks_events ? " --events" : "");
-    printf("%s", options->is_linearizable ? " --linearizable" : "");
+    printf("%s%s", options->is_linearizable ? " --linearizable" : "",
+           options->is_linearizable ? switches[options->switches] : "");
     name_list_print(&serial_workload_names, options->serial_workloads);
     name_list_print(&scenario_names, options->scenarios);
 }

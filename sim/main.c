@@ -69,6 +69,7 @@ static const char *const usage_text =
     "                   multi-key, transactions, watch, scripts, blocking, pubsub, pipelines, or all\n"
     "  --linearizable   a linearizable keyspace, whose history must be strictly serializable under all faults but\n"
     "                   forget and restore. With --serial, that checker uses such a keyspace instead\n"
+    "  --switches       with --linearizable: switch the keyspace to eventual and back (1/4); or --no-switches\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -141,6 +142,8 @@ enum option_code {
     OPTION_NO_BANK,
     OPTION_GROUPS,
     OPTION_NO_GROUPS,
+    OPTION_SWITCHES,
+    OPTION_NO_SWITCHES,
     OPTION_READ_ONE,
     OPTION_NO_TRANSACTIONS,
     OPTION_NO_GUESTS,
@@ -204,6 +207,8 @@ static const struct option long_options[] = {
     {"no-bank", no_argument, NULL, OPTION_NO_BANK},
     {"groups", no_argument, NULL, OPTION_GROUPS},
     {"no-groups", no_argument, NULL, OPTION_NO_GROUPS},
+    {"switches", no_argument, NULL, OPTION_SWITCHES},
+    {"no-switches", no_argument, NULL, OPTION_NO_SWITCHES},
     {"guests", no_argument, NULL, OPTION_GUESTS},
     {"no-transactions", no_argument, NULL, OPTION_NO_TRANSACTIONS},
     {"no-guests", no_argument, NULL, OPTION_NO_GUESTS},
@@ -320,6 +325,10 @@ static bool take_workload_option(struct run_options *run, int option) {
     case OPTION_GROUPS:
     case OPTION_NO_GROUPS:
         run->groups = option == OPTION_GROUPS ? GROUPS_SOME : GROUPS_NONE;
+        return true;
+    case OPTION_SWITCHES:
+    case OPTION_NO_SWITCHES:
+        run->switches = option == OPTION_SWITCHES ? SWITCHES_SOME : SWITCHES_NONE;
         return true;
     case OPTION_NO_SCENARIOS:
         run->draws_no_scenarios = true;
@@ -457,6 +466,7 @@ int main(int count, char **arguments) {
                                            .program = arguments[0],
                                            .run = {.client_count = 8,
                                                    .groups = GROUPS_DRAWN,
+                                                   .switches = SWITCHES_DRAWN,
                                                    .operations_per_s = 100,
                                                    .time_ns = UINT64_C(60000000000)}}};
     int option;
@@ -490,6 +500,9 @@ int main(int count, char **arguments) {
     }
     if (run->is_linearizable && (run->has_upgrade || run->reads_one)) {
         return usage_error("--linearizable cannot be used with --upgrade or --read-one", NULL);
+    }
+    if (run->switches == SWITCHES_SOME && (!run->is_linearizable || run->serial_workloads != 0)) {
+        return usage_error("--switches needs --linearizable, and cannot be used with --serial", NULL);
     }
     if (command.helps) {
         printf("%s%s", usage_text, running_text);

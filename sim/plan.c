@@ -34,6 +34,7 @@ enum {
     DRAW_HAS_FEATURES,
     DRAW_FEATURES,
     DRAW_OLD_RELEASE,
+    DRAW_SWITCHES = 40000,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -77,6 +78,10 @@ void plan_trees(const struct run_plan *plan, struct cluster_options *options) {
     options->tree_step_bytes = step_bytes[draw(plan->seed, DRAW_STEP_BYTES, 3)];
     options->long_write_elements =
         plan->has_long_tasks ? 1 + (uint32_t)draw(plan->seed, DRAW_LONG_WRITE_ELEMENTS, 5) : 4096;
+}
+
+bool plan_has_switches(const struct run_options *options) {
+    return options->switches == SWITCHES_DRAWN ? one_in(options, DRAW_SWITCHES, 4) : options->switches == SWITCHES_SOME;
 }
 
 struct run_options plan_combine(const struct run_options *options) {

@@ -42,5 +42,7 @@ void plan_trees(const struct run_plan *plan, struct cluster_options *options);
 void plan_keyspaces(const struct run_plan *plan, struct rng *rng, struct keyspace_table *ret_keyspaces);
 void plan_add_usual_keys(const struct run_plan *plan, struct history *history);
 void plan_add_transacted_keys(const struct run_plan *plan, struct history *history);
+/* Whether an operator switches the keyspace of --linearizable. */
+bool plan_has_switches(const struct run_options *options);
 
 #endif

@@ -24,6 +24,9 @@ enum run_guests { GUESTS_DRAWN, GUESTS_NONE, GUESTS_SOME };
 enum run_bank { BANK_DRAWN, BANK_NONE, BANK_SOME };
 /* Whether clients use consumer groups (sim/groups.h). The command line draws that from the seed: in a quarter. */
 enum run_groups { GROUPS_NONE, GROUPS_DRAWN, GROUPS_SOME };
+/* Whether an operator switches the linearizable keyspace off and on (sim/features/switcher.h). The command line draws
+ * that from the seed: in a quarter. */
+enum run_switches { SWITCHES_NONE, SWITCHES_DRAWN, SWITCHES_SOME };
 
 struct run_options {
     uint64_t seed;
@@ -66,6 +69,7 @@ struct run_options {
     enum run_guests guests;
     enum run_bank bank;
     enum run_groups groups;
+    enum run_switches switches;
     enum mutant mutant;
     const char *scenario_path; /* a file to play in place of a seed (sim/play/play.h) */
 };

@@ -2,10 +2,13 @@
  *
  * In each round, a few clients send random calls on eight new keys, one call at a time, and change nodes now and then.
  * The round's history must have a serial order (sim/serial/search.h). After healing, one client reads the keys of the
- * last rounds and empties their lists, and the longer histories must have an order too. */
+ * last rounds and empties their lists, and the longer histories must have an order too.
+ *
+ * In some runs an operator switches the keyspace off and on in the middle of the rounds (switcher.h). */
 #include "base/heap.h"
 #include "sim/ambush.h"
 #include "sim/features/feature_run.h"
+#include "sim/features/switcher.h"
 #include "sim/serial/requests.h"
 
 #include <stdarg.h>
@@ -69,6 +72,8 @@ struct checker {
     struct feature_run *run;
     struct ambush ambush;
     struct request_source source;
+    struct switcher switcher;
+    bool has_switches;
     bool has_faults;
     bool is_stopping;
     bool is_auditing; /* the faults are over, and client 0 sends the final calls of `round` */
@@ -225,7 +230,8 @@ static void end_call(struct client *client, enum call_outcome outcome, struct vi
     if (world_traces(&run->world)) {
         world_trace(&run->world, "%s", describe_call(round, client->index, at, &text));
     }
-    if (outcome != OUTCOME_ANSWERED && !checker->has_faults) {
+    const bool meets_switch = checker->has_switches && view_starts_with(note, VIEW("BUSY the key's keyspace is"));
+    if (outcome != OUTCOME_ANSWERED && !checker->has_faults && !meets_switch) {
         fail(checker, "liveness: a call fails without any fault: %s", describe_call(round, client->index, at, &text));
     }
     buffer_release(&text);
@@ -377,6 +383,10 @@ static void on_next(struct world *world, struct world_event *event) {
     if (client->checker->round->empty_lists == MODEL_LISTS) {
         return;
     }
+    if (client->checker->switcher.is_suspended) {
+        world_schedule(world, event, JITTER_MS * NS_PER_MS);
+        return;
+    }
     if (wants_other_node(client)) {
         reconnect(client);
     }
@@ -409,7 +419,7 @@ static void begin_round(struct checker *checker) {
     heap_give(*kept);
     struct round *round = checker->round = *kept = heap_take_zeroed(sizeof(*round));
     round->source = checker->source;
-    round->history.may_fail_any_exec = checker->has_faults;
+    round->history.may_fail_any_exec = checker->has_faults || checker->has_switches;
     round->period_ns = periods_ms[rng_below(rng, sizeof(periods_ms) / sizeof(periods_ms[0]))] * NS_PER_MS;
     round->client_count = (uint32_t)rng_between(rng, count_max < 3 ? count_max : 3, count_max);
     for (uint32_t i = 0; i < round->client_count; i++) {
@@ -456,6 +466,8 @@ static void configure(struct feature_run *run, void *state) {
     checker->run = run;
     checker->source.rng = &run->rng;
     checker->has_faults = !run->options->is_quiet_network || run->regions.faults != 0;
+    checker->has_switches = plan_has_switches(run->options);
+    feature_run_describe(run, "%s", checker->has_switches ? " switches" : "");
     checker->round_end.happen = on_round_end;
     if (!checker->has_faults || rng_chance(&run->rng, HALF)) {
         run->cluster_options.deadline_ms = 1000; /* the default */
@@ -471,12 +483,17 @@ static void start(struct feature_run *run, void *state) {
         ambush_start(&checker->ambush, &run->nemesis, NULL, run->options->seed);
         ambush_aim(&checker->ambush, ambushed_steps, sizeof(ambushed_steps) / sizeof(ambushed_steps[0]));
     }
+    if (checker->has_switches) {
+        switcher_start(&checker->switcher, run);
+    }
     begin_round(checker);
 }
 
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
+    struct checker *checker = state;
     (void)run;
-    ambush_watch(&((struct checker *)state)->ambush, node, record);
+    ambush_watch(&checker->ambush, node, record);
+    switcher_watch(&checker->switcher, node, record);
 }
 
 static void stop(struct feature_run *run, void *state) {
@@ -488,6 +505,7 @@ static void stop(struct feature_run *run, void *state) {
 
 static void await_last_round(struct feature_run *run, void *state) {
     struct checker *checker = state;
+    switcher_finish(&checker->switcher);
     for (uint32_t waited = 0; waited < FEATURE_RUN_SETTLE_S_MAX && checker->round != NULL; waited++) {
         feature_run_pass_s(run, 1);
     }
@@ -510,6 +528,7 @@ static void audit(struct feature_run *run, void *state) {
 static void release(struct feature_run *run, void *state) {
     struct checker *checker = state;
     stop_clients(checker);
+    switcher_release(&checker->switcher);
     world_cancel(&run->world, &checker->round_end);
     for (uint32_t i = 0; i < MODEL_CONNECTIONS; i++) {
         buffer_release(&checker->clients[i].input);
