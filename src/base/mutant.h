@@ -53,6 +53,22 @@
     X(OUTCOME_UNSAVED, "outcome-unsaved", "a participant acknowledges an outcome without storing it")                  \
     X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome")                          \
     X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement")         \
+    X(NO_OPENING, "no-opening", "a new leader serves before a majority has accepted its list")                         \
+    X(MERGE_UNCHOSEN, "merge-unchosen", "a leader stores a write before a majority has accepted it")                   \
+    X(LOCKS_SURVIVE, "locks-survive", "a leader's locks stay valid in its next term")                                  \
+    X(LOCK_UNNAMED, "lock-unnamed", "a commit takes a lock of another incarnation for its own")                        \
+    X(COMMIT_EARLY, "commit-early", "a transaction commits before all participants have voted")                        \
+    X(ABORT_UNCONFIRMED, "abort-unconfirmed", "a primary answers `aborted` without a round")                           \
+    X(OUTCOME_EARLY, "outcome-early", "a primary announces a commit before a majority has it")                         \
+    X(REFUSAL_IGNORED, "refusal-ignored", "a leader with a majority ignores a greater promise")                        \
+    X(TERM_GOES_ON, "term-goes-on", "a leader keeps its term after a round has failed")                                \
+    X(CURRENT_EARLY, "current-early", "a Merkle root from before the election makes a leader current")                 \
+    X(CURRENT_BY_CATCHING_UP, "current-by-catching-up", "the root of a replica that is catching up counts")            \
+    X(REFILL_UNDRAINED, "refill-undrained", "a replica copies the votes while older rounds still run")                 \
+    X(FORMER_REPLICA_LEADS, "former-replica-leads", "a leader goes on when reads no longer use its copy")              \
+    X(PURGE_IGNORES_LIST_TIME, "purge-ignores-list-time", "an expired key is purged before the list's time covers it") \
+    X(LATEST_DOT, "latest-dot", "a collection with the latest write counts as complete, despite gaps")                 \
+    X(FALLBACK_RETIRES_INTENT, "fallback-retires-intent", "a hint counts towards retiring an intent")                  \
     X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches")                       \
     X(SWITCH_SKIPS_REPAIR, "switch-skips-repair", "a switch does not wait for the replicas to be equal")               \
     X(READ_OVERLAPS_WRITE, "read-overlaps-write", "a linearizable read does not lock its key")                         \

@@ -298,6 +298,8 @@ static void elect(struct shard *shard, struct leader *leader) {
     send_round(shard, leader, &leader->list, true);
 }
 
+static void recover(struct shard *shard, struct leader *leader);
+
 /* The candidate's own acceptor has merged the lists that came with the promises. */
 static void open_term(struct shard *shard, struct leader *leader) {
     set_role(shard, leader, LEADER_OPENS);
@@ -309,6 +311,11 @@ static void open_term(struct shard *shard, struct leader *leader) {
     list.round = 0;
     leader->list = list;
     leader->list.intents = (struct view){0};
+    if (MUTANT(NO_OPENING)) {
+        round_end(&leader->round);
+        recover(shard, leader);
+        return;
+    }
     send_round(shard, leader, &list, true);
 }
 
@@ -416,14 +423,15 @@ static bool has_same_root(struct shard *shard, struct leader *leader, const stru
  * leader has all of them once it has had the same Merkle root as enough replicas, each at some time since then. */
 static void take_root(struct shard *shard, struct leader *leader, const struct voter *voter, const struct vote *vote) {
     const struct round *round = &leader->round;
-    if (round->kind == BALLOT_PRE_VOTE) {
+    const bool is_in_sync = vote->is_in_sync || MUTANT(CURRENT_BY_CATCHING_UP);
+    if (round->kind == BALLOT_PRE_VOTE && !MUTANT(CURRENT_EARLY)) {
         const bool is_of_leader =
             voter->has_declined && node_id_equal(voter->leader, ring_member(shard->ring, voter->member)->id);
         if (is_of_leader && pre_vote_precedes(shard, leader->partition, shard->self, voter->member) &&
             has_same_root(shard, leader, vote)) {
             send_notice(shard, voter->member, leader->partition, BALLOT_RESIGN);
         }
-    } else if (vote->is_in_sync && voter->is_read && round->ring == shard->ring && has_same_root(shard, leader, vote)) {
+    } else if (is_in_sync && voter->is_read && round->ring == shard->ring && has_same_root(shard, leader, vote)) {
         leader->equal_places |= (uint8_t)(1U << (voter - round->voters));
         set_current(shard, leader,
                     leader->is_current ||
@@ -448,7 +456,7 @@ static void note_promise(struct leader *leader, const struct vote *vote) {
 
 static void take_vote(struct shard *shard, struct leader *leader, struct voter *voter, const struct vote *vote) {
     note_promise(leader, vote);
-    if (vote->kind == VOTE_OUTDATED) {
+    if (vote->kind == VOTE_OUTDATED && !MUTANT(REFUSAL_IGNORED)) {
         end_term(shard, leader);
         return;
     }
@@ -471,7 +479,8 @@ static void take_vote(struct shard *shard, struct leader *leader, struct voter *
 /* A distant replica's refusal always comes after the round is won. That replica accepts no list of this term, so its
  * old intents would hold back their epoch until the term ends. */
 static void take_late_refusal(struct shard *shard, struct leader *leader, const struct vote *vote) {
-    if (leader->role == LEADER_SERVES && term_compare(&vote->promise, &leader->list.term) > 0) {
+    if (leader->role == LEADER_SERVES && term_compare(&vote->promise, &leader->list.term) > 0 &&
+        !MUTANT(REFUSAL_IGNORED)) {
         note_promise(leader, vote);
         resign(shard, leader);
     }
@@ -615,6 +624,12 @@ static void on_round_alarm(struct shard *shard, struct alarm *alarm) {
     const uint64_t pace_ms = acceptor_of(shard, leader->partition) != NULL ? round_pace_ms(shard, leader) : 0;
     const struct instant end =
         instant_after_ms(round->began, (uint64_t)ROUND_DEADLINES * shard->options.deadline_ms + pace_ms);
+    if (MUTANT(TERM_GOES_ON) && leader->role == LEADER_SERVES && shard_now(shard).ns >= end.ns) {
+        round_end(round);
+        call_waiters(shard, &leader->covered, ROUND_FAILED);
+        shard->leaders->host->end_term(shard, leader->partition);
+        return;
+    }
     if (acceptor_of(shard, leader->partition) == NULL || shard_now(shard).ns >= end.ns) {
         end_term(shard, leader);
         return;

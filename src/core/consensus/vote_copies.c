@@ -18,7 +18,8 @@ void vote_copies_lost(struct shard *shard, struct partition partition) {
 
 static bool is_undrained(const struct shard *shard) {
     const enum ring_phase phase = ring_phase(shard->ring);
-    return phase != RING_REST && phase != RING_GATHERING && !advance_all_have_drained(shard);
+    return phase != RING_REST && phase != RING_GATHERING && !advance_all_have_drained(shard) &&
+           !MUTANT(REFILL_UNDRAINED);
 }
 
 void vote_copies_adopt(struct shard *shard) {

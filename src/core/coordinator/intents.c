@@ -158,7 +158,8 @@ static void submit_merge(struct shard *shard, const struct intent *intent, uint3
         .context = view_of(&epoch, sizeof(epoch)),
         .merge.holder = key->holder,
     };
-    const struct origin origin = origin_of(&merger, intent->id << TOKEN_KEY_BITS | index);
+    const uint64_t id = MUTANT(MERGE_UNCHOSEN) && intent->state == INTENT_PROPOSED ? 0 : intent->id;
+    const struct origin origin = origin_of(&merger, id << TOKEN_KEY_BITS | index);
     struct request *request = request_new(shard, &operation, &origin, intent->partition);
     if (index > 0) {
         agreement_count_as_part(shard, request);
@@ -331,6 +332,9 @@ struct intent *intent_propose(struct shard *shard, struct leader *leader, struct
     }
     intent->waiter.on_end = on_round;
     leader_await_round(shard, leader, NEEDS_ACCEPT, &intent->waiter);
+    if (MUTANT(MERGE_UNCHOSEN) && intent->body.kind == INTENT_WRITE) {
+        submit_merge(shard, intent, 0);
+    }
     return intent;
 }
 

@@ -14,7 +14,8 @@ static void set_majorities(struct quorum *quorum, uint32_t read_replicas, uint32
     for (uint32_t kind = 0; kind < PLACEMENT_KINDS; kind++) {
         const uint8_t count = (uint8_t)(kind == PLACEMENT_READ ? read_replicas : other_replicas);
         const uint8_t majority = least(count / 2U + 1, count);
-        quorum->placements[kind] = (struct placement_quorum){count, majority, majority};
+        const uint8_t primaries = MUTANT(FALLBACK_RETIRES_INTENT) ? 0 : majority;
+        quorum->placements[kind] = (struct placement_quorum){count, majority, primaries};
     }
     quorum->read_quorum = quorum->placements[PLACEMENT_READ].write_quorum;
     quorum->primary_read_quorum = quorum->read_quorum;

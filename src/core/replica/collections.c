@@ -133,6 +133,12 @@ static enum merge_progress progress_of(const struct orset *set, const struct obj
         bool has_it = is_paused && update->applied.count > 0 && dot_set_covers(own->context, update->applied);
         return is_paused && !has_it ? MERGE_BEHIND : MERGE_COMPLETE;
     }
+    if (MUTANT(LATEST_DOT) && update->state.context.count == 1) {
+        const struct dot_run run = update->state.context.runs[0];
+        if (dot_set_has(orset_seen_anywhere(set), (struct dot){.actor = run.actor, .n = run.last})) {
+            return MERGE_COMPLETE;
+        }
+    }
     if (!orset_has_applied(set, &update->state) && !MUTANT(HEADER_IS_COLLECTION)) {
         return MERGE_BEHIND;
     }

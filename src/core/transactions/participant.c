@@ -190,7 +190,7 @@ static struct request *find_lock(const struct shard *shard, struct partition par
     struct request *request = request_find(shard, id);
     const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
                          request->partition.value == partition.value &&
-                         request->write.version.stamp.time.value == locked_at.value;
+                         (request->write.version.stamp.time.value == locked_at.value || MUTANT(LOCK_UNNAMED));
     return is_held ? request : NULL;
 }
 
@@ -245,8 +245,12 @@ static void serve_question(struct shard *shard, struct question *question) {
         }
     } else {
         struct request *lock = find_lock(shard, question->partition, transaction.lock, transaction.locked_at);
-        answer_after_round(shard, question,
-                           find_intent(leader, INTENT_RECORD, transaction) != NULL ? OUTCOME_DONE : OUTCOME_UNCHANGED);
+        const bool has_record = find_intent(leader, INTENT_RECORD, transaction) != NULL;
+        if (MUTANT(ABORT_UNCONFIRMED) && !has_record) {
+            answer(shard, question, OUTCOME_UNCHANGED);
+        } else {
+            answer_after_round(shard, question, has_record ? OUTCOME_DONE : OUTCOME_UNCHANGED);
+        }
         if (lock != NULL && !MUTANT(QUERY_KEEPS_LOCKS)) {
             request_leave(shard, lock);
         }
@@ -410,6 +414,9 @@ static void prepare_or_commit(struct shard *shard, const struct two_phase_messag
     struct question *question = question_new(shard, message, partition, operation, origin);
     if (message->step == TWO_PHASE_COMMIT && message->participants.size > 0) {
         question->intent = add_record(shard, leader, message, locks.epoch);
+        if (MUTANT(OUTCOME_EARLY)) {
+            announce_commit(shard, intent_find(shard, question->intent));
+        }
     }
     if (MUTANT(VOTE_BEFORE_ROUND) && message->step == TWO_PHASE_PREPARE) {
         answer(shard, question, OUTCOME_DONE);

@@ -141,7 +141,8 @@ static void send_step(struct shard *shard, struct transaction_key *first, enum t
     const struct instant until = lock_leases_commit_deadline(transaction);
     const uint32_t left_ms =
         until.ns > shard_now(shard).ns ? (uint32_t)((until.ns - shard_now(shard).ns) / NS_PER_MS) : 0;
-    const bool is_notice = step == TWO_PHASE_ABORT || step == TWO_PHASE_RELEASE;
+    const bool is_notice = step == TWO_PHASE_ABORT || step == TWO_PHASE_RELEASE ||
+                           (MUTANT(COMMIT_EARLY) && step == TWO_PHASE_PREPARE && transaction->awaited > 0);
     struct buffer encoded = {0};
     encode_step(shard, first, step, &encoded);
     const uint32_t pace_ms = 2 * (uint32_t)progress_pace_ms(buffer_size(&encoded));
