@@ -84,11 +84,11 @@ static const struct mutant_run {
     [MUTANT_PIPELINE_OVERLAPS] = {2, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_MESSAGES_UNSEQUENCED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_VOTE_BEFORE_DURABLE] = {81, LINEARIZABLE, 0, 3, MANY_FAULTS},
-    [MUTANT_CATCHING_UP_VOTES] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_CATCHING_UP_VOTES] = {14, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_LEADER_KEEPS_OWN_LIST] = {29, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_LEADER_SKIPS_REPLAY] = {58, LINEARIZABLE, 0, 3, MANY_FAULTS},
-    [MUTANT_LEADER_TRUSTS_COPY] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
-    [MUTANT_ANSWER_UNCONFIRMED] = {41, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_LEADER_TRUSTS_COPY] = {22, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_ANSWER_UNCONFIRMED] = {111, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_PUBLISH_AFTER_UNLOCK] = {13, SERIAL_LINEARIZABLE, NO_FAULTS, 3, 0},
     [MUTANT_PREPARED_NOT_LOCKED] = {84, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_VOTE_BEFORE_ROUND] = {81, LINEARIZABLE, 0, 3, MANY_FAULTS},
@@ -237,6 +237,22 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_VOTES_NOT_COPIED] = "tests/scenarios/linearizable/wiped_replica_copies_the_lists.scenario",
     [MUTANT_ROUND_IN_ONE_PLACEMENT] = "tests/scenarios/linearizable/round_during_a_move.scenario",
     [MUTANT_PUBLISH_BEFORE_COMMIT] = "tests/scenarios/linearizable/messages_follow_the_commit.scenario",
+    [MUTANT_NO_OPENING] = "tests/scenarios/linearizable/inherited_list_is_accepted.scenario",
+    [MUTANT_MERGE_UNCHOSEN] = "tests/scenarios/linearizable/unchosen_write_is_not_stored.scenario",
+    [MUTANT_LOCKS_SURVIVE] = "tests/scenarios/linearizable/locks_end_with_the_term.scenario",
+    [MUTANT_LOCK_UNNAMED] = "tests/scenarios/linearizable/lock_of_another_incarnation.scenario",
+    [MUTANT_COMMIT_EARLY] = "tests/scenarios/linearizable/commit_waits_for_every_vote.scenario",
+    [MUTANT_ABORT_UNCONFIRMED] = "tests/scenarios/linearizable/deposed_primary_does_not_abort.scenario",
+    [MUTANT_OUTCOME_EARLY] = "tests/scenarios/linearizable/outcome_waits_for_the_round.scenario",
+    [MUTANT_REFUSAL_IGNORED] = "tests/scenarios/linearizable/refused_leader_is_elected_again.scenario",
+    [MUTANT_TERM_GOES_ON] = "tests/scenarios/linearizable/failed_round_ends_the_term.scenario",
+    [MUTANT_CURRENT_EARLY] = "tests/scenarios/linearizable/root_of_a_pre_vote_is_stale.scenario",
+    [MUTANT_CURRENT_BY_CATCHING_UP] = "tests/scenarios/linearizable/root_of_a_wiped_replica.scenario",
+    [MUTANT_REFILL_UNDRAINED] = "tests/scenarios/linearizable/copies_wait_for_the_drain.scenario",
+    [MUTANT_FORMER_REPLICA_LEADS] = "tests/scenarios/linearizable/former_replica_resigns.scenario",
+    [MUTANT_PURGE_IGNORES_LIST_TIME] = "tests/scenarios/linearizable/purge_waits_for_the_time.scenario",
+    [MUTANT_LATEST_DOT] = "tests/scenarios/linearizable/leader_fills_a_gap.scenario",
+    [MUTANT_FALLBACK_RETIRES_INTENT] = "tests/scenarios/linearizable/hint_does_not_retire_an_intent.scenario",
     [MUTANT_SYNC_OUTLIVES_LOSS] = "tests/scenarios/lost_data/sync_began_before_the_loss.scenario",
     [MUTANT_SYNC_COUNTS_REFUSED] = "tests/scenarios/lost_data/sync_needs_every_object.scenario",
     [MUTANT_SYNC_SKIPS_ELEMENTS] = "tests/scenarios/lost_data/sync_needs_every_object.scenario",
@@ -275,6 +291,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.serial_workloads =
         workload == SERIAL_ORDER || workload == SERIAL_LINEARIZABLE ? (1U << SERIAL_WORKLOADS) - 1 : 0;
     run.is_linearizable = workload == LINEARIZABLE || workload == SERIAL_LINEARIZABLE;
+    run.switches = SWITCHES_NONE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
     run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;
