@@ -29,6 +29,7 @@ set_target_properties(lua PROPERTIES IMPORTED_LOCATION ${LUA_LIBRARY} INTERFACE_
 target_link_options(lua INTERFACE LINKER:--wrap=luaS_newlstr)
 
 find_package(ZLIB REQUIRED)
+pkg_check_modules(yajl REQUIRED IMPORTED_TARGET yajl)
 include(cmake/llhttp.cmake)
 
 # Only called where the processor has AVX2.
@@ -73,7 +74,9 @@ gramme_layer(core FLAT DEPENDS transactions eviction expiry upgrade tracking adm
 gramme_layer(store DEPENDS shared)
 # A front end links the core, but can include only its API.
 gramme_layer(front DEPENDS api types script users PACKAGES $<LINK_ONLY:gramme_core>)
-gramme_layer(dynamodb DEPENDS api http users PACKAGES llhttp ZLIB::ZLIB $<LINK_ONLY:gramme_core>)
+gramme_layer(items DEPENDS base)
+gramme_layer(tables DEPENDS api types items PACKAGES $<LINK_ONLY:gramme_core>)
+gramme_layer(dynamodb DEPENDS tables http users PACKAGES llhttp PkgConfig::yajl ZLIB::ZLIB)
 gramme_layer(node DEPENDS front dynamodb core)
 
 gramme_layer(sim SOURCE sim DEPENDS node store PACKAGES m)

@@ -81,6 +81,10 @@
     X(LEADERS_SET_REPEATED, "leaders-set-repeated", "a SET of a linearizable key is repeated when it is in doubt")     \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
+    X(OLD_SCHEMA_ACCEPTED, "old-schema-accepted", "a table's bucket takes a write with an outdated schema")            \
+    X(DELIVERY_REPEATED, "delivery-repeated", "an index applies an outbox entry that it has had before")               \
+    X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
+    X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \

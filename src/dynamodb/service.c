@@ -1,47 +1,210 @@
 #include "dynamodb/service.h"
 
 #include "base/heap.h"
-#include "http/json.h"
+#include "dynamodb/operations/operations.h"
+#include "items/text.h"
 
 struct service {
-    struct shard *core;
-    bool serves;
+    struct tables tables;
+    uint64_t requests;
+    uint64_t client_errors;
+    uint64_t throttled;
+    uint64_t server_errors;
 };
 
-struct service *service_new(struct shard *core, bool serves) {
-    struct service *service = heap_take_zeroed(sizeof(*service));
-    *service = (struct service){core, serves};
-    return service;
+/* The most frequent ones come first. */
+static const struct api_operation operations[] = {
+    {"GetItem", api_get_item, API_READS},
+    {"PutItem", api_put_item, API_WRITES},
+    {"UpdateItem", api_update_item, API_WRITES},
+    {"Query", api_query, API_READS},
+    {"DeleteItem", api_delete_item, API_WRITES},
+    {"Scan", api_scan, API_READS},
+    {"BatchGetItem", api_batch_get_item, API_READS},
+    {"BatchWriteItem", api_batch_write_item, API_WRITES},
+    {"TransactGetItems", api_transact_get_items, API_READS},
+    {"TransactWriteItems", api_transact_write_items, API_WRITES},
+    {"GetRecords", api_get_records, API_READS},
+    {"ExecuteStatement", api_execute_statement, API_WRITES},
+    {"BatchExecuteStatement", api_batch_execute_statement, API_WRITES},
+    {"ExecuteTransaction", api_execute_transaction, API_WRITES},
+    {"CreateTable", api_create_table, API_ADMINISTERS},
+    {"UpdateTable", api_update_table, API_ADMINISTERS},
+    {"DeleteTable", api_delete_table, API_ADMINISTERS},
+    {"UpdateTimeToLive", api_update_time_to_live, API_ADMINISTERS},
+    {"TagResource", api_tag_resource, API_ADMINISTERS},
+    {"UntagResource", api_untag_resource, API_ADMINISTERS},
+    {"DescribeTable", api_describe_table, API_READS},
+    {"DescribeTimeToLive", api_describe_time_to_live, API_READS},
+    {"ListTables", api_list_tables, API_READS},
+    {"ListTagsOfResource", api_list_tags_of_resource, API_READS},
+    {"ListStreams", api_list_streams, API_READS},
+    {"DescribeStream", api_describe_stream, API_READS},
+    {"GetShardIterator", api_get_shard_iterator, API_READS},
+    {"DescribeEndpoints", api_describe_endpoints, API_READS},
+    {"DescribeLimits", api_describe_limits, API_READS},
+    {"DescribeContinuousBackups", api_describe_continuous_backups, API_READS},
+    {"DescribeContributorInsights", api_describe_contributor_insights, API_READS},
+    {"DescribeKinesisStreamingDestination", api_describe_kinesis_streaming_destination, API_READS},
+    {"CreateBackup", api_refuse, API_ADMINISTERS},
+    {"DeleteBackup", api_refuse, API_ADMINISTERS},
+    {"DescribeBackup", api_refuse, API_ADMINISTERS},
+    {"ListBackups", api_refuse, API_ADMINISTERS},
+    {"RestoreTableFromBackup", api_refuse, API_ADMINISTERS},
+    {"RestoreTableToPointInTime", api_refuse, API_ADMINISTERS},
+    {"UpdateContinuousBackups", api_refuse, API_ADMINISTERS},
+    {"ExportTableToPointInTime", api_refuse, API_ADMINISTERS},
+    {"DescribeExport", api_refuse, API_ADMINISTERS},
+    {"ListExports", api_refuse, API_ADMINISTERS},
+    {"ImportTable", api_refuse, API_ADMINISTERS},
+    {"DescribeImport", api_refuse, API_ADMINISTERS},
+    {"ListImports", api_refuse, API_ADMINISTERS},
+    {"CreateGlobalTable", api_refuse, API_ADMINISTERS},
+    {"DescribeGlobalTable", api_refuse, API_ADMINISTERS},
+    {"DescribeGlobalTableSettings", api_refuse, API_ADMINISTERS},
+    {"ListGlobalTables", api_refuse, API_ADMINISTERS},
+    {"UpdateGlobalTable", api_refuse, API_ADMINISTERS},
+    {"UpdateGlobalTableSettings", api_refuse, API_ADMINISTERS},
+    {"DescribeTableReplicaAutoScaling", api_refuse, API_ADMINISTERS},
+    {"UpdateTableReplicaAutoScaling", api_refuse, API_ADMINISTERS},
+    {"EnableKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
+    {"DisableKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
+    {"UpdateKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
+    {"ListContributorInsights", api_refuse, API_ADMINISTERS},
+    {"UpdateContributorInsights", api_refuse, API_ADMINISTERS},
+    {"GetResourcePolicy", api_refuse, API_ADMINISTERS},
+    {"PutResourcePolicy", api_refuse, API_ADMINISTERS},
+    {"DeleteResourcePolicy", api_refuse, API_ADMINISTERS},
+};
+
+static const struct api_operation *find_operation(struct view target) {
+    const size_t dot = view_find(target, '.');
+    const struct view api = view_slice(target, 0, dot);
+    if (dot == target.size ||
+        !(view_equal(api, VIEW("DynamoDB_20120810")) || view_equal(api, VIEW("DynamoDBStreams_20120810")))) {
+        return NULL;
+    }
+    for (size_t i = 0; i < sizeof(operations) / sizeof(operations[0]); i++) {
+        if (view_equal(view_slice(target, dot + 1, target.size - dot - 1), view_of_string(operations[i].name))) {
+            return &operations[i];
+        }
+    }
+    return NULL;
 }
 
-void service_free(struct service *service) {
-    heap_give(service);
+/* ---- a call ---- */
+
+static void run_operation(struct api_call *call) {
+    call->attempt = (struct call_attempt){0};
+    call->output = (struct json){.output = &call->reply};
+    buffer_clear(&call->reply);
+    json_begin(&call->output, JSON_NO_NAME, '{');
+    call->operation->run(call);
+    json_end(&call->output, '}');
+    (void)call_is_valid(call);
 }
 
-void service_write_error(struct buffer *json, struct view type, struct view message) {
-    struct json writer = {.output = json};
-    json_begin(&writer, JSON_NO_NAME, '{');
-    json_text(&writer, VIEW("__type"), type);
-    json_text(&writer, VIEW("message"), message);
-    json_end(&writer, '}');
+/* A cached definition may be that of a deleted table, or lack an index. Only an error can come of that. */
+static bool may_blame_cache(const struct call_attempt *attempt) {
+    const enum api_error error = attempt->error;
+    return attempt->has_used_cache && !attempt->may_have_written &&
+           (error == API_NOT_FOUND || error == API_VALIDATION || attempt->has_invalid_action);
+}
+
+static void run_call(struct task *task) {
+    struct api_call *call = CONTAINER_OF(task, struct api_call, task);
+    call->arena = task->arena;
+    if (call->operation == NULL) {
+        (void)api_fail(call, API_UNKNOWN_OPERATION, VIEW("The header X-Amz-Target names no operation of DynamoDB"));
+        return;
+    }
+    const char *problem = json_value_parse(call->request.body, call->arena, &call->input);
+    if (problem != NULL || call->input->kind != JSON_IS_OBJECT) {
+        (void)api_fail(call, API_SERIALIZATION,
+                       problem != NULL ? view_of_string(problem) : VIEW("The request is not a JSON object"));
+        return;
+    }
+    run_operation(call);
+    if (may_blame_cache(&call->attempt)) {
+        call->distrusts_cache = true;
+        run_operation(call);
+    }
+}
+
+static void finish_call(struct task *task) {
+    struct api_call *call = CONTAINER_OF(task, struct api_call, task);
+    struct service *service = call->service;
+    const enum api_error error = call->attempt.error;
+    const int status = error == API_NO_ERROR ? 200 : call_write_error(call);
+    service->throttled += error == API_THROTTLED ? 1 : 0;
+    service->client_errors += error != API_NO_ERROR && error < API_THROTTLED ? 1 : 0;
+    service->server_errors += error > API_THROTTLED ? 1 : 0;
+    if (call->has_replied != NULL) {
+        *call->has_replied = true;
+    }
+    if (call->caller.reply != NULL) {
+        call->caller.reply(call->caller.self, status, buffer_view(&call->reply));
+    }
+    buffer_release(&call->reply);
+    heap_give(call);
+}
+
+static struct view keep(uint8_t **at, struct view view) {
+    const struct view kept = view_of(*at, view.size);
+    if (view.size > 0) {
+        memcpy(*at, view.data, view.size);
+    }
+    *at += view.size;
+    return kept;
 }
 
 struct api_call *service_call(struct service *service, const struct api_request *request,
                               const struct api_caller *caller) {
-    struct buffer json = {0};
-    (void)service;
-    (void)request;
-    service_write_error(&json, VIEW("com.amazon.coral.service#UnknownOperationException"), VIEW("Unknown operation"));
-    caller->reply(caller->self, 400, buffer_view(&json));
-    buffer_release(&json);
-    return NULL;
+    struct api_call *call = heap_take(sizeof(*call) + request->body.size + request->host.size + request->region.size);
+    uint8_t *bytes = (uint8_t *)(call + 1);
+    bool has_replied = false;
+    *call = (struct api_call){.task = {.run = run_call, .finish = finish_call},
+                              .service = service,
+                              .tables = &service->tables,
+                              .caller = *caller,
+                              .operation = find_operation(request->target),
+                              .has_replied = &has_replied};
+    call->request.body = keep(&bytes, request->body);
+    call->request.host = keep(&bytes, request->host);
+    call->request.region = keep(&bytes, request->region);
+    service->requests++;
+    task_start(&service->tables.scheduler, &call->task);
+    if (has_replied) {
+        return NULL;
+    }
+    call->has_replied = NULL;
+    return call;
 }
 
 void service_abandon(struct api_call *call) {
-    (void)call;
+    call->caller = (struct api_caller){0};
+}
+
+/* ---- the service ---- */
+
+struct service *service_new(struct shard *core) {
+    struct service *service = heap_take_zeroed(sizeof(*service));
+    tables_attach(&service->tables, core);
+    return service;
+}
+
+void service_free(struct service *service) {
+    tables_detach(&service->tables);
+    heap_give(service);
 }
 
 void service_list_metrics(const struct service *service, const struct figure_list *list) {
-    (void)service;
-    (void)list;
+    const struct table_counts *counts = &service->tables.counts;
+    figure_count(list, VIEW("gramme_dynamodb_requests"), service->requests);
+    figure_count(list, VIEW("gramme_dynamodb_client_errors"), service->client_errors);
+    figure_count(list, VIEW("gramme_dynamodb_throttled"), service->throttled);
+    figure_count(list, VIEW("gramme_dynamodb_server_errors"), service->server_errors);
+    figure_count(list, VIEW("gramme_dynamodb_index_updates"), counts->delivered);
+    figure_level(list, VIEW("gramme_dynamodb_index_backlog"), counts->backlog);
+    figure_count(list, VIEW("gramme_dynamodb_expired_items"), counts->expired);
 }

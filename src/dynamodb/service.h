@@ -1,5 +1,5 @@
 /* The DynamoDB API of one shard: it takes the JSON of a request, and gives the JSON of its reply. It knows neither HTTP
- * nor users, which are the business of dynamodb/session.h. docs/internals/dynamodb.md describes the design.
+ * nor users, which are the business of dynamodb/transport/session.h. docs/internals/dynamodb.md describes the design.
  *
  * All functions run within a step of the shard. */
 #ifndef GRAMME_DYNAMODB_SERVICE_H
@@ -31,9 +31,9 @@ struct api_caller {
     void (*reply)(void *self, int status, struct view json);
 };
 
-/* Every shard needs a service, because any node may have to run another's writes. Only a service that `serves` takes
- * calls and does background work. Free it after shard_stop(). */
-struct service *service_new(struct shard *core, bool serves);
+/* Every shard needs a service, even without a port, because it may lead the buckets of a table. Free it between
+ * shard_stop() and shard_free(). */
+struct service *service_new(struct shard *core);
 void service_free(struct service *service);
 
 /* Copies what it needs of the request. Returns NULL if it has replied already. */
@@ -42,7 +42,8 @@ struct api_call *service_call(struct service *service, const struct api_request 
 /* The caller has gone before its reply. The call may still take effect. */
 void service_abandon(struct api_call *call);
 
-/* Appends the JSON of an error. `type` has its namespace, as in com.amazon.coral.service#UnrecognizedClientException. */
+/* Appends the JSON of an error. `type` has its namespace, as in com.amazon.coral.service#UnrecognizedClientException.
+ */
 void service_write_error(struct buffer *json, struct view type, struct view message);
 
 void service_list_metrics(const struct service *service, const struct figure_list *list);

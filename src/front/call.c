@@ -133,6 +133,11 @@ bool call_key_fits(struct call *call, struct view key) {
                               "another key name"));
         return false;
     }
+    if (call->session->database == 0 && key_is_internal(key)) {
+        call_error(call, VIEW("ERR the key starts with an 8-byte prefix that is reserved for DynamoDB tables; use "
+                              "another key name"));
+        return false;
+    }
     if (call->session->database == 0 && database_of_key(key) != 0) {
         call_error(call, VIEW("ERR the key starts with an 8-byte prefix that is reserved for another database; use "
                               "SELECT or another key name"));

@@ -125,6 +125,9 @@ void front_notify(struct front *front, uint32_t channels, struct event_record re
     const struct view event = key_event_name(record.event);
     const struct view key = database_strip(record.key);
     const uint8_t database = database_of_key(record.key);
+    if (key_is_internal(record.key)) {
+        return;
+    }
     if ((channels & NOTIFY_KEYSPACE) != 0) {
         subscriptions_notify(front, channel_name(VIEW("__keyspace@"), database, key, arena), event, is_own_slot);
     }

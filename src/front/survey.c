@@ -54,9 +54,9 @@ struct survey survey_begin(uint8_t database) {
 static void add_key(const struct call *call, struct survey *survey, struct view name, bool is_read) {
     const uint8_t database = call->session->database;
     const struct view key = database_stored(database, name, call->turn->arena);
-    if (name.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES || page_has_mark(name) || database_of_key(name) != 0) {
+    if (name.size > LIMIT_KEY_BYTES - DATABASE_MARK_BYTES || page_has_mark(name) || key_has_mark(name)) {
         survey->has_invalid_key = true;
-        if (key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || database_of_key(key) != 0))) {
+        if (key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || key_has_mark(key)))) {
             return; /* its command will fail */
         }
     }

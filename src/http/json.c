@@ -10,15 +10,27 @@ static void add_escaped(struct buffer *output, uint8_t character) {
     buffer_append_byte(output, (uint8_t)digits[character & 15]);
 }
 
+static bool is_plain(uint8_t byte) {
+    return byte >= ' ' && byte < 0x7f && byte != '"' && byte != '\\' && byte != '<';
+}
+
 static void add_string(struct buffer *output, struct view text) {
     buffer_append_byte(output, '"');
     for (size_t at = 0; at < text.size;) {
-        size_t size;
+        size_t size = 0;
+        while (at + size < text.size && is_plain(text.data[at + size])) {
+            size++;
+        }
+        if (size > 0) {
+            buffer_append(output, text.data + at, size);
+            at += size;
+            continue;
+        }
         uint8_t first = text.data[at];
         bool is_damaged = utf8_first(view_slice(text, at, text.size - at), &size) == UTF8_REPLACEMENT && size == 1;
         if (is_damaged) {
             buffer_append_view(output, VIEW("\\ufffd"));
-        } else if (first < ' ' || first == '"' || first == '\\' || first == '<' || first == 0x7f) {
+        } else if (first < 0x80) {
             add_escaped(output, first);
         } else {
             buffer_append_view(output, view_slice(text, at, size));

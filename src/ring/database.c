@@ -2,7 +2,9 @@
 
 #include "base/ensure.h"
 
-static const uint8_t mark_start[DATABASE_MARK_BYTES - 1] = {0xfd, 0xdb, 0x1e, 0x9a, 0x04, 0xc6, 0x8f};
+#define MARK_START 0xfd, 0xdb, 0x1e, 0x9a, 0x04, 0xc6, 0x8f
+
+static const uint8_t mark_start[DATABASE_MARK_BYTES - 1] = {MARK_START};
 
 uint8_t database_of_key(struct view stored) {
     if (stored.size < DATABASE_MARK_BYTES || stored.data[0] != mark_start[0] ||
@@ -11,6 +13,16 @@ uint8_t database_of_key(struct view stored) {
     }
     uint8_t database = stored.data[DATABASE_MARK_BYTES - 1];
     return database < DATABASE_COUNT ? database : 0;
+}
+
+struct view internal_key_mark(void) {
+    static const uint8_t mark[DATABASE_MARK_BYTES] = {MARK_START, 0xff};
+    return view_of(mark, sizeof(mark));
+}
+
+bool key_is_internal(struct view stored) {
+    return stored.size >= DATABASE_MARK_BYTES &&
+           memcmp(stored.data, internal_key_mark().data, DATABASE_MARK_BYTES) == 0;
 }
 
 struct view database_strip(struct view stored) {

@@ -9,7 +9,10 @@
  *
  * A client of database 0 cannot use a name that begins with a mark (the front refuses it): seven bytes that were drawn
  * at random, and begin with one that is in no UTF-8 text. The mark has no brace, so a hashtag means the same in every
- * database. */
+ * database.
+ *
+ * One more mark begins the *internal keys*, which belong to no database. They hold the tables of the DynamoDB API. No
+ * Redis client can name, list, count or flush them. */
 #ifndef GRAMME_RING_DATABASE_H
 #define GRAMME_RING_DATABASE_H
 
@@ -20,6 +23,13 @@ enum { DATABASE_COUNT = 16, DATABASE_MARK_BYTES = 8 };
 
 /* Of a stored name. */
 uint8_t database_of_key(struct view stored);
+bool key_is_internal(struct view stored);
+/* It is also the prefix of the keyspace of all internal keys. */
+struct view internal_key_mark(void);
+/* Whether a client of database 0 may not use the name. */
+static inline bool key_has_mark(struct view name) {
+    return name.size >= DATABASE_MARK_BYTES && (database_of_key(name) != 0 || key_is_internal(name));
+}
 /* What its client calls it: the stored name without the mark. */
 struct view database_strip(struct view stored);
 /* The mark of a database other than 0. */

@@ -396,7 +396,13 @@ static const char *remove_one(struct keyspace_table *table, struct view prefix) 
 
 const char *keyspace_table_change(struct keyspace_table *table, const struct keyspace_change *change,
                                   uint32_t replicas) {
-    return change->removes ? remove_one(table, keyspace_prefix(&change->keyspace)) : set(table, change, replicas);
+    const struct view prefix = keyspace_prefix(&change->keyspace);
+    const char *problem = change->removes ? remove_one(table, prefix) : set(table, change, replicas);
+    if (problem == NULL && key_is_internal(prefix) &&
+        (change->removes || prefix.size > DATABASE_MARK_BYTES || !keyspace_is_linearizable(find(table, prefix)))) {
+        return "ERR this keyspace holds the DynamoDB tables, and must stay whole and linearizable";
+    }
+    return problem;
 }
 
 bool keyspace_table_plan_switch(const struct keyspace_table *before, const struct keyspace_table *after,

@@ -21,6 +21,7 @@ static const struct {
     {&sort_commands, "s"},
     {&queue_commands, "g"},
     {&fill_commands, "g"},
+    {&row_commands, "g"},
     {&encoding_commands, "g"},
     {&whole_value_commands, "g"},
 };

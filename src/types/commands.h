@@ -57,6 +57,7 @@ extern const struct type_table geo_commands;
 extern const struct type_table sort_commands;
 extern const struct type_table queue_commands;
 extern const struct type_table fill_commands;
+extern const struct type_table row_commands;
 extern const struct type_table encoding_commands;
 extern const struct type_table whole_value_commands;
 

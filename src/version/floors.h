@@ -18,7 +18,7 @@ struct floors {
 enum { DATABASES_ALL = (1 << DATABASE_COUNT) - 1 };
 
 static inline struct hybrid_time floors_of_key(const struct floors *floors, struct view key) {
-    return floors->of[database_of_key(page_owner(key))];
+    return key_is_internal(key) ? (struct hybrid_time){0} : floors->of[database_of_key(page_owner(key))];
 }
 
 /* What holds for every database: all that a node knows which has one floor for everything. */

@@ -51,7 +51,7 @@ static const char *name_problem(uint64_t database, struct view key) {
     if (key.size + (database == 0 ? 0 : DATABASE_MARK_BYTES) > LIMIT_KEY_BYTES) {
         return "its name is too long; the limit is 64 KiB";
     }
-    return database == 0 && database_of_key(key) != 0 ? "its name starts with bytes that Gramme reserves" : NULL;
+    return database == 0 && key_has_mark(key) ? "its name starts with bytes that Gramme reserves" : NULL;
 }
 
 static void admit(struct batch *batch, struct key_copy *copy, uint64_t now_ms) {

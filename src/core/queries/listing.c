@@ -322,7 +322,7 @@ static void take(struct shard *shard, struct listing_request *request, const str
     struct record record;
     struct object object;
     struct object left;
-    if (page_is(scanned->key) || database_of_key(scanned->key) != request->database) {
+    if (page_is(scanned->key) || key_is_internal(scanned->key) || database_of_key(scanned->key) != request->database) {
         return;
     }
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||

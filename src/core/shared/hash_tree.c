@@ -38,7 +38,7 @@ static uint32_t expires(struct key_life life) {
 }
 
 struct key_count key_count_change(struct view key, struct key_life was, struct key_life is) {
-    if (page_is(key)) {
+    if (page_is(key) || key_is_internal(key)) {
         return (struct key_count){0};
     }
     return (struct key_count){(uint32_t)is.is_key - (uint32_t)was.is_key, expires(is) - expires(was),

@@ -178,7 +178,7 @@ static void copy_to(struct call *call, struct copy copy, uint8_t database) {
     copy.target = database_stored(database, name, call->turn->arena);
     if (copy.target.size > LIMIT_KEY_BYTES) {
         call_limit_error(call, VIEW("ERR the key is longer than 65528 bytes, the limit in databases 1 to 15"));
-    } else if (database == 0 && database_of_key(copy.target) != 0) {
+    } else if (database == 0 && key_has_mark(copy.target)) {
         call_error(call, VIEW("ERR the key starts with an 8-byte prefix that is reserved for another database; use "
                               "another key name"));
     } else if (view_equal(call->arguments[1], copy.target)) {

@@ -1,0 +1,186 @@
+#include "dynamodb/call.h"
+
+#include "items/text.h"
+
+#define OF_DYNAMODB "com.amazonaws.dynamodb.v20120810#"
+
+static const struct {
+    const char *type;
+    int status;
+} errors[API_ERRORS] = {
+    [API_SERIALIZATION] = {"com.amazon.coral.service#SerializationException", 400},
+    [API_VALIDATION] = {"com.amazon.coral.validate#ValidationException", 400},
+    [API_UNKNOWN_OPERATION] = {"com.amazon.coral.service#UnknownOperationException", 400},
+    [API_ACCESS_DENIED] = {"com.amazon.coral.service#AccessDeniedException", 400},
+    [API_NOT_FOUND] = {OF_DYNAMODB "ResourceNotFoundException", 400},
+    [API_IN_USE] = {OF_DYNAMODB "ResourceInUseException", 400},
+    [API_LIMIT_EXCEEDED] = {OF_DYNAMODB "LimitExceededException", 400},
+    [API_CONDITION_FAILED] = {OF_DYNAMODB "ConditionalCheckFailedException", 400},
+    [API_DUPLICATE_ITEM] = {OF_DYNAMODB "DuplicateItemException", 400},
+    [API_CANCELLED] = {OF_DYNAMODB "TransactionCanceledException", 400},
+    [API_TOKEN_MISMATCH] = {OF_DYNAMODB "IdempotentParameterMismatchException", 400},
+    [API_EXPIRED_ITERATOR] = {OF_DYNAMODB "ExpiredIteratorException", 400},
+    [API_TRIMMED_DATA] = {OF_DYNAMODB "TrimmedDataAccessException", 400},
+    [API_THROTTLED] = {"com.amazon.coral.availability#ThrottlingException", 400},
+    [API_INTERNAL] = {OF_DYNAMODB "InternalServerError", 500},
+    [API_UNAVAILABLE] = {"com.amazon.coral.availability#ServiceUnavailableException", 503},
+};
+
+/* ---- errors ---- */
+
+bool api_fail(struct api_call *call, enum api_error error, struct view message) {
+    if (call->attempt.error == API_NO_ERROR) {
+        call->attempt.error = error;
+        call->attempt.message = message;
+    }
+    return false;
+}
+
+bool api_check(struct api_call *call, struct view problem) {
+    return problem.size > 0 ? api_fail(call, API_VALIDATION, problem) : call->attempt.error == API_NO_ERROR;
+}
+
+bool api_check_result(struct api_call *call, const struct result *result) {
+    switch (result->outcome) {
+    case OUTCOME_DONE:
+        return true;
+    case OUTCOME_UNCHANGED:
+        return api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE));
+    case OUTCOME_INDOUBT:
+        return api_fail(call, API_INTERNAL,
+                        VIEW("A node failed during the request, which may or may not have taken effect"));
+    case OUTCOME_NOREPLICAS:
+    case OUTCOME_NOQUORUM:
+        return api_fail(call, API_UNAVAILABLE,
+                        result->detail.size > 0 ? result->detail
+                                                : VIEW("Too few replicas are reachable; nothing was done"));
+    default:
+        break;
+    }
+    if (reason_is_limit(result->reason)) {
+        return api_fail(call, API_VALIDATION, result->detail);
+    }
+    const bool lasts = result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
+    return api_fail(call, lasts ? API_INTERNAL : API_THROTTLED,
+                    result->detail.size > 0 ? result->detail
+                                            : VIEW("The node could not take the request; nothing was done"));
+}
+
+bool call_is_valid(struct api_call *call) {
+    struct call_attempt *attempt = &call->attempt;
+    if (attempt->violation_count > 0 && attempt->error != API_SERIALIZATION) {
+        attempt->error = API_VALIDATION;
+        attempt->message = FORMAT(call->arena, "% validation error% detected: %",
+                                  text_of_integer(call->arena, (int64_t)attempt->violation_count),
+                                  attempt->violation_count > 1 ? VIEW("s") : VIEW(""), attempt->violations[0]);
+        for (size_t i = 1; i < attempt->violation_count; i++) {
+            attempt->message = FORMAT(call->arena, "%; %", attempt->message, attempt->violations[i]);
+        }
+    }
+    attempt->violation_count = 0;
+    return attempt->error == API_NO_ERROR;
+}
+
+void service_write_error(struct buffer *json, struct view type, struct view message) {
+    struct json writer = {.output = json};
+    json_begin(&writer, JSON_NO_NAME, '{');
+    json_text(&writer, VIEW("__type"), type);
+    json_text(&writer, VIEW("message"), message);
+    json_end(&writer, '}');
+}
+
+/* Some SDKs read "message" and others "Message", depending on how the API's model spells it for that error. */
+int call_write_error(struct api_call *call) {
+    const struct call_attempt *attempt = &call->attempt;
+    const bool is_capitalized =
+        attempt->error == API_CANCELLED || attempt->error == API_TOKEN_MISMATCH || attempt->error == API_ACCESS_DENIED;
+    struct json writer = {.output = &call->reply};
+    buffer_clear(&call->reply);
+    json_begin(&writer, JSON_NO_NAME, '{');
+    json_text(&writer, VIEW("__type"), view_of_string(errors[attempt->error].type));
+    json_text(&writer, is_capitalized ? VIEW("Message") : VIEW("message"), attempt->message);
+    if (attempt->error_fields.size > 0) {
+        json_as_is(&writer, JSON_NO_NAME, attempt->error_fields);
+    }
+    json_end(&writer, '}');
+    return errors[attempt->error].status;
+}
+
+/* ---- tables ---- */
+
+struct view call_region(const struct api_call *call) {
+    return call->request.region.size > 0 ? call->request.region : VIEW("us-east-1");
+}
+
+static struct view arn_of(struct api_call *call, struct view name) {
+    return FORMAT(call->arena, "arn:aws:dynamodb:%:000000000000:table/%", call_region(call), name);
+}
+
+struct view call_table_arn(struct api_call *call, const struct table *table) {
+    return arn_of(call, table->name);
+}
+
+struct view arn_table_name(struct view arn, struct view *ret_rest) {
+    enum { FIELDS_BEFORE_RESOURCE = 5 };
+    struct view rest = view_starts_with(arn, VIEW("arn:")) ? arn : VIEW("");
+    for (int field = 0; field < FIELDS_BEFORE_RESOURCE; field++) {
+        const size_t colon = view_find(rest, ':');
+        rest = colon < rest.size ? view_slice(rest, colon + 1, rest.size - colon - 1) : VIEW("");
+    }
+    const struct view start = VIEW("table/");
+    rest = view_starts_with(rest, start) ? view_slice(rest, start.size, rest.size - start.size) : VIEW("");
+    const size_t slash = view_find(rest, '/');
+    *ret_rest = view_slice(rest, slash, rest.size - slash);
+    return view_slice(rest, 0, slash);
+}
+
+bool call_may(struct api_call *call, enum api_access access, struct view table) {
+    const struct view operation = view_of_string(call->operation->name);
+    return (call->caller.may != NULL && call->caller.may(call->caller.self, operation, access, table)) ||
+           api_fail(call, API_ACCESS_DENIED,
+                    FORMAT(call->arena, "The user is not authorized to perform: dynamodb:% on resource: %", operation,
+                           arn_of(call, table.size > 0 ? table : VIEW("*"))));
+}
+
+struct table *call_table_for(struct api_call *call, enum api_access access, struct view name) {
+    struct call_attempt *attempt = &call->attempt;
+    if (!call_is_valid(call) || !call_may(call, access, name)) {
+        return NULL;
+    }
+    for (size_t i = 0; i < attempt->table_count; i++) {
+        if (view_equal(attempt->tables[i].table->name, name)) {
+            return attempt->tables[i].table;
+        }
+    }
+    struct table *table = call->distrusts_cache ? NULL : catalogue_cached(&call->tables->catalogue, &call->task, name);
+    attempt->has_used_cache = attempt->has_used_cache || table != NULL;
+    if (table == NULL) {
+        const struct result result = catalogue_read(&call->tables->catalogue, &call->task, name, &table);
+        if (!api_check_result(call, &result)) {
+            return NULL;
+        }
+    }
+    if (table == NULL || table->is_deleting) {
+        (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE));
+        return NULL;
+    }
+    attempt->tables = arena_grow(call->arena, attempt->tables, attempt->table_count, sizeof(*attempt->tables));
+    attempt->tables[attempt->table_count++] = (struct used_table){.table = table};
+    return table;
+}
+
+struct table *call_table(struct api_call *call, struct view name) {
+    return call_table_for(call, call->operation->access, name);
+}
+
+struct table *call_latest_table(struct api_call *call, struct view name) {
+    struct table *table = NULL;
+    if (!call_is_valid(call) || !call_may(call, call->operation->access, name)) {
+        return NULL;
+    }
+    const struct result result = catalogue_read(&call->tables->catalogue, &call->task, name, &table);
+    if (api_check_result(call, &result) && table == NULL) {
+        (void)api_fail(call, API_NOT_FOUND, FORMAT(call->arena, NOT_FOUND_MESSAGE ": Table: % not found", name));
+    }
+    return table;
+}

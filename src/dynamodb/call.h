@@ -1,0 +1,116 @@
+/* One request, while its operation runs. An operation is a task (tables/task.h), so it can wait as straight code.
+ *
+ * A call keeps its first error, and an operation may go on reading fields after one. It must check call_is_valid()
+ * before it uses what it has read. On an error, whatever it has written to `output` is discarded. */
+#ifndef GRAMME_DYNAMODB_CALL_H
+#define GRAMME_DYNAMODB_CALL_H
+
+#include "dynamodb/request/item_json.h"
+#include "dynamodb/service.h"
+#include "tables/tables.h"
+
+enum api_error {
+    API_NO_ERROR,
+    API_SERIALIZATION,
+    API_VALIDATION,
+    API_UNKNOWN_OPERATION,
+    API_ACCESS_DENIED,
+    API_NOT_FOUND,
+    API_IN_USE,
+    API_LIMIT_EXCEEDED,
+    API_CONDITION_FAILED,
+    API_DUPLICATE_ITEM,
+    API_CANCELLED,
+    API_TOKEN_MISMATCH,
+    API_EXPIRED_ITERATOR,
+    API_TRIMMED_DATA,
+    API_THROTTLED,
+    API_INTERNAL,
+    API_UNAVAILABLE,
+    API_ERRORS
+};
+
+#define NOT_FOUND_MESSAGE "Requested resource not found"
+
+enum capacity_report { REPORTS_NO_CAPACITY, REPORTS_INDEXES, REPORTS_TOTAL };
+
+/* A table that the call uses, with the capacity that it has consumed, in halves of a unit for each index. */
+struct used_table {
+    struct table *table;
+    uint32_t read_halves[INDEXES_MAX];
+    uint32_t write_halves[INDEXES_MAX];
+};
+
+/* What starts afresh if the operation is run again. */
+struct call_attempt {
+    enum api_error error;
+    struct view message;
+    struct view error_fields; /* JSON: more fields of the error, without braces */
+    struct view *violations;  /* of the constraints on fields */
+    size_t violation_count;
+    struct used_table *tables;
+    size_t table_count;
+    enum capacity_report report;
+    bool has_used_cache;
+    bool has_invalid_action; /* a transaction was cancelled because of it */
+    bool may_have_written;
+};
+
+struct api_operation {
+    const char *name;
+    void (*run)(struct api_call *call);
+    enum api_access access;
+};
+
+struct api_call {
+    struct task task;
+    struct service *service;
+    struct tables *tables;
+    struct api_caller caller; /* without functions once it is abandoned */
+    const struct api_operation *operation;
+    struct api_request request;
+    struct arena *arena;
+    const struct json_value *input;
+    struct json output; /* within the braces of the reply */
+    struct buffer reply;
+    bool distrusts_cache;
+    bool *has_replied; /* while service_call() runs */
+    struct call_attempt attempt;
+};
+
+/* ---- errors; the functions that fail a call return false ---- */
+
+bool api_fail(struct api_call *call, enum api_error error, struct view message);
+/* A ValidationException, unless the problem is empty. Returns whether the call is still valid. */
+bool api_check(struct api_call *call, struct view problem);
+/* For a result of the core that is not OUTCOME_DONE. Returns true for one that is. */
+bool api_check_result(struct api_call *call, const struct result *result);
+/* Violated constraints are reported together, in preference to other invalid values. */
+bool call_is_valid(struct api_call *call);
+/* Replaces the output with the error. Returns its HTTP status. */
+int call_write_error(struct api_call *call);
+
+/* ---- tables ---- */
+
+bool call_may(struct api_call *call, enum api_access access, struct view table);
+/* For the operations on items. The definition may come from the cache. Returns NULL after an error. */
+struct table *call_table(struct api_call *call, struct view name);
+struct table *call_table_for(struct api_call *call, enum api_access access, struct view name);
+/* For the operations on tables: the latest definition, even of a table that is being deleted. */
+struct table *call_latest_table(struct api_call *call, struct view name);
+
+struct view call_region(const struct api_call *call);
+struct view call_table_arn(struct api_call *call, const struct table *table);
+/* The name within the ARN of a table, an index or a stream, and what follows it. Empty if it is no such ARN. */
+struct view arn_table_name(struct view arn, struct view *ret_rest);
+
+/* ---- ConsumedCapacity ---- */
+
+void call_count_read(struct api_call *call, const struct table *table, const struct table_index *index, size_t bytes,
+                     uint32_t halves_per_unit);
+void call_count_write(struct api_call *call, const struct table *table, size_t bytes, const uint32_t *index_units,
+                      uint32_t halves_per_unit);
+enum capacity_shape { CAPACITY_OF_ONE, CAPACITY_OF_BATCH, CAPACITY_OF_TRANSACTION };
+void call_write_capacity(struct api_call *call, enum capacity_shape shape);
+
+#endif

@@ -1,0 +1,265 @@
+/* The operations that change a table's definition. Each edits the latest one, and starts again if that has changed. */
+#include "dynamodb/operations/operations.h"
+#include "dynamodb/operations/table_fields.h"
+#include "items/text.h"
+
+enum { TTL_NAME_BYTES_MAX = 255, TAG_KEYS_MAX = 50 };
+
+/* An editor that changes the schema raises its version. */
+typedef void table_edit(struct api_call *call, struct table *table);
+
+/* Returns the changed table once all new writes follow it, or NULL after an error. */
+static struct table *change_table(struct api_call *call, struct view name, table_edit *edit) {
+    for (struct table *table; (table = call_latest_table(call, name)) != NULL;) {
+        const struct view before = table_encode(table, call->arena);
+        const uint64_t version = table->version;
+        if (table->is_deleting) {
+            (void)api_fail(call, API_IN_USE,
+                           FORMAT(call->arena,
+                                  "Attempt to change a resource which is still in use: Table is being deleted: %",
+                                  name));
+        } else {
+            edit(call, table);
+        }
+        if (!call_is_valid(call)) {
+            return NULL;
+        }
+        struct result result =
+            catalogue_swap(&call->tables->catalogue, &call->task, name, before, table_encode(table, call->arena));
+        if (result.outcome == OUTCOME_DONE && table->version != version) {
+            result = tables_publish_schema(&call->task, table);
+            tables_start_change(call->tables, name);
+        }
+        if (result.outcome != OUTCOME_UNCHANGED) {
+            return api_check_result(call, &result) ? table : NULL;
+        }
+        if (task_moment(&call->task).now.ns > call->task.until.ns) {
+            (void)api_fail(call, API_THROTTLED, VIEW("Other requests keep changing the table; nothing was done"));
+        }
+    }
+    return NULL;
+}
+
+/* ---- UpdateTable ---- */
+
+static bool throughput_equal(struct throughput a, struct throughput b) {
+    return a.reads == b.reads && a.writes == b.writes;
+}
+
+/* Returns whether the request has anything about billing. */
+static bool edit_billing(struct fields fields, struct table *table) {
+    const enum billing billing = (enum billing)field_choice(fields, "BillingMode", OPTIONAL, billing_names);
+    const struct throughput throughput = read_throughput(fields, OPTIONAL);
+    const bool is_by_request =
+        billing == BILLING_BY_REQUEST || (billing == BILLING_UNCHANGED && !table_is_provisioned(table));
+    if (billing == BILLING_UNCHANGED && throughput.reads == 0) {
+        return false;
+    }
+    if (is_by_request == (throughput.reads > 0)) {
+        (void)api_check(
+            fields.call,
+            is_by_request
+                ? VIEW(THROUGHPUT_BY_REQUEST_PROBLEM)
+                : VIEW(INVALID_PARAMETER "ProvisionedThroughput must be specified when BillingMode is PROVISIONED"));
+    } else if (!is_by_request && throughput_equal(throughput, table->indexes[0].throughput) &&
+               !field_is_present(fields, "GlobalSecondaryIndexUpdates")) {
+        (void)api_check(fields.call,
+                        VIEW("The provisioned throughput for the table will not change. The requested value equals the "
+                             "current value."));
+    }
+    for (uint32_t i = 0; i < (is_by_request ? table->index_count : 1); i++) {
+        table->indexes[i].throughput = throughput;
+    }
+    return true;
+}
+
+static void add_index(struct fields fields, struct definitions definitions, struct table *table) {
+    struct api_call *call = fields.call;
+    const struct definitions present = definitions_of_table(table, call->arena);
+    uint32_t global_count = 0;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        global_count += table->indexes[i].kind == INDEX_GLOBAL ? 1 : 0;
+    }
+    for (size_t i = 0; i < definitions.count; i++) {
+        for (size_t old = 0; old < present.count; old++) {
+            if (view_equal(definitions.all[i].name, present.all[old].name) &&
+                definitions.all[i].type != present.all[old].type) {
+                (void)api_check(call,
+                                FORMAT(call->arena, INVALID_PARAMETER "Cannot change the type of the key attribute %",
+                                       present.all[old].name));
+            }
+        }
+    }
+    if (table_find_index(table, field_string(fields, "IndexName", OPTIONAL, AT_LEAST(0))) != NULL) {
+        (void)api_check(call, VIEW("Attempting to create an index which already exists"));
+    } else if (global_count == GLOBAL_INDEXES_MAX) {
+        (void)api_fail(
+            call, API_LIMIT_EXCEEDED,
+            VIEW("Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of 20"));
+    } else {
+        read_index(fields, INDEX_GLOBAL, definitions, table);
+        table->rebuilt_in = table->indexes[table->index_count - 1].added_in = ++table->version;
+    }
+}
+
+static struct table_index *named_global_index(struct fields fields, const struct table *table) {
+    const struct view name = field_resource_name(fields, "IndexName", REQUIRED);
+    struct table_index *index = table_find_index(table, name);
+    if (index == NULL || !index_is_live_global(index)) {
+        (void)api_fail(fields.call, API_NOT_FOUND,
+                       FORMAT(fields.call->arena, NOT_FOUND_MESSAGE ": Index: % not found", name));
+        return NULL;
+    }
+    return index;
+}
+
+static bool edit_indexes(struct fields fields, struct table *table) {
+    struct field_list list = field_list(fields, "GlobalSecondaryIndexUpdates", OPTIONAL, AT_LEAST(0), JSON_IS_OBJECT,
+                                        "GlobalSecondaryIndexUpdate");
+    const struct definitions definitions = read_definitions(fields, OPTIONAL);
+    const uint64_t version = table->version;
+    struct fields element;
+    while (call_is_valid(fields.call) && field_list_next(&list, &element)) {
+        const struct fields creation = field_object(element, "Create", OPTIONAL);
+        const struct fields deletion = field_object(element, "Delete", OPTIONAL);
+        const struct fields update = field_object(element, "Update", OPTIONAL);
+        struct table_index *index;
+        if ((creation.object != NULL) + (deletion.object != NULL) + (update.object != NULL) != 1) {
+            (void)api_check(
+                fields.call,
+                VIEW(INVALID_PARAMETER "A GlobalSecondaryIndexUpdate must have one of Update, Create and Delete"));
+        } else if (update.object == NULL && table->version != version) {
+            (void)api_fail(fields.call, API_LIMIT_EXCEEDED,
+                           VIEW("Subscriber limit exceeded: Only 1 online index can be created or deleted "
+                                "simultaneously per table"));
+        } else if (creation.object != NULL) {
+            add_index(creation, definitions, table);
+        } else if (deletion.object != NULL && (index = named_global_index(deletion, table)) != NULL) {
+            index->deleted_in = ++table->version;
+        } else if (update.object != NULL && (index = named_global_index(update, table)) != NULL &&
+                   table_is_provisioned(table)) {
+            index->throughput = read_throughput(update, REQUIRED);
+        }
+    }
+    return list.count > 0;
+}
+
+/* A stream is named by its time, so a new one must be later than the last, whatever the clocks say. */
+static bool edit_stream(struct fields fields, struct table *table) {
+    struct table_stream stream;
+    if (!read_stream(fields, &stream)) {
+        return false;
+    }
+    if (stream.is_enabled == table->stream.is_enabled) {
+        (void)api_check(fields.call, FORMAT(fields.call->arena,
+                                            stream.is_enabled ? "Table already has an enabled stream: TableName: %"
+                                                              : "Table has no enabled stream to disable: TableName: %",
+                                            table->name));
+    }
+    stream.began_ms = stream.began_ms > table->stream.began_ms ? stream.began_ms : table->stream.began_ms + 1;
+    table->stream =
+        stream.is_enabled ? stream : (struct table_stream){table->stream.began_ms, table->stream.view, false};
+    table->version++;
+    return true;
+}
+
+static void edit_table(struct api_call *call, struct table *table) {
+    const struct fields fields = fields_of(call);
+    bool has_change = edit_billing(fields, table);
+    has_change = edit_indexes(fields, table) || has_change;
+    has_change = edit_stream(fields, table) || has_change;
+    if (!read_settings(fields, table) && !has_change) {
+        (void)api_check(call, VIEW("At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled, "
+                                   "GlobalSecondaryIndexUpdates or SSESpecification or ReplicaUpdates is required"));
+    }
+}
+
+void api_update_table(struct api_call *call) {
+    const struct table *table = change_table(call, field_table_name(fields_of(call)), edit_table);
+    if (table != NULL) {
+        write_table_description(call, VIEW("TableDescription"), table, VIEW("UPDATING"));
+    }
+}
+
+/* ---- DeleteTable ---- */
+
+static void mark_deleted(struct api_call *call, struct table *table) {
+    table->is_deleting = true;
+    if (table->is_protected) {
+        (void)api_check(
+            call, VIEW("Resource cannot be deleted as it is currently protected against deletion. Disable deletion "
+                       "protection first."));
+    }
+}
+
+/* The table is gone when this replies, unless a bucket is unreachable. A sweep then finishes the deletion. */
+void api_delete_table(struct api_call *call) {
+    const struct table *table = change_table(call, field_table_name(fields_of(call)), mark_deleted);
+    if (table != NULL) {
+        (void)tables_finish_change(call->tables, &call->task, table->name);
+        write_table_description(call, VIEW("TableDescription"), table, VIEW("DELETING"));
+    }
+}
+
+/* ---- UpdateTimeToLive ---- */
+
+static struct view read_time_to_live(struct api_call *call, bool *ret_enables) {
+    const struct fields specification = field_object(fields_of(call), "TimeToLiveSpecification", REQUIRED);
+    (void)field_of_kind(specification, "Enabled", REQUIRED, JSON_IS_BOOL);
+    *ret_enables = field_bool(specification, "Enabled", false);
+    return field_string(specification, "AttributeName", REQUIRED, BETWEEN(1, TTL_NAME_BYTES_MAX));
+}
+
+static void edit_time_to_live(struct api_call *call, struct table *table) {
+    bool enables;
+    const struct view name = read_time_to_live(call, &enables);
+    if (table->ttl_attribute.size > 0 && !view_equal(name, table->ttl_attribute)) {
+        (void)api_check(call, FORMAT(call->arena,
+                                     "TimeToLive is active on a different AttributeName: current AttributeName is %",
+                                     table->ttl_attribute));
+    } else if (enables == (table->ttl_attribute.size > 0)) {
+        (void)api_check(call, enables ? VIEW("TimeToLive is already enabled") : VIEW("TimeToLive is already disabled"));
+    }
+    table->ttl_attribute = enables ? name : VIEW("");
+    table->version++;
+    table->rebuilt_in = enables ? table->version : table->rebuilt_in;
+}
+
+void api_update_time_to_live(struct api_call *call) {
+    bool enables;
+    const struct view name = read_time_to_live(call, &enables);
+    (void)change_table(call, field_table_name(fields_of(call)), edit_time_to_live);
+    json_begin(&call->output, VIEW("TimeToLiveSpecification"), '{');
+    json_text(&call->output, VIEW("AttributeName"), name);
+    json_bool(&call->output, VIEW("Enabled"), enables);
+    json_end(&call->output, '}');
+}
+
+/* ---- tags ---- */
+
+static void add_tags(struct api_call *call, struct table *table) {
+    read_tags(fields_of(call), REQUIRED, table);
+}
+
+static void remove_tags(struct api_call *call, struct table *table) {
+    const struct attribute keys = field_strings(fields_of(call), "TagKeys", REQUIRED, BETWEEN(0, TAG_KEYS_MAX));
+    struct named_attribute *entries =
+        ARENA_ARRAY(call->arena, struct named_attribute, attribute_count(table->tags) + TAG_KEYS_MAX + 1);
+    struct attribute key;
+    size_t count = 0;
+    for (struct reader reader = reader_of(table->tags.bytes); attribute_next_entry(&reader, &entries[count]);) {
+        count++;
+    }
+    for (struct reader reader = reader_of(keys.bytes); attribute_next_element(&reader, ATTRIBUTE_LIST, &key);) {
+        entries[count++] = (struct named_attribute){key.bytes, NO_ATTRIBUTE};
+    }
+    table->tags = attribute_map_of(entries, count, call->arena);
+}
+
+void api_tag_resource(struct api_call *call) {
+    (void)change_table(call, read_resource_table(call), add_tags);
+}
+
+void api_untag_resource(struct api_call *call) {
+    (void)change_table(call, read_resource_table(call), remove_tags);
+}

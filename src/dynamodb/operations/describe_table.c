@@ -1,0 +1,270 @@
+#include "dynamodb/operations/operations.h"
+#include "dynamodb/operations/table_fields.h"
+#include "items/text.h"
+
+enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096, LISTED_TABLES_MAX = 100 };
+
+/* ---- names and times ---- */
+
+void write_time(struct api_call *call, struct view name, uint64_t ms) {
+    json_as_is(&call->output, name,
+               FORMAT(call->arena, "%.%", text_of_integer(call->arena, (int64_t)(ms / 1000)),
+                      text_of_digits(call->arena, ms, 3)));
+}
+
+static bool is_leap_year(uint64_t year) {
+    return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+}
+
+/* The time at which the stream began, as in 2026-12-31T09:38:00.123. */
+struct view stream_label(const struct table *table, struct arena *arena) {
+    static const uint8_t month_days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    const uint64_t ms = table->stream.began_ms;
+    uint64_t day = ms / 86400000 % 3000000;
+    uint64_t months = UINT64_C(1970) * 12;
+    for (uint64_t days;
+         day >= (days = month_days[months % 12] + (months % 12 == 1 && is_leap_year(months / 12) ? 1U : 0U));
+         months++) {
+        day -= days;
+    }
+    return FORMAT(arena, "%-%-%T%:%:%.%", text_of_digits(arena, months / 12, 4),
+                  text_of_digits(arena, months % 12 + 1, 2), text_of_digits(arena, day + 1, 2),
+                  text_of_digits(arena, ms / 3600000 % 24, 2), text_of_digits(arena, ms / 60000 % 60, 2),
+                  text_of_digits(arena, ms / 1000 % 60, 2), text_of_digits(arena, ms, 3));
+}
+
+struct view stream_arn(struct api_call *call, const struct table *table) {
+    return FORMAT(call->arena, "%/stream/%", call_table_arn(call, table), stream_label(table, call->arena));
+}
+
+/* The id in the shape of a UUID. */
+static struct view table_uuid(const struct table *table, struct arena *arena) {
+    const struct view digits = text_of_digits(arena, table_primary(table)->id, 20);
+    return FORMAT(arena, "%-0000-4000-8000-%", view_slice(digits, 0, 8), view_slice(digits, 8, 12));
+}
+
+/* ---- sizes ---- */
+
+struct index_size {
+    uint64_t items;
+    uint64_t bytes;
+};
+
+/* The count is exact, and the bytes are estimated from a few items of each bucket. A bucket that fails counts as empty,
+ * and is not asked again, so that a table can be described during an outage. */
+static struct index_size measure(struct api_call *call, const struct table *table, const struct table_index *index) {
+    const struct row_range range = {.first = row_prefix_of_hash(index, 0, call->arena),
+                                    .end = row_prefix_of_hash(index, HASHES, call->arena),
+                                    .count_max = SAMPLED_ROWS,
+                                    .bytes_max = SAMPLED_BYTES};
+    const struct view query = rows_query(&range, 1, call->arena);
+    struct submission *reads = ARENA_ARRAY(call->arena, struct submission, table->bucket_count);
+    struct index_size size = {0};
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        reads[bucket].operation = rows_read_operation(bucket_key(table, index, bucket, call->arena), query, false);
+    }
+    call->task.until = task_moment(&call->task).now;
+    task_submit(&call->task, reads, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        struct row_page page;
+        uint64_t sampled = 0;
+        if (rows_take_result(&reads[bucket].result, call->arena, &page, 1).outcome != OUTCOME_DONE || page.count == 0) {
+            continue;
+        }
+        for (uint32_t i = 0; i < page.count; i++) {
+            sampled += attribute_item_size(item_in_index(table, index, item_of_row(page.rows[i].value), call->arena));
+        }
+        size.items += page.total;
+        size.bytes += sampled * page.total / page.count;
+    }
+    return size;
+}
+
+/* ---- the description ---- */
+
+void write_key_schema(struct json *output, const struct table_index *index) {
+    json_begin(output, VIEW("KeySchema"), '[');
+    for (uint32_t i = 0; i < index->key_count; i++) {
+        json_begin(output, JSON_NO_NAME, '{');
+        json_text(output, VIEW("AttributeName"), index->keys[i].name);
+        json_text(output, VIEW("KeyType"), i == 0 ? VIEW("HASH") : VIEW("RANGE"));
+        json_end(output, '}');
+    }
+    json_end(output, ']');
+}
+
+/* What a table has in common with its indexes. Terraform waits for WarmThroughput to be active. */
+static void write_shared_fields(struct api_call *call, const struct table *table, const struct table_index *index,
+                                bool measures) {
+    struct json *output = &call->output;
+    const struct index_size size = measures ? measure(call, table, index) : (struct index_size){0};
+    write_key_schema(output, index);
+    json_number(output, VIEW("ItemCount"), size.items);
+    json_number(output, index->kind == INDEX_PRIMARY ? VIEW("TableSizeBytes") : VIEW("IndexSizeBytes"), size.bytes);
+    if (index->kind != INDEX_LOCAL) {
+        json_begin(output, VIEW("ProvisionedThroughput"), '{');
+        json_number(output, VIEW("NumberOfDecreasesToday"), 0);
+        json_number(output, VIEW("ReadCapacityUnits"), index->throughput.reads);
+        json_number(output, VIEW("WriteCapacityUnits"), index->throughput.writes);
+        json_end(output, '}');
+        json_as_is(output, VIEW("WarmThroughput"),
+                   VIEW("{\"ReadUnitsPerSecond\":12000,\"WriteUnitsPerSecond\":4000,\"Status\":\"ACTIVE\"}"));
+    }
+}
+
+static void write_index(struct api_call *call, const struct table *table, const struct table_index *index,
+                        struct view status) {
+    struct json *output = &call->output;
+    struct attribute included;
+    json_begin(output, JSON_NO_NAME, '{');
+    json_text(output, VIEW("IndexName"), index->name);
+    json_text(output, VIEW("IndexArn"), FORMAT(call->arena, "%/index/%", call_table_arn(call, table), index->name));
+    json_begin(output, VIEW("Projection"), '{');
+    json_text(output, VIEW("ProjectionType"), view_of_string(projection_names[index->projection]));
+    if (index->projection == PROJECTS_INCLUDED) {
+        json_begin(output, VIEW("NonKeyAttributes"), '[');
+        for (struct reader reader = reader_of(index->included.bytes);
+             attribute_next_element(&reader, ATTRIBUTE_LIST, &included);) {
+            json_text(output, JSON_NO_NAME, included.bytes);
+        }
+        json_end(output, ']');
+    }
+    json_end(output, '}');
+    if (index->kind == INDEX_GLOBAL) {
+        const bool is_new = index_is_building(table, index) || view_equal(status, VIEW("CREATING"));
+        json_text(output, VIEW("IndexStatus"),
+                  index->deleted_in != 0 || table->is_deleting ? VIEW("DELETING")
+                  : is_new                                     ? VIEW("CREATING")
+                                                               : VIEW("ACTIVE"));
+    }
+    if (index_is_building(table, index)) {
+        json_bool(output, VIEW("Backfilling"), true);
+    }
+    write_shared_fields(call, table, index, status.size == 0);
+    json_end(output, '}');
+}
+
+static void write_indexes(struct api_call *call, const struct table *table, enum index_kind kind, struct view status) {
+    bool has_any = false;
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        if (index->kind == kind && !has_any) {
+            json_begin(&call->output,
+                       kind == INDEX_LOCAL ? VIEW("LocalSecondaryIndexes") : VIEW("GlobalSecondaryIndexes"), '[');
+            has_any = true;
+        }
+        if (index->kind == kind) {
+            write_index(call, table, index, status);
+        }
+    }
+    if (has_any) {
+        json_end(&call->output, ']');
+    }
+}
+
+static void write_definitions(struct api_call *call, const struct table *table) {
+    const struct definitions definitions = definitions_of_table(table, call->arena);
+    json_begin(&call->output, VIEW("AttributeDefinitions"), '[');
+    for (size_t i = 0; i < definitions.count; i++) {
+        json_begin(&call->output, JSON_NO_NAME, '{');
+        json_text(&call->output, VIEW("AttributeName"), definitions.all[i].name);
+        json_text(&call->output, VIEW("AttributeType"), attribute_type_name(definitions.all[i].type));
+        json_end(&call->output, '}');
+    }
+    json_end(&call->output, ']');
+}
+
+static struct view status_of(const struct table *table) {
+    bool is_updating = false;
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        is_updating = is_updating || index->deleted_in != 0 || index_is_building(table, index);
+    }
+    return table->is_deleting ? VIEW("DELETING") : is_updating ? VIEW("UPDATING") : VIEW("ACTIVE");
+}
+
+void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status) {
+    struct json *output = &call->output;
+    struct named_attribute echoed;
+    json_begin(output, name, '{');
+    json_text(output, VIEW("TableName"), table->name);
+    json_text(output, VIEW("TableArn"), call_table_arn(call, table));
+    json_text(output, VIEW("TableId"), table_uuid(table, call->arena));
+    json_text(output, VIEW("TableStatus"), status.size > 0 ? status : status_of(table));
+    write_time(call, VIEW("CreationDateTime"), table->created_ms);
+    json_bool(output, VIEW("DeletionProtectionEnabled"), table->is_protected);
+    write_definitions(call, table);
+    write_shared_fields(call, table, table_primary(table), status.size == 0);
+    write_indexes(call, table, INDEX_LOCAL, status);
+    write_indexes(call, table, INDEX_GLOBAL, status);
+    if (!table_is_provisioned(table)) {
+        json_as_is(output, VIEW("BillingModeSummary"), VIEW("{\"BillingMode\":\"PAY_PER_REQUEST\"}"));
+    }
+    if (table->stream.is_enabled) {
+        json_as_is(output, VIEW("StreamSpecification"),
+                   FORMAT(call->arena, "{\"StreamEnabled\":true,\"StreamViewType\":\"%\"}",
+                          view_of_string(stream_view_names[table->stream.view])));
+    }
+    if (table->stream.began_ms != 0) {
+        json_text(output, VIEW("LatestStreamArn"), stream_arn(call, table));
+        json_text(output, VIEW("LatestStreamLabel"), stream_label(table, call->arena));
+    }
+    for (struct reader reader = reader_of(table->echoed.bytes); attribute_next_entry(&reader, &echoed);) {
+        json_as_is(output, echoed.name, echoed.value.bytes);
+    }
+    json_end(output, '}');
+}
+
+/* ---- operations ---- */
+
+void api_describe_table(struct api_call *call) {
+    const struct table *table = call_latest_table(call, field_table_name(fields_of(call)));
+    if (table != NULL) {
+        write_table_description(call, VIEW("Table"), table, VIEW(""));
+    }
+}
+
+void api_describe_time_to_live(struct api_call *call) {
+    const struct table *table = call_latest_table(call, field_table_name(fields_of(call)));
+    const bool is_enabled = table != NULL && table->ttl_attribute.size > 0;
+    json_begin(&call->output, VIEW("TimeToLiveDescription"), '{');
+    json_text(&call->output, VIEW("TimeToLiveStatus"), is_enabled ? VIEW("ENABLED") : VIEW("DISABLED"));
+    if (is_enabled) {
+        json_text(&call->output, VIEW("AttributeName"), table->ttl_attribute);
+    }
+    json_end(&call->output, '}');
+}
+
+void api_list_tables(struct api_call *call) {
+    const struct view after = field_resource_name(fields_of(call), "ExclusiveStartTableName", OPTIONAL);
+    const int64_t limit =
+        field_integer(fields_of(call), "Limit", OPTIONAL, BETWEEN(1, LISTED_TABLES_MAX), LISTED_TABLES_MAX);
+    struct row_page page;
+    if (!call_is_valid(call) || !call_may(call, call->operation->access, VIEW(""))) {
+        return;
+    }
+    const struct result result = catalogue_list(&call->task, after, (uint32_t)limit, true, &page);
+    if (!api_check_result(call, &result)) {
+        return;
+    }
+    json_begin(&call->output, VIEW("TableNames"), '[');
+    for (uint32_t i = 0; i < page.count; i++) {
+        json_text(&call->output, JSON_NO_NAME, page.rows[i].name);
+    }
+    json_end(&call->output, ']');
+    if (page.count > 0 && page.count < page.total) {
+        json_text(&call->output, VIEW("LastEvaluatedTableName"), page.rows[page.count - 1].name);
+    }
+}
+
+void api_list_tags_of_resource(struct api_call *call) {
+    const struct table *table = call_latest_table(call, read_resource_table(call));
+    struct named_attribute tag;
+    json_begin(&call->output, VIEW("Tags"), '[');
+    for (struct reader reader = reader_of(table != NULL ? table->tags.bytes : VIEW(""));
+         attribute_next_entry(&reader, &tag);) {
+        json_begin(&call->output, JSON_NO_NAME, '{');
+        json_text(&call->output, VIEW("Key"), tag.name);
+        json_text(&call->output, VIEW("Value"), tag.value.bytes);
+        json_end(&call->output, '}');
+    }
+    json_end(&call->output, ']');
+}

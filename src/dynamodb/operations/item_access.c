@@ -1,0 +1,363 @@
+#include "dynamodb/operations/item_access.h"
+
+#include "dynamodb/request/expressions.h"
+#include "items/evaluate.h"
+#include "items/text.h"
+
+/* The items of one read must fit into a reply of the core, and those of one write into an intent, with their rows. */
+enum { GETS_PER_READ = 16, BYTES_PER_WRITE = 1024 * 1024, SCHEMA_ATTEMPTS = 4 };
+enum { HALVES_OF_STALE_READ = 1, HALVES_OF_UNIT = 2, HALVES_IN_TRANSACTION = 4 };
+
+/* ---- requests ---- */
+
+bool item_request_read(struct fields fields, enum action_kind kind, struct item_request *ret_request) {
+    static const char *const failure_choices[] = {"ALL_OLD", "NONE", NULL};
+    const unsigned clauses = kind == ACTION_GET
+                                 ? WITH(CLAUSE_PROJECTION)
+                                 : WITH(CLAUSE_CONDITION) | (kind == ACTION_UPDATE ? WITH(CLAUSE_UPDATE) : 0);
+    struct expressions expressions;
+    *ret_request = (struct item_request){.action.kind = kind, .table_name = field_table_name(fields)};
+    ret_request->action.item = field_item(fields, kind == ACTION_PUT ? "Item" : "Key", REQUIRED);
+    ret_request->returns_old_on_failure =
+        field_choice(fields, "ReturnValuesOnConditionCheckFailure", OPTIONAL, failure_choices) == 0;
+    ret_request->is_consistent = kind == ACTION_GET && field_bool(fields, "ConsistentRead", false);
+    if (!expressions_read(fields, clauses, &expressions)) {
+        return false;
+    }
+    ret_request->action.condition = expressions.of[CLAUSE_CONDITION];
+    ret_request->action.update = expressions.of[CLAUSE_UPDATE];
+    ret_request->projection = expressions.of[CLAUSE_PROJECTION];
+    return true;
+}
+
+struct view item_request_problem(struct api_call *call, const struct item_request *request) {
+    const struct action *action = &request->action;
+    const struct table_index *primary = table_primary(action->table);
+    for (uint32_t i = 0; action->update != NULL && i < action->update->count; i++) {
+        const struct view name = expression_target(action->update->operands[i]).steps[0].name;
+        if (view_equal(name, primary->keys[0].name) || view_equal(name, primary->keys[primary->key_count - 1].name)) {
+            return FORMAT(call->arena, INVALID_PARAMETER "Cannot update attribute %. This attribute is part of the key",
+                          name);
+        }
+    }
+    return action->kind == ACTION_PUT ? item_problem(action->table, action->item, NO_ATTRIBUTE, call->arena)
+                                      : key_problem(action->table, primary, action->item, call->arena);
+}
+
+bool item_request_prepare(struct api_call *call, struct item_request *request) {
+    const enum api_access access = request->action.kind >= ACTION_CHECK ? API_READS : API_WRITES;
+    request->action.table = call_table_for(
+        call, request->action.kind == ACTION_CHECK ? call->operation->access : access, request->table_name);
+    return request->action.table != NULL && api_check(call, item_request_problem(call, request));
+}
+
+static struct view row_of(struct api_call *call, const struct action *action) {
+    return row_of_item(action->table, table_primary(action->table), action->item, call->arena);
+}
+
+static uint32_t bucket_of(const struct action *action) {
+    return bucket_of_item(action->table, table_primary(action->table), action->item);
+}
+
+bool item_requests_have_duplicates(struct api_call *call, const struct item_request *requests, size_t count) {
+    struct view *rows = ARENA_ARRAY(call->arena, struct view, count);
+    for (size_t i = 0; i < count; i++) {
+        rows[i] = row_of(call, &requests[i].action);
+        for (size_t other = 0; other < i; other++) {
+            if (requests[other].action.table == requests[i].action.table && view_equal(rows[other], rows[i])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* ---- grouping by bucket ---- */
+
+struct group {
+    struct action **actions;
+    size_t count;
+    size_t bytes;
+    uint32_t bucket;
+};
+
+static struct item_request *request_of(struct action *action) {
+    return CONTAINER_OF(action, struct item_request, action);
+}
+
+/* A request with a condition stays alone, because the actions of one program fail together. */
+static bool may_join(const struct group *group, const struct item_request *request, uint32_t bucket) {
+    const struct action *first = group->actions[0];
+    const struct action *action = &request->action;
+    if (first->table != action->table || group->bucket != bucket) {
+        return false;
+    }
+    return action->kind == ACTION_GET
+               ? group->count < GETS_PER_READ && request_of(group->actions[0])->is_consistent == request->is_consistent
+               : group->bytes < BYTES_PER_WRITE && first->condition == NULL && action->condition == NULL;
+}
+
+static struct group *group_by_bucket(struct api_call *call, struct item_request *requests, size_t count,
+                                     size_t *ret_count) {
+    struct group *groups = ARENA_ARRAY(call->arena, struct group, count);
+    size_t group_count = 0;
+    for (struct item_request *request = requests; request < requests + count; request++) {
+        const uint32_t bucket = bucket_of(&request->action);
+        struct group *group = groups;
+        while (group < groups + group_count && !may_join(group, request, bucket)) {
+            group++;
+        }
+        if (group == groups + group_count) {
+            groups[group_count++] = (struct group){.bucket = bucket};
+        }
+        group->actions = arena_grow(call->arena, group->actions, group->count, sizeof(struct action *));
+        group->actions[group->count++] = &request->action;
+        group->bytes += request->action.item.bytes.size;
+    }
+    *ret_count = group_count;
+    return groups;
+}
+
+/* ---- reading ---- */
+
+static struct operation read_of(struct api_call *call, const struct group *group) {
+    const struct table *table = group->actions[0]->table;
+    struct row_range rows[GETS_PER_READ];
+    for (size_t i = 0; i < group->count; i++) {
+        rows[i] = row_named(row_of(call, group->actions[i]));
+    }
+    return rows_read_operation(bucket_key(table, table_primary(table), group->bucket, call->arena),
+                               rows_query(rows, group->count, call->arena),
+                               request_of(group->actions[0])->is_consistent);
+}
+
+void items_get(struct api_call *call, struct item_request *requests, size_t count) {
+    size_t group_count;
+    const struct group *groups = group_by_bucket(call, requests, count, &group_count);
+    struct submission *reads = ARENA_ARRAY(call->arena, struct submission, group_count);
+    for (size_t i = 0; i < group_count; i++) {
+        reads[i].operation = read_of(call, &groups[i]);
+    }
+    task_submit(&call->task, reads, group_count);
+    for (size_t i = 0; i < group_count; i++) {
+        struct row_page pages[GETS_PER_READ];
+        const struct result outcome = rows_take_result(&reads[i].result, call->arena, pages, groups[i].count);
+        for (size_t place = 0; place < groups[i].count; place++) {
+            struct action *action = groups[i].actions[place];
+            struct item_request *request = request_of(action);
+            request->outcome = outcome;
+            action->result.old =
+                outcome.outcome == OUTCOME_DONE ? item_of_row(row_page_value(pages[place])) : NO_ATTRIBUTE;
+            if (call->attempt.report != REPORTS_NO_CAPACITY && outcome.outcome == OUTCOME_DONE) {
+                call_count_read(call, action->table, table_primary(action->table),
+                                attribute_item_size(action->result.old),
+                                request->is_consistent ? HALVES_OF_UNIT : HALVES_OF_STALE_READ);
+            }
+        }
+    }
+}
+
+/* ---- writing ---- */
+
+/* Returns the outcome for a reply that is no use to the caller. */
+static struct result outcome_of_status(enum bucket_status status) {
+    switch (status) {
+    case BUCKET_GONE:
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    case BUCKET_OLD_SCHEMA:
+        return result_refused(REASON_NONE, VIEW("The table is being changed; nothing was done"));
+    case BUCKET_THROTTLED:
+        return result_refused(REASON_NONE,
+                              VIEW("A global secondary index has fallen too far behind; nothing was done"));
+    default:
+        return (struct result){.outcome = OUTCOME_INDOUBT};
+    }
+}
+
+static void note_success(struct api_call *call, const struct action *action, uint32_t halves) {
+    if (action->kind == ACTION_GET) {
+        call_count_read(call, action->table, table_primary(action->table), action->result.size, halves);
+    } else {
+        call_count_write(call, action->table, action->result.size, action->result.units, halves);
+    }
+    if (action->result.has_outbox) {
+        tables_start_upkeep(call->tables, action->table, bucket_of(action));
+    }
+}
+
+/* Returns the status, or BUCKET_BROKEN if the program has not run. */
+static enum bucket_status take_result(struct api_call *call, const struct group *group, const struct result *result,
+                                      uint32_t halves) {
+    enum bucket_status status = result->outcome == OUTCOME_DONE ? program_status(result->object) : BUCKET_BROKEN;
+    const bool has_results = status == BUCKET_DONE || status == BUCKET_REJECTED;
+    if (has_results && !actions_take_reply(group->actions, group->count, result->object)) {
+        status = BUCKET_BROKEN;
+    }
+    const bool is_answered =
+        result->outcome != OUTCOME_DONE || (status != BUCKET_BROKEN && (has_results || status >= BUCKET_REPEATED));
+    for (size_t i = 0; i < group->count; i++) {
+        request_of(group->actions[i])->outcome = is_answered ? *result : outcome_of_status(status);
+        if (status == BUCKET_DONE) {
+            note_success(call, group->actions[i], halves);
+        }
+    }
+    if (status == BUCKET_DONE || request_of(group->actions[0])->outcome.outcome == OUTCOME_INDOUBT) {
+        call->attempt.may_have_written = true;
+    }
+    return status;
+}
+
+/* Replaces the definitions in place. Keys never change, and the program checks the rest of each action again. */
+static void refresh_schemas(struct api_call *call) {
+    for (struct used_table *used = call->attempt.tables; used < call->attempt.tables + call->attempt.table_count;
+         used++) {
+        struct table *latest = NULL;
+        (void)catalogue_read(&call->tables->catalogue, &call->task, used->table->name, &latest);
+        if (latest != NULL && table_primary(latest)->id == table_primary(used->table)->id) {
+            *used->table = *latest;
+        }
+    }
+}
+
+/* Returns the status of the last program that has run. */
+static enum bucket_status run_groups(struct api_call *call, struct group *groups, size_t count, struct view token,
+                                     uint32_t halves) {
+    struct submission *programs = ARENA_ARRAY(call->arena, struct submission, count);
+    enum bucket_status status = BUCKET_BROKEN;
+    for (uint32_t attempt = 0; attempt < SCHEMA_ATTEMPTS && count > 0; attempt++) {
+        if (attempt > 0) {
+            refresh_schemas(call);
+        }
+        for (size_t i = 0; i < count; i++) {
+            programs[i].operation = actions_operation(groups[i].actions, groups[i].count, token, call->arena);
+        }
+        task_submit(&call->task, programs, count);
+        const size_t submitted = count;
+        count = 0;
+        for (size_t i = 0; i < submitted; i++) {
+            status = take_result(call, &groups[i], &programs[i].result, halves);
+            groups[count] = groups[i];
+            count += status == BUCKET_OLD_SCHEMA ? 1 : 0;
+        }
+    }
+    return status;
+}
+
+static void set_wants(struct item_request *requests, size_t count) {
+    for (struct item_request *request = requests; request < requests + count; request++) {
+        const enum returned returned = request->returned;
+        request->action.wants_old = request->action.kind == ACTION_GET || request->returns_old_on_failure ||
+                                    returned == RETURNS_ALL_OLD || returned == RETURNS_UPDATED_OLD;
+        request->action.wants_new = returned == RETURNS_ALL_NEW || returned == RETURNS_UPDATED_NEW;
+    }
+}
+
+void items_write(struct api_call *call, struct item_request *requests, size_t count) {
+    size_t group_count;
+    struct group *groups = group_by_bucket(call, requests, count, &group_count);
+    set_wants(requests, count);
+    (void)run_groups(call, groups, group_count, VIEW(""), HALVES_OF_UNIT);
+}
+
+bool items_transact(struct api_call *call, struct item_request *requests, size_t count, struct view token) {
+    enum { TRANSACTION_BYTES_MAX = 4 * 1024 * 1024 };
+    struct group all = {.actions = ARENA_ARRAY(call->arena, struct action *, count), .count = count};
+    for (size_t i = 0; i < count; i++) {
+        all.actions[i] = &requests[i].action;
+        all.bytes += attribute_item_size(requests[i].action.item);
+    }
+    if (item_requests_have_duplicates(call, requests, count)) {
+        return api_check(call, VIEW("Transaction request cannot include multiple operations on one item"));
+    }
+    if (all.bytes > TRANSACTION_BYTES_MAX) {
+        return api_check(call, VIEW("Transaction request cannot be larger than 4 MB"));
+    }
+    set_wants(requests, count);
+    const enum bucket_status status = run_groups(call, &all, 1, token, HALVES_IN_TRANSACTION);
+    if (status == BUCKET_TOKEN_MISMATCH) {
+        return api_fail(call, API_TOKEN_MISMATCH,
+                        VIEW("The request uses the same client token as a previous, but non-identical request"));
+    }
+    for (size_t i = 0; i < count && status == BUCKET_REPEATED; i++) {
+        const struct table *table = requests[i].action.table;
+        call_count_read(call, table, table_primary(table), 0, HALVES_IN_TRANSACTION);
+    }
+    return status == BUCKET_REJECTED ? call_cancel(call, requests, count)
+                                     : api_check_result(call, &requests[0].outcome);
+}
+
+/* ---- answers ---- */
+
+static void write_old_on_failure(struct json *json, const struct item_request *request) {
+    const struct action_result *result = &request->action.result;
+    if (result->verdict == ACTION_FAILS_CONDITION && request->returns_old_on_failure && attribute_exists(result->old)) {
+        json_item(json, VIEW("Item"), result->old);
+    }
+}
+
+#define DUPLICATE_ITEM_MESSAGE "Duplicate primary key exists in table"
+
+bool item_request_check_outcome(struct api_call *call, const struct item_request *request) {
+    const struct action_result *result = &request->action.result;
+    if (!api_check_result(call, &request->outcome) || result->verdict != ACTION_FAILS_CONDITION) {
+        return api_check(call, result->problem);
+    }
+    struct buffer fields = {0};
+    write_old_on_failure(&(struct json){.output = &fields}, request);
+    call->attempt.error_fields = arena_adopt(call->arena, &fields);
+    return request->is_insert ? api_fail(call, API_DUPLICATE_ITEM, VIEW(DUPLICATE_ITEM_MESSAGE))
+                              : api_fail(call, API_CONDITION_FAILED, VIEW(CONDITION_FAILED_MESSAGE));
+}
+
+struct attribute item_request_answer(struct api_call *call, const struct item_request *request) {
+    const struct action *action = &request->action;
+    if (action->kind == ACTION_GET) {
+        return item_project(action->result.old, request->projection, call->arena);
+    }
+    const struct attribute item = request->returned == RETURNS_NONE      ? NO_ATTRIBUTE
+                                  : request->returned >= RETURNS_ALL_NEW ? action->result.new
+                                                                         : action->result.old;
+    if (request->returned == RETURNS_ALL_OLD || request->returned == RETURNS_ALL_NEW) {
+        return item;
+    }
+    struct expression *shown = expression_new(EXPRESSION_SERIES, NULL, NULL, call->arena);
+    for (uint32_t i = 0; action->update != NULL && i < action->update->count; i++) {
+        if (request->returned == RETURNS_UPDATED_OLD || action->update->operands[i]->kind != EXPRESSION_REMOVE) {
+            expression_add(shown, action->update->operands[i], call->arena);
+        }
+    }
+    const struct attribute updated = item_project(item, shown, call->arena);
+    return updated.bytes.size > 0 ? updated : NO_ATTRIBUTE;
+}
+
+bool call_cancel(struct api_call *call, const struct item_request *requests, size_t count) {
+    struct buffer codes = {0};
+    struct buffer fields = {0};
+    struct json json = {.output = &fields};
+    json_begin(&json, VIEW("CancellationReasons"), '[');
+    for (const struct item_request *request = requests; request < requests + count; request++) {
+        const struct action_result *result = &request->action.result;
+        const struct view code = result->verdict == ACTION_SUCCEEDS     ? VIEW("None")
+                                 : result->verdict == ACTION_IS_INVALID ? VIEW("ValidationError")
+                                 : request->is_insert                   ? VIEW("DuplicateItem")
+                                                                        : VIEW("ConditionalCheckFailed");
+        call->attempt.has_invalid_action |= result->verdict == ACTION_IS_INVALID;
+        text_list_add(&codes, code);
+        json_begin(&json, JSON_NO_NAME, '{');
+        json_text(&json, VIEW("Code"), code);
+        if (result->verdict != ACTION_SUCCEEDS) {
+            json_text(&json, VIEW("Message"),
+                      result->verdict == ACTION_IS_INVALID ? result->problem
+                      : request->is_insert                 ? VIEW(DUPLICATE_ITEM_MESSAGE)
+                                                           : VIEW(CONDITION_FAILED_MESSAGE));
+        }
+        write_old_on_failure(&json, request);
+        json_end(&json, '}');
+    }
+    json_end(&json, ']');
+    call->attempt.error_fields = arena_adopt(call->arena, &fields);
+    const struct view list = arena_adopt(call->arena, &codes);
+    return api_fail(
+        call, API_CANCELLED,
+        FORMAT(call->arena, "Transaction cancelled, please refer cancellation reasons for specific reasons [%]", list));
+}

@@ -1,0 +1,253 @@
+#include "dynamodb/operations/operations.h"
+#include "dynamodb/operations/range_read.h"
+#include "dynamodb/request/expressions.h"
+#include "items/evaluate.h"
+#include "items/text.h"
+
+enum { SEGMENTS_MAX = 1000000 };
+
+enum selection { SELECTS_BY_DEFAULT = -1, SELECTS_SPECIFIC, SELECTS_COUNT, SELECTS_ALL, SELECTS_PROJECTED };
+
+struct query {
+    struct api_call *call;
+    struct range_read read;
+    struct expressions expressions;
+    enum selection selection;
+    struct attribute start_key;
+};
+
+/* ---- what Query and Scan share ---- */
+
+static struct view selection_problem(const struct query *query, bool has_index) {
+    const bool has_projection = query->expressions.of[CLAUSE_PROJECTION] != NULL;
+    if (query->selection == SELECTS_SPECIFIC && !has_projection) {
+        return VIEW(INVALID_PARAMETER "Must specify the AttributesToGet or ProjectionExpression when choosing to get "
+                                      "SPECIFIC_ATTRIBUTES");
+    }
+    if (query->selection > SELECTS_SPECIFIC && has_projection) {
+        const bool is_legacy = field_is_present(fields_of(query->call), "AttributesToGet");
+        return FORMAT(query->call->arena, INVALID_PARAMETER "Cannot specify the % when choosing to get %",
+                      is_legacy ? VIEW("AttributesToGet") : VIEW("ProjectionExpression"),
+                      query->selection == SELECTS_COUNT ? VIEW("only the Count")
+                      : query->selection == SELECTS_ALL ? VIEW("ALL_ATTRIBUTES")
+                                                        : VIEW("ALL_PROJECTED_ATTRIBUTES"));
+    }
+    return query->selection == SELECTS_PROJECTED && !has_index
+               ? VIEW(INVALID_PARAMETER "ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName")
+               : VIEW("");
+}
+
+static bool check_projected(const struct query *query) {
+    const struct table_index *index = query->read.index;
+    const struct expression *projection = query->expressions.of[CLAUSE_PROJECTION];
+    struct arena *arena = query->call->arena;
+    struct buffer missing = {0};
+    if (index->kind != INDEX_GLOBAL || index->projection == PROJECTS_ALL) {
+        return true;
+    }
+    if (query->selection == SELECTS_ALL) {
+        return api_check(query->call,
+                         FORMAT(arena,
+                                INVALID_PARAMETER "Select type ALL_ATTRIBUTES is not supported for global secondary "
+                                                  "index % because its projection type is not ALL",
+                                index->name));
+    }
+    for (uint32_t i = 0; projection != NULL && i < projection->count; i++) {
+        const struct view name = projection->operands[i]->path.steps[0].name;
+        if (!index_projects(query->read.table, index, name)) {
+            text_list_add(&missing, name);
+        }
+    }
+    const struct view names = arena_adopt(arena, &missing);
+    return names.size == 0 ||
+           api_check(query->call, FORMAT(arena, INVALID_PARAMETER "Global secondary index % does not project [%]",
+                                         index->name, names));
+}
+
+static bool read_query(struct query *query, unsigned clauses) {
+    static const char *const selections[] = {"SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES",
+                                             "ALL_PROJECTED_ATTRIBUTES", NULL};
+    struct api_call *call = query->call;
+    const struct fields fields = fields_of(call);
+    const struct view table_name = field_table_name(fields);
+    const struct view index_name = field_resource_name(fields, "IndexName", OPTIONAL);
+    call_read_capacity_report(call);
+    query->selection = (enum selection)field_choice(fields, "Select", OPTIONAL, selections);
+    query->read.is_consistent = field_bool(fields, "ConsistentRead", false);
+    query->start_key = field_item(fields, "ExclusiveStartKey", OPTIONAL);
+    if (!expressions_read(fields, clauses | WITH(CLAUSE_PROJECTION), &query->expressions) ||
+        !api_check(call, selection_problem(query, index_name.size > 0))) {
+        return false;
+    }
+    if ((clauses & WITH(CLAUSE_KEY_CONDITION)) != 0 && query->expressions.of[CLAUSE_KEY_CONDITION] == NULL) {
+        return api_check(
+            call,
+            VIEW("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."));
+    }
+    if (!range_choose_index(call, table_name, index_name, &query->read) || !check_projected(query)) {
+        return false;
+    }
+    const struct view problem = attribute_exists(query->start_key)
+                                    ? key_problem(query->read.table, query->read.index, query->start_key, call->arena)
+                                    : VIEW("");
+    return problem.size == 0 ||
+           api_check(call, FORMAT(call->arena, "The provided starting key is invalid: %", problem));
+}
+
+static void answer(const struct query *query, struct view start_outside_range) {
+    struct api_call *call = query->call;
+    const struct expression *projection = query->expressions.of[CLAUSE_PROJECTION];
+    struct range_read read = query->read;
+    struct range_page page = {0};
+    if (attribute_exists(query->start_key) && !range_start_after(&read, query->start_key, call->arena)) {
+        (void)api_check(call, start_outside_range);
+        return;
+    }
+    if (!range_read_page(call, &read, &page)) {
+        return;
+    }
+    if (query->selection != SELECTS_COUNT) {
+        const bool hides = read.index->kind == INDEX_LOCAL && query->selection != SELECTS_ALL && projection == NULL;
+        json_begin(&call->output, VIEW("Items"), '[');
+        for (size_t i = 0; i < page.count; i++) {
+            json_item(&call->output, JSON_NO_NAME,
+                      hides ? item_in_index(read.table, read.index, page.items[i], call->arena)
+                            : item_project(page.items[i], projection, call->arena));
+        }
+        json_end(&call->output, ']');
+    }
+    json_number(&call->output, VIEW("Count"), page.count);
+    json_number(&call->output, VIEW("ScannedCount"), page.scanned);
+    if (attribute_exists(page.last)) {
+        json_item(&call->output, VIEW("LastEvaluatedKey"), item_keys(read.table, read.index, page.last, call->arena));
+    }
+    call_write_capacity(call, CAPACITY_OF_ONE);
+}
+
+/* ---- Query ---- */
+
+static struct view comparison_problem(struct api_call *call, struct expression *comparison) {
+    if (key_comparison_subject(comparison).size > 0) {
+        return VIEW("");
+    }
+    if (field_is_present(fields_of(call), "KeyConditions")) {
+        return VIEW("Attempted conditional constraint is not an indexable operation");
+    }
+    const enum expression_kind kind = comparison->kind;
+    if (kind == EXPRESSION_NOT_EQUAL || (kind > EXPRESSION_BETWEEN && kind != EXPRESSION_BEGINS_WITH)) {
+        return FORMAT(call->arena, "Invalid operator used in KeyConditionExpression: %", expression_kind_name(kind));
+    }
+    return comparison->operands[0]->path.count > 1
+               ? VIEW("KeyConditionExpressions cannot have conditions on nested attributes")
+               : VIEW("Invalid condition in KeyConditionExpression: A condition must compare one key attribute with "
+                      "values");
+}
+
+static struct view values_problem(const struct expression *comparison, const struct table_index *index, uint32_t place,
+                                  struct arena *arena) {
+    struct view problem = VIEW("");
+    for (uint32_t i = 1; comparison != NULL && i < comparison->count && problem.size == 0; i++) {
+        const struct attribute value = comparison->operands[i]->value;
+        problem = value.type != index->keys[place].type
+                      ? VIEW(INVALID_PARAMETER "Condition parameter type does not match schema type")
+                      : key_value_problem(&index->keys[place], place == 0, value, arena);
+    }
+    return problem;
+}
+
+static bool set_key_range(struct query *query) {
+    struct api_call *call = query->call;
+    const struct table_index *index = query->read.index;
+    struct expression *parts = expression_new(EXPRESSION_SERIES, NULL, NULL, call->arena);
+    const struct expression *of_key[2] = {NULL, NULL};
+    conjuncts_add(parts, query->expressions.of[CLAUSE_KEY_CONDITION], call->arena);
+    for (uint32_t i = 0; i < parts->count && api_check(call, comparison_problem(call, parts->operands[i])); i++) {
+        for (uint32_t place = 0; place < index->key_count; place++) {
+            if (view_equal(key_comparison_subject(parts->operands[i]), index->keys[place].name)) {
+                (void)api_check(call, of_key[place] != NULL
+                                          ? VIEW("KeyConditionExpressions must only contain one condition per key")
+                                          : VIEW(""));
+                of_key[place] = parts->operands[i];
+            }
+        }
+    }
+    if (parts->count > 2) {
+        return api_check(call, VIEW("Conditions can be of length 1 or 2 only"));
+    }
+    if (of_key[0] == NULL || (parts->count == 2 && index->key_count == 2 && of_key[1] == NULL)) {
+        return api_check(call, FORMAT(call->arena, "Query condition missed key schema element: %",
+                                      index->keys[of_key[0] == NULL ? 0 : 1].name));
+    }
+    if (of_key[0]->kind != EXPRESSION_EQUAL || parts->count > index->key_count) {
+        return api_check(call, VIEW("Query key condition not supported"));
+    }
+    if (!api_check(call, values_problem(of_key[0], index, 0, call->arena)) ||
+        !api_check(call, values_problem(of_key[1], index, 1, call->arena))) {
+        return false;
+    }
+    range_set_key(&query->read, of_key[0]->operands[1]->value, of_key[1], call->arena);
+    return true;
+}
+
+void api_query(struct api_call *call) {
+    struct query query = {.call = call, .read.is_backwards = !field_bool(fields_of(call), "ScanIndexForward", true)};
+    const int64_t limit = field_integer(fields_of(call), "Limit", OPTIONAL, AT_LEAST(INT64_MIN), INT64_MAX);
+    (void)api_check(
+        call, limit < 1 ? VIEW("1 validation error detected: Value at 'Limit' failed to satisfy constraint: Member "
+                               "must have value greater than or equal to 1")
+                        : VIEW(""));
+    if (!read_query(&query, WITH(CLAUSE_KEY_CONDITION) | WITH(CLAUSE_QUERY_FILTER)) || !set_key_range(&query)) {
+        return;
+    }
+    query.read.limit = (uint64_t)limit;
+    query.read.filter = query.expressions.of[CLAUSE_QUERY_FILTER];
+    for (uint32_t i = 0; i < query.read.index->key_count; i++) {
+        const struct view key = query.read.index->keys[i].name;
+        if (expression_mentions(query.read.filter, key)) {
+            (void)api_check(call, FORMAT(call->arena,
+                                         "% can only contain non-primary key attributes: Primary key attribute: %",
+                                         field_is_present(fields_of(call), "QueryFilter") ? VIEW("QueryFilter")
+                                                                                          : VIEW("Filter Expression"),
+                                         key));
+            return;
+        }
+    }
+    answer(&query, VIEW("The provided starting key is outside query boundaries based on provided conditions"));
+}
+
+/* ---- Scan ---- */
+
+static struct view segment_problem(int64_t segment, int64_t segments, struct arena *arena) {
+    if ((segment < 0) != (segments < 0)) {
+        return segments < 0
+                   ? VIEW("The TotalSegments parameter is required but was not present in the request when Segment "
+                          "parameter is present")
+                   : VIEW("The Segment parameter is required but was not present in the request when parameter "
+                          "TotalSegments is present");
+    }
+    return segment < segments || segment < 0
+               ? VIEW("")
+               : FORMAT(
+                     arena,
+                     "The Segment parameter is zero-based and must be less than parameter TotalSegments: Segment: % is "
+                     "not less than TotalSegments: %",
+                     text_of_integer(arena, segment), text_of_integer(arena, segments));
+}
+
+void api_scan(struct api_call *call) {
+    const struct fields fields = fields_of(call);
+    struct query query = {.call = call,
+                          .read.limit = (uint64_t)field_integer(fields, "Limit", OPTIONAL, AT_LEAST(1), INT64_MAX)};
+    const int64_t segment = field_integer(fields, "Segment", OPTIONAL, BETWEEN(0, SEGMENTS_MAX - 1), -1);
+    const int64_t segments = field_integer(fields, "TotalSegments", OPTIONAL, BETWEEN(1, SEGMENTS_MAX), -1);
+    (void)api_check(call, segment_problem(segment, segments, call->arena));
+    if (read_query(&query, WITH(CLAUSE_SCAN_FILTER))) {
+        query.read.filter = query.expressions.of[CLAUSE_SCAN_FILTER];
+        range_set_segment(&query.read, segment < 0 ? 0 : (uint64_t)segment, segment < 0 ? 1 : (uint64_t)segments,
+                          call->arena);
+        answer(
+            &query,
+            VIEW("The provided starting key is invalid: Invalid ExclusiveStartKey. Please use ExclusiveStartKey with "
+                 "correct Segment"));
+    }
+}

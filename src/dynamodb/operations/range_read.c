@@ -1,0 +1,179 @@
+#include "dynamodb/operations/range_read.h"
+
+#include "items/evaluate.h"
+#include "items/text.h"
+
+enum { PAGE_BYTES = 1024 * 1024, STORED_BYTES_MAX = 16 * PAGE_BYTES };
+enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4 };
+
+/* ---- the range ---- */
+
+bool range_choose_index(struct api_call *call, struct view table_name, struct view index_name,
+                        struct range_read *read) {
+    const struct table *table = read->table = call_table_for(call, API_READS, table_name);
+    if (table == NULL) {
+        return false;
+    }
+    const struct table_index *index = read->index =
+        index_name.size > 0 ? table_find_index(table, index_name) : table_primary(table);
+    if (index == NULL || index->deleted_in != 0) {
+        return api_check(call, FORMAT(call->arena, "The table does not have the specified index: %", index_name));
+    }
+    if (index->kind == INDEX_GLOBAL && read->is_consistent) {
+        return api_check(call, VIEW("Consistent reads are not supported on global secondary indexes"));
+    }
+    return !index_is_building(table, index) ||
+           api_check(call, FORMAT(call->arena, "Cannot read from backfilling global secondary index: %", index_name));
+}
+
+void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena) {
+    const uint64_t first = HASHES * segment / segments;
+    const uint64_t end = HASHES * (segment + 1) / segments;
+    read->first_bucket = bucket_of_hash(read->table, first);
+    read->last_bucket = bucket_of_hash(read->table, end - 1);
+    read->first = row_prefix_of_hash(read->index, first, arena);
+    read->end = row_prefix_of_hash(read->index, end, arena);
+}
+
+/* The names of a secondary index go on after the sort key, so each bound is a prefix. */
+void range_set_key(struct range_read *read, struct attribute partition_key, const struct expression *sort_condition,
+                   struct arena *arena) {
+    const uint32_t hash = partition_key_hash(partition_key);
+    const struct view prefix = row_prefix_add(row_prefix_of_hash(read->index, hash, arena), partition_key, true, arena);
+    read->first_bucket = read->last_bucket = bucket_of_hash(read->table, hash);
+    read->first = prefix;
+    read->end = row_prefix_end(prefix, arena);
+    if (sort_condition == NULL) {
+        return;
+    }
+    const enum expression_kind kind = sort_condition->kind;
+    const bool is_whole = kind != EXPRESSION_BEGINS_WITH;
+    const struct view low = row_prefix_add(prefix, sort_condition->operands[1]->value, is_whole, arena);
+    const struct view high =
+        row_prefix_add(prefix, sort_condition->operands[sort_condition->count - 1]->value, is_whole, arena);
+    if (kind != EXPRESSION_LESS && kind != EXPRESSION_LESS_OR_EQUAL) {
+        read->first = kind == EXPRESSION_GREATER ? row_prefix_end(low, arena) : low;
+    }
+    if (kind != EXPRESSION_GREATER && kind != EXPRESSION_GREATER_OR_EQUAL) {
+        read->end = kind == EXPRESSION_LESS ? high : row_prefix_end(high, arena);
+    }
+}
+
+static void continue_after(struct range_read *read, struct view name, struct arena *arena) {
+    if (read->is_backwards) {
+        read->end = name;
+    } else {
+        read->first = row_after(name, arena);
+    }
+}
+
+bool range_start_after(struct range_read *read, struct attribute key, struct arena *arena) {
+    const struct view name = row_of_item(read->table, read->index, key, arena);
+    if (view_compare(name, read->first) < 0 || view_compare(name, read->end) >= 0) {
+        return false;
+    }
+    read->first_bucket = bucket_of_item(read->table, read->index, key);
+    continue_after(read, name, arena);
+    return true;
+}
+
+/* ---- reading ---- */
+
+static void take_rows(struct api_call *call, const struct range_read *read, struct row_page rows,
+                      struct range_page *page) {
+    for (uint32_t i = 0; i < rows.count && !attribute_exists(page->last); i++) {
+        const struct attribute item = item_of_row(rows.rows[i].value);
+        page->bytes += attribute_item_size(
+            read->index->kind == INDEX_LOCAL ? item_in_index(read->table, read->index, item, call->arena) : item);
+        if (condition_holds(read->filter, item, call->arena)) {
+            page->items = arena_grow(call->arena, page->items, page->count, sizeof(*page->items));
+            page->items[page->count++] = item;
+        }
+        page->stored_bytes += item.bytes.size;
+        if (++page->scanned >= read->limit || page->bytes >= PAGE_BYTES || page->stored_bytes >= STORED_BYTES_MAX) {
+            page->last = item;
+        }
+    }
+}
+
+/* The buckets of a window share the bytes of a page, so that a wrong guess about their sizes wastes little. */
+static struct submission *read_window(struct api_call *call, const struct range_read *read,
+                                      const struct range_page *page, uint32_t window) {
+    const uint64_t wanted = read->limit - page->scanned;
+    const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window;
+    const struct row_range range = {.first = read->first,
+                                    .end = read->end,
+                                    .is_backwards = read->is_backwards,
+                                    .count_max = wanted < UINT32_MAX ? (uint32_t)wanted : UINT32_MAX,
+                                    .bytes_max = (uint32_t)bytes};
+    const struct view query = rows_query(&range, 1, call->arena);
+    struct submission *reads = ARENA_ARRAY(call->arena, struct submission, window);
+    for (uint32_t i = 0; i < window; i++) {
+        reads[i].operation = rows_read_operation(
+            bucket_key(read->table, read->index, read->first_bucket + i, call->arena), query, read->is_consistent);
+    }
+    task_submit(&call->task, reads, window);
+    return reads;
+}
+
+/* Each window is wider than the last, as long as the buckets turn out small. */
+bool range_read_page(struct api_call *call, const struct range_read *whole, struct range_page *page) {
+    struct range_read read = *whole;
+    const size_t bytes_before = page->bytes;
+    for (uint32_t window = 1; read.first_bucket <= read.last_bucket && !attribute_exists(page->last);) {
+        const uint32_t left = read.last_bucket - read.first_bucket + 1;
+        const uint32_t count = window < left ? window : left;
+        const struct submission *reads = read_window(call, &read, page, count);
+        window = window * WINDOW_GROWTH < WINDOW_MAX ? window * WINDOW_GROWTH : WINDOW_MAX;
+        for (uint32_t i = 0; i < count && !attribute_exists(page->last); i++) {
+            struct row_page rows;
+            const struct result result = rows_take_result(&reads[i].result, call->arena, &rows, 1);
+            if (!api_check_result(call, &result)) {
+                return false;
+            }
+            take_rows(call, &read, rows, page);
+            if (rows.count > 0 && rows.count < rows.total) {
+                continue_after(&read, rows.rows[rows.count - 1].name, call->arena);
+                window = 1;
+                break;
+            }
+            read.first_bucket++;
+        }
+    }
+    call_count_read(call, read.table, read.index, page->bytes - bytes_before, read.is_consistent ? 2 : 1);
+    return true;
+}
+
+/* ---- key conditions ---- */
+
+void conjuncts_add(struct expression *series, struct expression *condition, struct arena *arena) {
+    for (uint32_t i = 0; condition != NULL && condition->kind == EXPRESSION_AND && i < condition->count; i++) {
+        conjuncts_add(series, condition->operands[i], arena);
+    }
+    if (condition != NULL && condition->kind != EXPRESSION_AND) {
+        expression_add(series, condition, arena);
+    }
+}
+
+struct view key_comparison_subject(struct expression *condition) {
+    static const enum expression_kind mirrored[EXPRESSION_KINDS] = {
+        [EXPRESSION_EQUAL] = EXPRESSION_EQUAL,
+        [EXPRESSION_LESS] = EXPRESSION_GREATER,
+        [EXPRESSION_LESS_OR_EQUAL] = EXPRESSION_GREATER_OR_EQUAL,
+        [EXPRESSION_GREATER] = EXPRESSION_LESS,
+        [EXPRESSION_GREATER_OR_EQUAL] = EXPRESSION_LESS_OR_EQUAL};
+    struct expression **operands = condition->operands;
+    const bool is_comparison = mirrored[condition->kind] != EXPRESSION_PATH;
+    if (!is_comparison && condition->kind != EXPRESSION_BETWEEN && condition->kind != EXPRESSION_BEGINS_WITH) {
+        return VIEW("");
+    }
+    if (is_comparison && operands[0]->kind == EXPRESSION_VALUE) {
+        struct expression *value = operands[0];
+        operands[0] = operands[1];
+        operands[1] = value;
+        condition->kind = mirrored[condition->kind];
+    }
+    const bool has_values =
+        operands[1]->kind == EXPRESSION_VALUE && operands[condition->count - 1]->kind == EXPRESSION_VALUE;
+    return has_values && operands[0]->path.count == 1 ? operands[0]->path.steps[0].name : VIEW("");
+}

@@ -1,0 +1,50 @@
+/* Reads one page of a range of an index, for Query, Scan and SELECT. A range is a span of hashes, and may be narrowed
+ * to the names of one partition key. */
+#ifndef GRAMME_DYNAMODB_OPERATIONS_RANGE_READ_H
+#define GRAMME_DYNAMODB_OPERATIONS_RANGE_READ_H
+
+#include "dynamodb/call.h"
+#include "items/expression.h"
+
+struct range_read {
+    const struct table *table;
+    const struct table_index *index;
+    uint32_t first_bucket;
+    uint32_t last_bucket;
+    struct view first; /* the names of rows */
+    struct view end;
+    bool is_backwards;
+    bool is_consistent;
+    uint64_t limit; /* on the items that are read */
+    const struct expression *filter;
+};
+
+struct range_page {
+    struct attribute *items; /* that have passed the filter; those of a local index are whole */
+    size_t count;
+    size_t scanned;
+    size_t bytes;          /* by DynamoDB's rules */
+    size_t stored_bytes;   /* far more for a local index, whose rows have whole items */
+    struct attribute last; /* the last item that was read, if the page is full */
+};
+
+/* Sets the table and the index, whose name may be empty. The call fails if the index cannot be read in that way. */
+bool range_choose_index(struct api_call *call, struct view table_name, struct view index_name, struct range_read *read);
+/* The range becomes one of `segments` equal shares of the index. */
+void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena);
+/* `sort_condition` compares the sort key, its first operand, with values of the key's type. It may be NULL. */
+void range_set_key(struct range_read *read, struct attribute partition_key, const struct expression *sort_condition,
+                   struct arena *arena);
+/* Narrows the range to what follows the item with that key. Returns false if the key is outside the range. */
+bool range_start_after(struct range_read *read, struct attribute key, struct arena *arena);
+
+/* Adds to the page until it is full, and counts the consumed capacity. Returns false if the call has failed. */
+bool range_read_page(struct api_call *call, const struct range_read *read, struct range_page *page);
+
+/* Adds the parts of a condition that AND joins. */
+void conjuncts_add(struct expression *series, struct expression *condition, struct arena *arena);
+/* If it compares one top-level attribute with values, as a key condition does: the name of that attribute. The
+ * attribute then becomes the first operand. Otherwise an empty name. */
+struct view key_comparison_subject(struct expression *condition);
+
+#endif

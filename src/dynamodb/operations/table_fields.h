@@ -1,0 +1,57 @@
+/* The parts of a table's definition, as CreateTable and UpdateTable take them and DescribeTable shows them. */
+#ifndef GRAMME_DYNAMODB_OPERATIONS_TABLE_FIELDS_H
+#define GRAMME_DYNAMODB_OPERATIONS_TABLE_FIELDS_H
+
+#include "dynamodb/request/fields.h"
+
+enum billing { BILLING_UNCHANGED = -1, BILLING_PROVISIONED, BILLING_BY_REQUEST };
+
+/* By the values of their enums. They end with NULL. */
+extern const char *const billing_names[];
+extern const char *const projection_names[];
+extern const char *const stream_view_names[];
+
+#define THROUGHPUT_BY_REQUEST_PROBLEM                                                                                  \
+    INVALID_PARAMETER                                                                                                  \
+    "Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST"
+
+struct definitions {
+    struct key_attribute *all;
+    size_t count;
+};
+
+static inline bool table_is_provisioned(const struct table *table) {
+    return table_primary(table)->throughput.reads > 0;
+}
+
+/* ---- reading (table_fields.c) ---- */
+
+struct definitions read_definitions(struct fields fields, enum presence presence);
+/* The attributes that the table's keys use, each once. */
+struct definitions definitions_of_table(const struct table *table, struct arena *arena);
+/* Gives the index its keys, with their types. */
+void read_key_schema(struct fields fields, struct definitions definitions, struct table_index *index);
+/* Zero if it is absent. */
+struct throughput read_throughput(struct fields fields, enum presence presence);
+/* Appends a secondary index to the table, which must have room for it. */
+void read_index(struct fields fields, enum index_kind kind, struct definitions definitions, struct table *table);
+/* Returns false if the request has no StreamSpecification. */
+bool read_stream(struct fields fields, struct table_stream *ret_stream);
+/* Reads DeletionProtectionEnabled and the settings that are only shown. Returns whether there was any. */
+bool read_settings(struct fields fields, struct table *table);
+/* Adds the tags of the list to the table's. */
+void read_tags(struct fields fields, enum presence presence, struct table *table);
+uint64_t new_index_id(const struct api_call *call);
+
+/* ---- showing (describe_table.c) ---- */
+
+/* `status` replaces the table's own, unless it is empty. The counts of items are then left at 0. */
+void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status);
+void write_key_schema(struct json *output, const struct table_index *index);
+void write_time(struct api_call *call, struct view name, uint64_t ms);
+struct view stream_label(const struct table *table, struct arena *arena);
+struct view stream_arn(struct api_call *call, const struct table *table);
+/* Reads ResourceArn. The result is empty after an error. */
+struct view read_resource_table(struct api_call *call);
+
+#endif

@@ -1,0 +1,46 @@
+#include "items/text.h"
+
+#include "base/decimal.h"
+
+struct view arena_adopt(struct arena *arena, struct buffer *buffer) {
+    const struct view copy = buffer_size(buffer) > 0 ? arena_copy(arena, buffer_view(buffer)) : VIEW("");
+    buffer_release(buffer);
+    return copy;
+}
+
+struct view text_format(struct arena *arena, const char *pattern, const struct view *pieces, size_t count) {
+    struct buffer text = {0};
+    size_t used = 0;
+    for (const char *at = pattern; *at != '\0'; at++) {
+        if (*at == '%') {
+            ENSURE(used < count);
+            buffer_append_view(&text, pieces[used++]);
+        } else {
+            buffer_append_byte(&text, (uint8_t)*at);
+        }
+    }
+    return arena_adopt(arena, &text);
+}
+
+struct view text_of_integer(struct arena *arena, int64_t number) {
+    uint8_t *text = arena_take(arena, 1 + DECIMAL_BYTES_MOST);
+    text[0] = '-';
+    const uint8_t *end = decimal_store(text + 1, number < 0 ? 0 - (uint64_t)number : (uint64_t)number);
+    const uint8_t *start = number < 0 ? text : text + 1;
+    return view_of(start, (size_t)(end - start));
+}
+
+struct view text_of_digits(struct arena *arena, uint64_t number, size_t digits) {
+    uint8_t *text = arena_take(arena, digits);
+    for (size_t i = digits; i-- > 0; number /= 10) {
+        text[i] = (uint8_t)('0' + number % 10);
+    }
+    return view_of(text, digits);
+}
+
+void text_list_add(struct buffer *list, struct view element) {
+    if (buffer_size(list) > 0) {
+        buffer_append_view(list, VIEW(", "));
+    }
+    buffer_append_view(list, element);
+}

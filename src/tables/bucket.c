@@ -1,0 +1,247 @@
+#include "tables/bucket.h"
+
+#include "base/mutant.h"
+#include "items/number.h"
+#include "items/text.h"
+#include "tables/records.h"
+
+enum { OUTBOX_BYTES_MAX = 64 * 1024 * 1024, WRITE_UNIT_BYTES = 1024 };
+
+/* ---- rows ---- */
+
+void program_refuse_malformed(const struct program_call *call) {
+    (void)execution_refuse(call->execution, REASON_NONE,
+                           VIEW("ERR internal error: a request for a table is malformed"));
+}
+
+static void refuse_after(const struct program_call *call, const struct result *result) {
+    (void)execution_refuse(call->execution, result->reason,
+                           result->outcome == OUTCOME_DONE ? result->object : result->detail);
+}
+
+enum bucket_status program_read_rows(const struct program_call *call, struct view key, const struct row_range *ranges,
+                                     struct row_page *ret_pages, size_t count) {
+    const struct operation query = {
+        .kind = OPERATION_QUERY, .key = key, .value = rows_query(ranges, count, call->memory)};
+    const struct result result = execution_apply(call->execution, &query);
+    if (result.reason == REASON_WRONG_TYPE) {
+        return BUCKET_GONE;
+    }
+    if (result.outcome != OUTCOME_DONE ||
+        !rows_decode(arena_copy(call->memory, result.object), call->memory, ret_pages, count)) {
+        refuse_after(call, &result);
+        return BUCKET_BROKEN;
+    }
+    return BUCKET_DONE;
+}
+
+void program_write_rows(const struct program_call *call, struct view key, struct buffer *changes) {
+    if (buffer_size(changes) > 0) {
+        const struct operation update = {
+            .kind = OPERATION_UPDATE, .key = key, .value = rows_update(buffer_view(changes), call->memory)};
+        const struct result result = execution_apply(call->execution, &update);
+        if (!view_equal(result.object, VIEW("+"))) {
+            refuse_after(call, &result);
+        }
+    }
+    buffer_release(changes);
+}
+
+/* ---- the state ---- */
+
+struct bucket_state bucket_state_decode(struct view bytes) {
+    struct reader reader = reader_of(bytes);
+    struct bucket_state state;
+    state.version = read_varint(&reader);
+    state.built_version = read_varint(&reader);
+    state.built_until = read_sized(&reader);
+    state.next_record = read_varint(&reader);
+    state.outbox_head.sequence = read_varint(&reader);
+    state.outbox_head.offset = read_varint(&reader);
+    state.outbox_tail.sequence = read_varint(&reader);
+    state.outbox_tail.offset = read_varint(&reader);
+    return state;
+}
+
+struct view bucket_state_encode(const struct bucket_state *state, struct arena *arena) {
+    struct buffer bytes = {0};
+    write_varint(&bytes, state->version);
+    write_varint(&bytes, state->built_version);
+    write_sized(&bytes, state->built_until);
+    write_varint(&bytes, state->next_record);
+    write_varint(&bytes, state->outbox_head.sequence);
+    write_varint(&bytes, state->outbox_head.offset);
+    write_varint(&bytes, state->outbox_tail.sequence);
+    write_varint(&bytes, state->outbox_tail.offset);
+    return arena_adopt(arena, &bytes);
+}
+
+enum bucket_status bucket_open(struct bucket *bucket, const struct program_call *call, const struct table *table,
+                               struct view key, const struct row_range *ranges, struct row_page *ret_pages,
+                               size_t count) {
+    struct row_range *all_ranges = ARENA_ARRAY(call->memory, struct row_range, count + 1);
+    struct row_page *pages = ARENA_ARRAY(call->memory, struct row_page, count + 1);
+    *bucket = (struct bucket){.call = call, .table = table, .key = key};
+    memcpy(all_ranges, ranges, count * sizeof(*ranges));
+    all_ranges[count] = row_named(STATE_ROW);
+    const enum bucket_status status = program_read_rows(call, key, all_ranges, pages, count + 1);
+    if (status != BUCKET_DONE) {
+        return status;
+    }
+    memcpy(ret_pages, pages, count * sizeof(*pages));
+    bucket->state = bucket_state_decode(row_page_value(pages[count]));
+    bucket->stored_state = bucket_state_encode(&bucket->state, call->memory);
+    if (table->version < bucket->state.version) {
+        return MUTANT(OLD_SCHEMA_ACCEPTED) ? BUCKET_DONE : BUCKET_OLD_SCHEMA;
+    }
+    if (table->rebuilt_in > bucket->state.version) {
+        bucket->state.built_until = (struct view){0};
+    }
+    bucket->state.version = table->version;
+    return BUCKET_DONE;
+}
+
+void bucket_close(struct bucket *bucket, bool writes) {
+    const struct view state = bucket_state_encode(&bucket->state, bucket->call->memory);
+    if (!writes) {
+        buffer_clear(&bucket->changes);
+    } else if (!view_equal(state, bucket->stored_state)) {
+        rows_add_change(&bucket->changes, STATE_ROW, state);
+    }
+    program_write_rows(bucket->call, bucket->key, &bucket->changes);
+}
+
+bool bucket_is_throttled(const struct bucket *bucket) {
+    return bucket->state.outbox_tail.offset - bucket->state.outbox_head.offset > OUTBOX_BYTES_MAX;
+}
+
+/* ---- the rows that follow from an item ---- */
+
+/* Either name may be empty. */
+static void move_row(struct bucket *bucket, struct view from, struct view to, struct view value) {
+    if (from.size > 0 && !view_equal(from, to)) {
+        rows_add_change(&bucket->changes, from, VIEW(""));
+    }
+    if (to.size > 0) {
+        rows_add_change(&bucket->changes, to, value);
+    }
+}
+
+struct view bucket_expiry_row(const struct bucket *bucket, struct attribute item) {
+    const struct table *table = bucket->table;
+    const struct attribute time =
+        table->ttl_attribute.size > 0 ? attribute_get(item, table->ttl_attribute) : NO_ATTRIBUTE;
+    uint64_t seconds;
+    if (time.type != ATTRIBUTE_NUMBER || !number_to_count(time.bytes, &seconds)) {
+        return VIEW("");
+    }
+    struct arena *arena = bucket->call->memory;
+    return row_numbered(ROW_EXPIRY, seconds, row_of_item(table, table_primary(table), item, arena), arena);
+}
+
+static uint32_t write_units(struct attribute item) {
+    return (uint32_t)((attribute_item_size(item) + WRITE_UNIT_BYTES - 1) / WRITE_UNIT_BYTES);
+}
+
+/* What one change of an item does to the global indexes. */
+struct outbox_draft {
+    struct buffer changes;
+    bool needs_item;
+};
+
+/* Returns the write units of the index. */
+static uint32_t change_index(struct bucket *bucket, const struct table_index *index, struct attribute old,
+                             struct attribute new, struct outbox_draft *draft) {
+    const struct table *table = bucket->table;
+    struct arena *arena = bucket->call->memory;
+    const struct view from = row_of_item(table, index, old, arena);
+    const struct view to = row_of_item(table, index, new, arena);
+    const struct attribute before = from.size > 0 ? item_in_index(table, index, old, arena) : NO_ATTRIBUTE;
+    const struct attribute after = to.size > 0 ? item_in_index(table, index, new, arena) : NO_ATTRIBUTE;
+    const bool removes = from.size > 0 && !view_equal(from, to);
+    const bool puts = to.size > 0 && !attribute_equal(before, after);
+    if (index->kind == INDEX_LOCAL) {
+        move_row(bucket, from, to, new.bytes);
+    }
+    if (index->kind == INDEX_GLOBAL && removes) {
+        index_change_write(&draft->changes,
+                           &(struct index_change){index->id, bucket_of_item(table, index, old), from, true});
+    }
+    if (index->kind == INDEX_GLOBAL && puts) {
+        index_change_write(&draft->changes,
+                           &(struct index_change){index->id, bucket_of_item(table, index, new), to, false});
+        draft->needs_item = true;
+    }
+    return (removes ? write_units(before) : 0) + (puts ? write_units(after) : 0);
+}
+
+static void add_to_outbox(struct bucket *bucket, struct outbox_draft *draft, struct attribute item) {
+    struct arena *arena = bucket->call->memory;
+    struct outbox_mark *tail = &bucket->state.outbox_tail;
+    struct outbox_entry entry = {.item = draft->needs_item ? item : NO_ATTRIBUTE,
+                                 .changes = arena_adopt(arena, &draft->changes)};
+    if (entry.changes.size > 0) {
+        tail->offset += entry.changes.size + entry.item.bytes.size;
+        entry.end_offset = tail->offset;
+        rows_add_change(&bucket->changes, row_numbered(ROW_OUTBOX, tail->sequence++, VIEW(""), arena),
+                        outbox_entry_encode(&entry, arena));
+    }
+}
+
+static void add_to_stream(struct bucket *bucket, struct attribute old, struct attribute new, bool has_expired) {
+    const struct table *table = bucket->table;
+    struct arena *arena = bucket->call->memory;
+    const enum stream_view view = table->stream.view;
+    const struct stream_record record = {
+        .event = has_expired              ? ITEM_EXPIRED
+                 : !attribute_exists(new) ? ITEM_REMOVED
+                 : attribute_exists(old)  ? ITEM_MODIFIED
+                                          : ITEM_INSERTED,
+        .time_ms = bucket->call->wall.ms,
+        .keys = item_keys(table, table_primary(table), attribute_exists(new) ? new : old, arena),
+        .old_image = view == STREAM_BOTH_IMAGES || view == STREAM_OLD_IMAGE ? old : NO_ATTRIBUTE,
+        .new_image = view == STREAM_BOTH_IMAGES || view == STREAM_NEW_IMAGE ? new : NO_ATTRIBUTE,
+    };
+    rows_add_change(&bucket->changes, row_of_record(table->stream.began_ms, bucket->state.next_record++, arena),
+                    stream_record_encode(&record, arena));
+}
+
+void bucket_change_item(struct bucket *bucket, struct attribute old, struct attribute new, bool has_expired,
+                        uint32_t *units) {
+    const struct table *table = bucket->table;
+    struct outbox_draft draft = {0};
+    if (attribute_equal(old, new)) {
+        return;
+    }
+    rows_add_change(&bucket->changes,
+                    row_of_item(table, table_primary(table), attribute_exists(new) ? new : old, bucket->call->memory),
+                    new.bytes);
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        const uint32_t used =
+            table->indexes[i].deleted_in == 0 ? change_index(bucket, &table->indexes[i], old, new, &draft) : 0;
+        if (units != NULL) {
+            units[i] += used;
+        }
+    }
+    add_to_outbox(bucket, &draft, new);
+    const struct view expired_by = bucket_expiry_row(bucket, old);
+    const struct view expires_by = bucket_expiry_row(bucket, new);
+    if (!view_equal(expired_by, expires_by)) {
+        move_row(bucket, expired_by, expires_by, VIEW("\1"));
+    }
+    if (table->stream.is_enabled) {
+        add_to_stream(bucket, old, new, has_expired);
+    }
+}
+
+void bucket_build_item(struct bucket *bucket, struct attribute item) {
+    const struct table *table = bucket->table;
+    struct outbox_draft draft = {0};
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        if (index_is_live_global(index) && index->added_in > bucket->state.built_version) {
+            (void)change_index(bucket, index, NO_ATTRIBUTE, item, &draft);
+        }
+    }
+    add_to_outbox(bucket, &draft, item);
+    move_row(bucket, VIEW(""), bucket_expiry_row(bucket, item), VIEW("\1"));
+}

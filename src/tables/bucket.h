@@ -1,0 +1,73 @@
+/* One bucket of a table, as a program sees it while it holds the bucket's lock.
+ *
+ * Invariant: a change of an item, and the rows that follow from it by the bucket's version of the schema, are written
+ * by one command. A bucket refuses a program whose schema is older than one that it has seen. */
+#ifndef GRAMME_TABLES_BUCKET_H
+#define GRAMME_TABLES_BUCKET_H
+
+#include "core/api.h"
+#include "tables/layout.h"
+
+/* The first byte of every program's reply. The values are sent. */
+enum bucket_status {
+    BUCKET_DONE,
+    BUCKET_GONE,       /* its table or index was deleted */
+    BUCKET_OLD_SCHEMA, /* the sender must read the catalogue again */
+    BUCKET_THROTTLED,  /* its outbox is full */
+    BUCKET_REJECTED,   /* an action has failed, or the row of a swap had another value */
+    BUCKET_REPEATED,   /* the transaction's token was used for the same actions */
+    BUCKET_TOKEN_MISMATCH,
+    BUCKET_BROKEN, /* the program has been refused, and this status is never sent */
+};
+
+/* A place in an outbox. */
+struct outbox_mark {
+    uint64_t sequence;
+    uint64_t offset; /* in bytes */
+};
+
+/* A bucket without a state row has zeros here. */
+struct bucket_state {
+    uint64_t version;
+    uint64_t built_version;  /* all items have the rows that this version of the schema needs */
+    struct view built_until; /* while more rows are built: the name of the next item, or empty at the start */
+    uint64_t next_record;
+    struct outbox_mark outbox_head;
+    struct outbox_mark outbox_tail;
+};
+
+struct view bucket_state_encode(const struct bucket_state *state, struct arena *arena);
+struct bucket_state bucket_state_decode(struct view bytes);
+
+struct bucket {
+    const struct program_call *call;
+    const struct table *table;
+    struct view key;
+    struct bucket_state state;
+    struct view stored_state;
+    struct buffer changes;
+};
+
+/* For any internal key that holds rows. */
+enum bucket_status program_read_rows(const struct program_call *call, struct view key, const struct row_range *ranges,
+                                     struct row_page *ret_pages, size_t count);
+/* Releases the changes. A failure refuses the program, which undoes its other writes. */
+void program_write_rows(const struct program_call *call, struct view key, struct buffer *changes);
+void program_refuse_malformed(const struct program_call *call);
+
+/* Reads the state along with the ranges, and takes the table's version. Call bucket_close() whatever it returns. */
+enum bucket_status bucket_open(struct bucket *bucket, const struct program_call *call, const struct table *table,
+                               struct view key, const struct row_range *ranges, struct row_page *ret_pages,
+                               size_t count);
+void bucket_close(struct bucket *bucket, bool writes);
+
+bool bucket_is_throttled(const struct bucket *bucket);
+/* Either item may be missing. Adds to `units` the write units of each index, unless it is NULL. */
+void bucket_change_item(struct bucket *bucket, struct attribute old, struct attribute new, bool has_expired,
+                        uint32_t *units);
+/* Adds the rows that an existing item lacks since `built_version`. */
+void bucket_build_item(struct bucket *bucket, struct attribute item);
+/* Empty if the item does not expire. */
+struct view bucket_expiry_row(const struct bucket *bucket, struct attribute item);
+
+#endif

@@ -1,0 +1,197 @@
+#include "tables/catalogue.h"
+
+#include "base/heap.h"
+#include "items/text.h"
+#include "ring/regions.h"
+#include "tables/programs.h"
+
+/* It must be far shorter than the life of the markers of a deleted table. */
+enum { CACHE_MS = 10 * 60 * 1000 };
+enum { CREATION_MS = 60 * 1000, LIST_BYTES = 4 * 1024 * 1024 };
+
+struct cached_table {
+    struct map_node node;
+    struct instant expires;
+    struct view name;
+    struct view encoded;
+    uint8_t bytes[];
+};
+
+static const struct result done = {.outcome = OUTCOME_DONE};
+static const struct result malformed = {.outcome = OUTCOME_REFUSED, .reason = REASON_STORE_FAILED};
+
+struct operation rows_read_operation(struct view key, struct view query, bool is_consistent) {
+    return (struct operation){.kind = OPERATION_QUERY,
+                              .flags = is_consistent ? 0 : OPERATION_AT_FIRST,
+                              .read_quorum = is_consistent ? 0 : 1,
+                              .primary_read_quorum = is_consistent ? 0 : 1,
+                              .key = key,
+                              .value = query};
+}
+
+struct result rows_take_result(const struct result *result, struct arena *arena, struct row_page *ret_pages,
+                               size_t count) {
+    if (result->reason == REASON_WRONG_TYPE) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    }
+    if (result->outcome != OUTCOME_DONE) {
+        return *result;
+    }
+    return rows_decode(result->object, arena, ret_pages, count) ? done : result_refused(result->reason, result->object);
+}
+
+/* ---- the cache ---- */
+
+void catalogue_init(struct catalogue *catalogue, uint64_t hash_seed) {
+    map_init(&catalogue->cached, 0);
+    catalogue->hash_seed = hash_seed;
+}
+
+void catalogue_prune(struct catalogue *catalogue, struct instant now) {
+    struct map_cursor cursor = {0};
+    struct map_node *node;
+    while ((node = map_each(&catalogue->cached, &cursor)) != NULL) {
+        if (CONTAINER_OF(node, struct cached_table, node)->expires.ns <= now.ns) {
+            map_remove(&catalogue->cached, node);
+            heap_give(node);
+        }
+    }
+}
+
+void catalogue_release(struct catalogue *catalogue) {
+    catalogue_prune(catalogue, (struct instant){UINT64_MAX});
+    map_release(&catalogue->cached);
+}
+
+static struct cached_table *find(const struct catalogue *catalogue, struct view name) {
+    for (struct map_node *node = map_first(&catalogue->cached, hash64(name, catalogue->hash_seed)); node != NULL;
+         node = map_next(node)) {
+        struct cached_table *cached = CONTAINER_OF(node, struct cached_table, node);
+        if (view_equal(cached->name, name)) {
+            return cached;
+        }
+    }
+    return NULL;
+}
+
+static void keep(struct catalogue *catalogue, struct view name, struct view encoded, struct instant now) {
+    struct cached_table *cached = find(catalogue, name);
+    if (cached != NULL) {
+        map_remove(&catalogue->cached, &cached->node);
+        heap_give(cached);
+    }
+    if (encoded.size > 0) {
+        cached = heap_take(sizeof(*cached) + name.size + encoded.size);
+        cached->expires = instant_after_ms(now, CACHE_MS);
+        cached->name = view_of(memcpy(cached->bytes, name.data, name.size), name.size);
+        cached->encoded = view_of(memcpy(cached->bytes + name.size, encoded.data, encoded.size), encoded.size);
+        map_insert(&catalogue->cached, &cached->node, hash64(name, catalogue->hash_seed));
+    }
+}
+
+struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name) {
+    const struct cached_table *cached = find(catalogue, name);
+    return cached != NULL && task_moment(task).now.ns < cached->expires.ns
+               ? table_decode(arena_copy(task->arena, cached->encoded), task->arena)
+               : NULL;
+}
+
+/* ---- the keyspace ---- */
+
+static const struct keyspace *find_keyspace(const struct shard *core) {
+    const struct keyspace *keyspace = keyspace_of_name(core_cluster(core).keyspaces, internal_key_mark());
+    return key_is_internal(keyspace_prefix(keyspace)) ? keyspace : NULL;
+}
+
+bool catalogue_exists(const struct shard *core) {
+    return find_keyspace(core) != NULL;
+}
+
+static struct operation creation_of_keyspace(struct task *task) {
+    const struct ring *ring = core_cluster(task->scheduler->core).ring;
+    struct keyspace_change change = keyspace_change_none();
+    struct buffer encoded = {0};
+    memcpy(change.keyspace.prefix, internal_key_mark().data, DATABASE_MARK_BYTES);
+    change.keyspace.prefix_bytes = DATABASE_MARK_BYTES;
+    change.keyspace.consistency = CONSISTENCY_LINEARIZABLE;
+    if (ring_has_regions(ring) && !catalogue_exists(task->scheduler->core)) {
+        const char *home = ring_region_name(ring, ring_home(ring));
+        memcpy(change.keyspace.regions.home, home, strlen(home) + 1);
+        change.region_options = 1U << REGION_OPTION_HOME;
+    }
+    keyspace_change_encode(&encoded, &change);
+    return (struct operation){
+        .kind = OPERATION_KEYSPACES, .value = arena_adopt(task->arena, &encoded), .deadline_ms = CREATION_MS};
+}
+
+/* Returns whether the internal keys are served. The keyspace is switching while it is created, or gets another home. */
+static bool await_keyspace(struct task *task) {
+    const struct keyspace *keyspace;
+    while ((keyspace = find_keyspace(task->scheduler->core)) != NULL && keyspace->is_switching && task_sleep(task)) {
+    }
+    return keyspace != NULL && !keyspace->is_switching;
+}
+
+/* A second request is refused while the first one runs, and waits for that. It also finishes one that was interrupted.
+ */
+struct result catalogue_create(struct task *task) {
+    struct submission creation = {.result = done};
+    for (int attempt = 0; attempt < 3 && !await_keyspace(task); attempt++) {
+        task_renew(task);
+        creation.operation = creation_of_keyspace(task);
+        task_submit(task, &creation, 1);
+        if (creation.result.outcome == OUTCOME_NOREPLICAS) {
+            return creation.result;
+        }
+        task_renew(task);
+        (void)task_sleep(task);
+    }
+    task_renew(task);
+    return await_keyspace(task) ? done : result_refused(creation.result.reason, creation.result.detail);
+}
+
+/* ---- the rows ---- */
+
+static struct result read_range(struct task *task, struct row_range range, bool is_consistent,
+                                struct row_page *ret_page) {
+    *ret_page = (struct row_page){0};
+    if (!await_keyspace(task) && !catalogue_exists(task->scheduler->core)) {
+        return done;
+    }
+    struct submission read = {.operation = rows_read_operation(catalogue_key(task->arena),
+                                                               rows_query(&range, 1, task->arena), is_consistent)};
+    task_submit(task, &read, 1);
+    const struct result result = rows_take_result(&read.result, task->arena, ret_page, 1);
+    return result.outcome == OUTCOME_UNCHANGED ? malformed : result;
+}
+
+struct result catalogue_list(struct task *task, struct view after, uint32_t count_max, bool is_consistent,
+                             struct row_page *ret_page) {
+    const struct row_range range = {
+        .first = row_after(after, task->arena), .end = VIEW("\xff"), .count_max = count_max, .bytes_max = LIST_BYTES};
+    return read_range(task, range, is_consistent, ret_page);
+}
+
+struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
+                             struct table **ret_table) {
+    const struct instant asked = task_moment(task).now;
+    struct row_page page;
+    const struct result result = read_range(task, row_named(name), true, &page);
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    *ret_table = page.count > 0 ? table_decode(row_page_value(page), task->arena) : NULL;
+    keep(catalogue, name, row_page_value(page), asked);
+    return page.count > 0 && *ret_table == NULL ? malformed : done;
+}
+
+struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
+                             struct view encoded) {
+    const struct instant asked = task_moment(task).now;
+    struct submission swap = {.operation =
+                                  swap_operation(catalogue_key(task->arena), name, expected, encoded, task->arena)};
+    task_submit(task, &swap, 1);
+    const bool is_done = swap.result.outcome == OUTCOME_DONE && program_status(swap.result.object) == BUCKET_DONE;
+    keep(catalogue, name, is_done ? encoded : VIEW(""), asked);
+    return is_done || swap.result.outcome != OUTCOME_DONE ? swap.result : (struct result){.outcome = OUTCOME_UNCHANGED};
+}

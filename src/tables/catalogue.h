@@ -1,0 +1,48 @@
+/* The definitions of all tables: the rows of one linearizable key, and each shard's cache of them.
+ *
+ * A cached definition may be outdated. That is safe, because a bucket refuses an old schema, and the buckets of a
+ * deleted table are replaced by markers that outlive every cache. The functions that take a task may wait, and return
+ * what they decode in its arena. They return a result with OUTCOME_DONE, or the one that has failed. */
+#ifndef GRAMME_TABLES_CATALOGUE_H
+#define GRAMME_TABLES_CATALOGUE_H
+
+#include "base/map.h"
+#include "tables/layout.h"
+#include "tables/task.h"
+
+struct catalogue {
+    struct map cached; /* by name */
+    uint64_t hash_seed;
+};
+
+void catalogue_init(struct catalogue *catalogue, uint64_t hash_seed);
+void catalogue_release(struct catalogue *catalogue);
+/* Drops the definitions that are too old to be used. */
+void catalogue_prune(struct catalogue *catalogue, struct instant now);
+
+/* Whether the keyspace of the internal keys exists. There is no table before that. */
+bool catalogue_exists(const struct shard *core);
+/* Creates that keyspace if necessary, with this node's region as its home. That needs every member. */
+struct result catalogue_create(struct task *task);
+
+/* NULL if it is not cached. */
+struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name);
+/* Reads the latest definition, or NULL if there is no such table, and updates the cache. */
+struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
+                             struct table **ret_table);
+/* Replaces the definition, if it is still `expected`. Either may be empty, for none. Returns OUTCOME_UNCHANGED if not.
+ */
+struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
+                             struct view encoded);
+/* Reads definitions in the order of their names, after the name `after`. */
+struct result catalogue_list(struct task *task, struct view after, uint32_t count_max, bool is_consistent,
+                             struct row_page *ret_page);
+
+/* A read of rows. Unless it is consistent it needs no majority, and asks the key's usual leader if that is reachable.
+ */
+struct operation rows_read_operation(struct view key, struct view query, bool is_consistent);
+/* Decodes its result. A bucket that has been deleted gives OUTCOME_UNCHANGED. */
+struct result rows_take_result(const struct result *result, struct arena *arena, struct row_page *ret_pages,
+                               size_t count);
+
+#endif

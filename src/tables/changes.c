@@ -1,0 +1,124 @@
+/* Finishes the changes of tables. The catalogue says that a change has begun before any bucket hears of it, and that it
+ * is finished only after all have, so any shard can take up a change at any point. */
+#include "tables/jobs.h"
+
+/* It must be far longer than a definition stays in a cache (catalogue.c). */
+enum { MARKER_MS = 24 * 60 * 60 * 1000 };
+
+static const struct result done = {.outcome = OUTCOME_DONE};
+static const struct result outdated = {.outcome = OUTCOME_UNCHANGED};
+
+/* A string in place of a bucket removes its rows, and refuses all commands on them. */
+static struct result remove_buckets(struct task *task, const struct table *table, const struct table_index *index) {
+    struct submission *markers = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        markers[bucket].operation = (struct operation){.kind = OPERATION_PUT,
+                                                       .flags = OPERATION_PLAIN,
+                                                       .key = bucket_key(table, index, bucket, task->arena),
+                                                       .value = VIEW("deleted"),
+                                                       .expires_at_ms = task_moment(task).wall.ms + MARKER_MS};
+    }
+    task_renew(task);
+    task_submit(task, markers, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        if (markers[bucket].result.outcome != OUTCOME_DONE) {
+            return markers[bucket].result;
+        }
+    }
+    return done;
+}
+
+/* Returns OUTCOME_UNCHANGED if a later change has overtaken this one. `ret_states` has room for all buckets. */
+static struct result adopt_everywhere(struct task *task, const struct table *table, struct bucket_state *ret_states) {
+    struct submission *steps = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        steps[bucket].operation =
+            upkeep_operation(table, bucket, &(struct upkeep_request){.only_adopts = true}, task->arena);
+    }
+    task_renew(task);
+    task_submit(task, steps, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        const struct result *result = &steps[bucket].result;
+        struct upkeep_reply reply;
+        if (result->outcome != OUTCOME_DONE) {
+            return *result;
+        }
+        if (program_status(result->object) != BUCKET_DONE || !upkeep_take_reply(result->object, task->arena, &reply)) {
+            return outdated;
+        }
+        ret_states[bucket] = reply.state;
+    }
+    return done;
+}
+
+struct result tables_publish_schema(struct task *task, const struct table *table) {
+    const struct result result =
+        adopt_everywhere(task, table, ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count));
+    return result.outcome == OUTCOME_UNCHANGED ? done : result;
+}
+
+/* An outbox under load is never empty. It is enough that it has delivered what it had when its bucket was built. */
+static struct result await_rows(struct tables *tables, struct task *task, const struct table *table) {
+    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
+    uint64_t *built_at =
+        memset(ARENA_ARRAY(task->arena, uint64_t, table->bucket_count), 0xff, table->bucket_count * sizeof(uint64_t));
+    struct arena *lasting = task->arena;
+    struct arena of_round = {0};
+    struct result result = done;
+    for (bool waits = true; waits && result.outcome == OUTCOME_DONE;) {
+        arena_reset(&of_round);
+        task->arena = &of_round;
+        result = adopt_everywhere(task, table, states);
+        task->arena = lasting;
+        waits = false;
+        for (uint32_t bucket = 0; bucket < table->bucket_count && result.outcome == OUTCOME_DONE; bucket++) {
+            if (built_at[bucket] == UINT64_MAX && states[bucket].built_version >= table->rebuilt_in) {
+                built_at[bucket] =
+                    table->rebuilt_in > table->finished_version ? states[bucket].outbox_tail.sequence : 0;
+            }
+            if (states[bucket].outbox_head.sequence < built_at[bucket]) {
+                tables_start_upkeep(tables, table, bucket);
+                waits = true;
+            }
+        }
+        task_renew(task);
+        result = !waits || task_sleep(task) ? result : (struct result){.outcome = OUTCOME_BUSY};
+    }
+    result.detail = arena_copy(lasting, result.detail);
+    arena_release(&of_round);
+    return result;
+}
+
+/* The table's own buckets go first, so that nothing is added to an index afterwards. */
+static struct result finish(struct tables *tables, struct task *task, struct table *table) {
+    const struct view before = table_encode(table, task->arena);
+    struct result result = table->is_deleting ? done : await_rows(tables, task, table);
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
+        const struct table_index index = table->indexes[i];
+        if (!table->is_deleting && index.deleted_in == 0) {
+            table->indexes[kept++] = index;
+        } else if (index.kind != INDEX_LOCAL) {
+            result = remove_buckets(task, table, &index);
+        }
+    }
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    table->index_count = kept;
+    table->finished_version = table->version;
+    return catalogue_swap(&tables->catalogue, task, table->name, before,
+                          table->is_deleting ? VIEW("") : table_encode(table, task->arena));
+}
+
+struct result tables_finish_change(struct tables *tables, struct task *task, struct view name) {
+    struct result result;
+    do {
+        struct table *table = NULL;
+        result = catalogue_read(&tables->catalogue, task, name, &table);
+        if (result.outcome == OUTCOME_DONE && table != NULL && table_is_changing(table)) {
+            result = finish(tables, task, table);
+        }
+    } while (result.outcome == OUTCOME_UNCHANGED && task_sleep(task));
+    return result.outcome == OUTCOME_UNCHANGED ? (struct result){.outcome = OUTCOME_BUSY} : result;
+}

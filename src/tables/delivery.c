@@ -1,0 +1,88 @@
+/* Takes the entries of a bucket's outbox to the buckets of the global indexes. */
+#include "tables/jobs.h"
+
+#include "items/text.h"
+#include "tables/records.h"
+
+/* The changes for each bucket of each index. */
+struct parcels {
+    struct buffer *of_index[INDEXES_MAX];
+    size_t count; /* that are not empty */
+};
+
+/* The deliverer's schema is no older than the entry, so an index that it lacks has been deleted. */
+static void add_entry(struct parcels *parcels, const struct table *table, struct row row, struct arena *arena) {
+    const struct outbox_entry entry = outbox_entry_decode(row.value);
+    struct index_change change;
+    for (struct reader changes = reader_of(entry.changes); index_change_read(&changes, &change);) {
+        for (uint32_t i = 1; i < table->index_count && change.bucket < table->bucket_count; i++) {
+            const struct table_index *index = &table->indexes[i];
+            if (!index_is_live_global(index) || index->id != change.index_id) {
+                continue;
+            }
+            if (parcels->of_index[i] == NULL) {
+                const size_t bytes = table->bucket_count * sizeof(struct buffer);
+                parcels->of_index[i] = memset(arena_take(arena, bytes), 0, bytes);
+            }
+            struct buffer *parcel = &parcels->of_index[i][change.bucket];
+            parcels->count += buffer_size(parcel) == 0 ? 1 : 0;
+            delivery_add(parcel, row_number(row.name, 0), change.row,
+                         change.removes ? VIEW("") : item_in_index(table, index, entry.item, arena).bytes);
+        }
+    }
+}
+
+static bool deliver(struct task *task, const struct table *table, uint32_t source, struct row_page entries) {
+    struct parcels parcels = {0};
+    for (uint32_t i = 0; i < entries.count; i++) {
+        add_entry(&parcels, table, entries.rows[i], task->arena);
+    }
+    struct submission *deliveries = ARENA_ARRAY(task->arena, struct submission, parcels.count);
+    size_t count = 0;
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        for (uint32_t bucket = 0; parcels.of_index[i] != NULL && bucket < table->bucket_count; bucket++) {
+            struct buffer *parcel = &parcels.of_index[i][bucket];
+            if (buffer_size(parcel) > 0) {
+                const struct view key = bucket_key(table, &table->indexes[i], bucket, task->arena);
+                deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
+                buffer_release(parcel);
+            }
+        }
+    }
+    task_submit(task, deliveries, count);
+    for (size_t i = 0; i < count; i++) {
+        if (deliveries[i].result.outcome != OUTCOME_DONE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+enum job_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
+                              struct outbox_mark *delivered) {
+    struct submission step = {
+        .operation = upkeep_operation(table, bucket, &(struct upkeep_request){.delivered = *delivered}, task->arena)};
+    struct upkeep_reply reply;
+    task_submit(task, &step, 1);
+    const enum bucket_status status =
+        step.result.outcome == OUTCOME_DONE ? program_status(step.result.object) : BUCKET_BROKEN;
+    if (status == BUCKET_OLD_SCHEMA) {
+        struct table *latest;
+        const bool has_read = catalogue_read(&tables->catalogue, task, table->name, &latest).outcome == OUTCOME_DONE;
+        return has_read && latest != NULL && latest->version > table->version ? JOB_HAS_MORE : JOB_HAS_FAILED;
+    }
+    if (status != BUCKET_DONE || !upkeep_take_reply(step.result.object, task->arena, &reply)) {
+        return JOB_HAS_FAILED;
+    }
+    tables->counts.expired += reply.expired;
+    if (reply.outbox.count == 0) {
+        return reply.has_more ? JOB_HAS_MORE : JOB_IS_DONE;
+    }
+    if (!deliver(task, table, bucket, reply.outbox)) {
+        return JOB_HAS_FAILED;
+    }
+    const struct row last = reply.outbox.rows[reply.outbox.count - 1];
+    *delivered = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
+    tables->counts.delivered += reply.outbox.count;
+    return JOB_HAS_MORE;
+}

@@ -1,0 +1,93 @@
+/* Where the rows of a table are stored. A table, and each of its global indexes, is a number of *buckets*: internal
+ * keys (ring/database.h) that hold rows (types/rows.h). The hash of a partition key selects the bucket.
+ *
+ *     row                name                                              value
+ *     item               'I', hash, partition key, sort key                the item
+ *     of a local index   'L', u8 index, hash, index keys, primary keys     the whole item
+ *     of a global index  'I', hash, index keys, primary keys               the projected item
+ *     expiry             'E', time in seconds, the name of the item        1
+ *     stream record      'R', time at which the stream began, sequence     tables/records.h
+ *     outbox entry       'O', sequence                                     tables/records.h
+ *     delivered          'D', source bucket                                the next sequence that it will take
+ *     state              'S'                                               tables/bucket.h
+ *
+ * A hash is a u32, and other numbers are u64, all big-endian. A number in a key keeps its encoding. A string or a
+ * binary has each 00 written as 00 ff, and ends with 00 01. The byte order of names is therefore DynamoDB's order of
+ * keys. */
+#ifndef GRAMME_TABLES_LAYOUT_H
+#define GRAMME_TABLES_LAYOUT_H
+
+#include "tables/table.h"
+#include "types/rows.h"
+
+enum row_kind {
+    ROW_DELIVERED = 'D',
+    ROW_EXPIRY = 'E',
+    ROW_ITEM = 'I',
+    ROW_LOCAL = 'L',
+    ROW_OUTBOX = 'O',
+    ROW_RECORD = 'R'
+};
+
+#define STATE_ROW VIEW("S")
+#define HASHES    (UINT64_C(1) << 32)
+
+/* ---- keys of the store ---- */
+
+/* Its rows are the definitions of the tables, by name. */
+struct view catalogue_key(struct arena *arena);
+struct view token_key(struct view token, struct arena *arena);
+/* The keys of an index's buckets are spread evenly over the slots. A local index uses those of its table. */
+struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
+                       struct arena *arena);
+
+uint32_t partition_key_hash(struct attribute value);
+static inline uint32_t bucket_of_hash(const struct table *table, uint64_t hash) {
+    return (uint32_t)(hash * table->bucket_count >> 32);
+}
+uint32_t bucket_of_item(const struct table *table, const struct table_index *index, struct attribute item);
+
+/* ---- names of rows ---- */
+
+/* Empty if the item is not in the index, because it lacks a suitable key. */
+struct view row_of_item(const struct table *table, const struct table_index *index, struct attribute item,
+                        struct arena *arena);
+/* The beginning of the names with that hash. For HASHES it is the end of the index. */
+struct view row_prefix_of_hash(const struct table_index *index, uint64_t hash, struct arena *arena);
+/* Appends a key to the beginning of a name. Unless it `is_whole`, the result is what longer strings begin with. */
+struct view row_prefix_add(struct view prefix, struct attribute value, bool is_whole, struct arena *arena);
+/* The first name after all those that begin with the prefix, and the first after the name itself. */
+struct view row_prefix_end(struct view prefix, struct arena *arena);
+struct view row_after(struct view name, struct arena *arena);
+
+struct view row_numbered(enum row_kind kind, uint64_t number, struct view rest, struct arena *arena);
+struct view row_of_record(uint64_t stream_began_ms, uint64_t sequence, struct arena *arena);
+/* The first or the second number in such a name. */
+uint64_t row_number(struct view name, size_t which);
+/* All rows of a kind, from the first. */
+struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena);
+
+/* ---- items ---- */
+
+static inline struct attribute item_of_row(struct view value) {
+    return value.size > 0 ? (struct attribute){ATTRIBUTE_MAP, value} : NO_ATTRIBUTE;
+}
+
+/* The attributes that locate the item in the index, which include its primary key. */
+struct attribute item_keys(const struct table *table, const struct table_index *index, struct attribute item,
+                           struct arena *arena);
+/* What the index shows of an item. */
+struct attribute item_in_index(const struct table *table, const struct table_index *index, struct attribute item,
+                               struct arena *arena);
+bool index_projects(const struct table *table, const struct table_index *index, struct view name);
+
+/* These return DynamoDB's message, or an empty text. */
+struct view key_value_problem(const struct key_attribute *key, bool is_partition_key, struct attribute value,
+                              struct arena *arena);
+/* The map must have exactly what item_keys() would give. */
+struct view key_problem(const struct table *table, const struct table_index *index, struct attribute key,
+                        struct arena *arena);
+/* Whether the item can be stored. The index keys that `old` has too are not checked: they may predate their index. */
+struct view item_problem(const struct table *table, struct attribute item, struct attribute old, struct arena *arena);
+
+#endif

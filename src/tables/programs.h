@@ -1,0 +1,98 @@
+/* The programs (core/api.h) that read and change tables. Each runs at the leader of its bucket, or as a transaction if
+ * it has several keys. This header has both ends of each: how to ask for it, and how to read its reply. The first byte
+ * of a reply is an `enum bucket_status`. Operations and decoded replies are in the arena. */
+#ifndef GRAMME_TABLES_PROGRAMS_H
+#define GRAMME_TABLES_PROGRAMS_H
+
+#include "items/expression.h"
+#include "tables/bucket.h"
+
+enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP };
+
+/* Every shard must register it. */
+extern const struct program table_programs;
+
+/* The first key leads. */
+struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
+                                   size_t key_count, struct arena *arena);
+
+static inline enum bucket_status program_status(struct view reply) {
+    return reply.size > 0 && reply.data[0] < BUCKET_BROKEN ? (enum bucket_status)reply.data[0] : BUCKET_BROKEN;
+}
+
+/* ---- actions: they all take effect, or none does (actions.c) ---- */
+
+enum { ACTIONS_MAX = 100 };
+
+/* The values of these two are sent. */
+enum action_kind { ACTION_PUT, ACTION_UPDATE, ACTION_DELETE, ACTION_CHECK, ACTION_GET };
+enum action_verdict { ACTION_SUCCEEDS, ACTION_FAILS_CONDITION, ACTION_IS_INVALID };
+
+struct action_result {
+    enum action_verdict verdict;
+    struct view problem;  /* ACTION_IS_INVALID */
+    struct attribute old; /* these two only if they were wanted */
+    struct attribute new;
+    size_t size;                 /* of the larger one */
+    uint32_t units[INDEXES_MAX]; /* the write units of each secondary index */
+    bool has_outbox;             /* its bucket has entries to deliver */
+};
+
+/* No two actions of one program may name the same item. */
+struct action {
+    enum action_kind kind;
+    struct table *table;
+    struct attribute item; /* only a PUT has more than the key */
+    struct expression *condition;
+    struct expression *update;
+    bool wants_old;
+    bool wants_new;
+    struct action_result result;
+};
+
+/* `token` makes the program idempotent for ten minutes, unless it is empty. */
+struct operation actions_operation(struct action *const *actions, size_t count, struct view token, struct arena *arena);
+/* For BUCKET_DONE and BUCKET_REJECTED. Returns false if the reply is malformed. */
+bool actions_take_reply(struct action *const *actions, size_t count, struct view reply);
+void actions_run(const struct program_call *call);
+
+/* ---- upkeep: one step of a bucket's background work (upkeep.c) ---- */
+
+struct upkeep_request {
+    struct outbox_mark delivered; /* the entries before it are removed */
+    bool only_adopts;             /* the bucket takes the schema's version, and does nothing else */
+};
+
+struct upkeep_reply {
+    bool has_more;    /* there is work left besides the outbox */
+    uint32_t expired; /* items that this step has deleted */
+    struct bucket_state state;
+    struct row_page outbox; /* its start */
+};
+
+struct operation upkeep_operation(const struct table *table, uint32_t bucket, const struct upkeep_request *request,
+                                  struct arena *arena);
+bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply);
+void upkeep_run(const struct program_call *call);
+
+/* A plain read, whose reply tells upkeep_is_due() whether the bucket has any work. That also adds the number of its
+ * outbox entries to `backlog`. */
+struct view upkeep_probe(struct arena *arena);
+bool upkeep_is_due(const struct table *table, struct view reply, struct wall_time now, struct arena *arena,
+                   uint64_t *backlog);
+
+/* ---- delivery of outbox entries to a bucket of a global index (programs.c) ---- */
+
+/* A delivery must have all changes for its target, from the head of the source's outbox up to some entry. The target
+ * ignores those that it has had before, so a late repetition cannot bring back an old row. */
+void delivery_add(struct buffer *changes, uint64_t sequence, struct view row, struct view value);
+struct operation delivery_operation(struct view target_key, uint32_t source_bucket, struct view changes,
+                                    struct arena *arena);
+
+/* ---- compare and swap of one row (programs.c) ---- */
+
+/* An empty value stands for no row. */
+struct operation swap_operation(struct view key, struct view row, struct view expected, struct view value,
+                                struct arena *arena);
+
+#endif

@@ -1,0 +1,73 @@
+/* Finds the work that no request has started: expired items, old stream records, and whatever a failed node has left.
+ * It probes only the buckets that this shard coordinates, by reading its own copies. */
+#include "tables/jobs.h"
+
+#include "ring/regions.h"
+
+enum { TABLES_PER_PAGE = 64 };
+
+static bool coordinates(const struct shard *core, struct view key) {
+    return core_coordinates(core, ring_partition_of_key(core_cluster(core).ring, key));
+}
+
+static bool is_in_home_region(const struct shard *core) {
+    const struct cluster_view cluster = core_cluster(core);
+    const struct keyspace *keyspace = keyspace_of_name(cluster.keyspaces, internal_key_mark());
+    struct region home;
+    return !ring_has_regions(cluster.ring) ||
+           !ring_find_home(cluster.ring, view_of_string(keyspace->regions.home), &home) ||
+           home.value == ring_home(cluster.ring).value;
+}
+
+static bool may_have_upkeep(const struct table *table) {
+    bool has_global_index = false;
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        has_global_index = has_global_index || table->indexes[i].kind == INDEX_GLOBAL;
+    }
+    return !table->is_deleting && (has_global_index || table->version > 1 || table->stream.is_enabled);
+}
+
+/* Returns the number of outbox entries. */
+static uint64_t sweep_buckets(struct tables *tables, struct task *task, const struct table *table) {
+    struct submission *probes = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
+    uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table->bucket_count);
+    const struct view probe = upkeep_probe(task->arena);
+    size_t count = 0;
+    uint64_t backlog = 0;
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        const struct view key = bucket_key(table, table_primary(table), bucket, task->arena);
+        if (coordinates(task->scheduler->core, key)) {
+            buckets[count] = bucket;
+            probes[count++].operation = rows_read_operation(key, probe, false);
+        }
+    }
+    task_submit(task, probes, count);
+    for (size_t i = 0; i < count; i++) {
+        if (upkeep_is_due(table, probes[i].result.object, task_moment(task).wall, task->arena, &backlog)) {
+            tables_start_upkeep(tables, table, buckets[i]);
+        }
+    }
+    return backlog;
+}
+
+void sweep_tables(struct tables *tables, struct task *task) {
+    const struct shard *core = task->scheduler->core;
+    struct buffer after = {0};
+    uint64_t backlog = 0;
+    for (bool goes_on = is_in_home_region(core); goes_on; arena_reset(task->arena)) {
+        struct row_page page;
+        goes_on = catalogue_list(task, buffer_view(&after), TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE &&
+                  page.count > 0 && page.count < page.total;
+        for (uint32_t i = 0; i < page.count; i++) {
+            const struct table *table = table_decode(page.rows[i].value, task->arena);
+            if (table != NULL && table_is_changing(table) && coordinates(core, catalogue_key(task->arena))) {
+                tables_start_change(tables, table->name);
+            }
+            backlog += table != NULL && may_have_upkeep(table) ? sweep_buckets(tables, task, table) : 0;
+            buffer_clear(&after);
+            buffer_append_view(&after, page.rows[i].name);
+        }
+    }
+    tables->counts.backlog = backlog;
+    buffer_release(&after);
+}

@@ -1,0 +1,133 @@
+#include "tables/table.h"
+
+#include "items/text.h"
+
+/* It stands for the format of the table's buckets too. */
+enum { TABLE_FORMAT = 1 };
+
+struct table_index *table_find_index(const struct table *table, struct view name) {
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        if (view_equal(table->indexes[i].name, name)) {
+            return &table->indexes[i];
+        }
+    }
+    return NULL;
+}
+
+/* ---- encoding ---- */
+
+static void write_index(struct buffer *buffer, const struct table_index *index) {
+    write_u8(buffer, (uint8_t)index->kind);
+    write_sized(buffer, index->name);
+    write_u64(buffer, index->id);
+    write_u8(buffer, (uint8_t)index->key_count);
+    for (uint32_t i = 0; i < index->key_count; i++) {
+        write_sized(buffer, index->keys[i].name);
+        write_u8(buffer, (uint8_t)index->keys[i].type);
+    }
+    write_u8(buffer, (uint8_t)index->projection);
+    attribute_write(buffer, index->included);
+    write_varint(buffer, index->added_in);
+    write_varint(buffer, index->deleted_in);
+}
+
+static void write_schema(struct buffer *buffer, const struct table *table) {
+    write_u8(buffer, TABLE_FORMAT);
+    write_sized(buffer, table->name);
+    write_varint(buffer, table->bucket_count);
+    write_varint(buffer, table->version);
+    write_varint(buffer, table->rebuilt_in);
+    write_varint(buffer, table->stream.began_ms);
+    write_u8(buffer, (uint8_t)table->stream.view);
+    write_u8(buffer, table->stream.is_enabled ? 1 : 0);
+    write_sized(buffer, table->ttl_attribute);
+    write_u8(buffer, (uint8_t)table->index_count);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        write_index(buffer, &table->indexes[i]);
+    }
+}
+
+struct view table_encode_schema(const struct table *table, struct arena *arena) {
+    struct buffer buffer = {0};
+    write_schema(&buffer, table);
+    return arena_adopt(arena, &buffer);
+}
+
+struct view table_encode(const struct table *table, struct arena *arena) {
+    struct buffer buffer = {0};
+    write_schema(&buffer, table);
+    write_varint(&buffer, table->finished_version);
+    write_u8(&buffer, table->is_deleting ? 1 : 0);
+    write_u8(&buffer, table->is_protected ? 1 : 0);
+    write_varint(&buffer, table->created_ms);
+    attribute_write(&buffer, table->tags);
+    attribute_write(&buffer, table->echoed);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        write_varint(&buffer, table->indexes[i].throughput.reads);
+        write_varint(&buffer, table->indexes[i].throughput.writes);
+    }
+    return arena_adopt(arena, &buffer);
+}
+
+/* ---- decoding ---- */
+
+static uint32_t read_between(struct reader *reader, uint32_t min, uint32_t max) {
+    const uint64_t number = read_varint(reader);
+    reader->failed = reader->failed || number < min || number > max;
+    return reader->failed ? min : (uint32_t)number;
+}
+
+static struct table_index read_index(struct reader *reader, bool is_first) {
+    struct table_index index = {0};
+    index.kind = (enum index_kind)(is_first ? read_between(reader, INDEX_PRIMARY, INDEX_PRIMARY)
+                                            : read_between(reader, INDEX_LOCAL, INDEX_GLOBAL));
+    index.name = read_sized(reader);
+    index.id = read_u64(reader);
+    index.key_count = read_between(reader, 1, 2);
+    for (uint32_t i = 0; i < index.key_count; i++) {
+        index.keys[i].name = read_sized(reader);
+        index.keys[i].type = (enum attribute_type)read_between(reader, ATTRIBUTE_STRING, ATTRIBUTE_BINARY);
+    }
+    index.projection = (enum projection_type)read_between(reader, PROJECTS_ALL, PROJECTS_KEYS);
+    index.included = attribute_read(reader);
+    index.added_in = read_varint(reader);
+    index.deleted_in = read_varint(reader);
+    return index;
+}
+
+static void read_rest(struct reader *reader, struct table *table) {
+    table->finished_version = read_varint(reader);
+    table->is_deleting = read_between(reader, 0, 1) != 0;
+    table->is_protected = read_between(reader, 0, 1) != 0;
+    table->created_ms = read_varint(reader);
+    table->tags = attribute_read(reader);
+    table->echoed = attribute_read(reader);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        table->indexes[i].throughput.reads = read_varint(reader);
+        table->indexes[i].throughput.writes = read_varint(reader);
+    }
+}
+
+struct table *table_decode(struct view bytes, struct arena *arena) {
+    struct reader reader = reader_of(bytes);
+    struct table *table = ARENA_ARRAY(arena, struct table, 1);
+    *table = (struct table){0};
+    (void)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT);
+    table->name = read_sized(&reader);
+    table->bucket_count = read_between(&reader, 1, BUCKETS_MAX);
+    table->version = read_varint(&reader);
+    table->rebuilt_in = read_varint(&reader);
+    table->stream.began_ms = read_varint(&reader);
+    table->stream.view = (enum stream_view)read_between(&reader, STREAM_BOTH_IMAGES, STREAM_OLD_IMAGE);
+    table->stream.is_enabled = read_between(&reader, 0, 1) != 0;
+    table->ttl_attribute = read_sized(&reader);
+    table->index_count = read_between(&reader, 1, INDEXES_MAX);
+    table->indexes = ARENA_ARRAY(arena, struct table_index, table->index_count + 1);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        table->indexes[i] = read_index(&reader, i == 0);
+    }
+    if (reader_left(&reader) > 0) {
+        read_rest(&reader, table);
+    }
+    return reader_finished(&reader) ? table : NULL;
+}

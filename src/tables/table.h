@@ -1,0 +1,92 @@
+/* The definition of a DynamoDB table, as the catalogue stores it. Its *schema* is the part that decides what a write
+ * stores, and travels with every write. A decoded table borrows from its bytes. */
+#ifndef GRAMME_TABLES_TABLE_H
+#define GRAMME_TABLES_TABLE_H
+
+#include "items/attribute.h"
+
+enum { LOCAL_INDEXES_MAX = 5, GLOBAL_INDEXES_MAX = 20, INDEXES_MAX = 1 + LOCAL_INDEXES_MAX + GLOBAL_INDEXES_MAX };
+enum { BUCKETS_DEFAULT = 64, BUCKETS_MAX = 1024 };
+
+/* The values of these enums are stored. */
+enum index_kind { INDEX_PRIMARY, INDEX_LOCAL, INDEX_GLOBAL };
+enum projection_type { PROJECTS_ALL, PROJECTS_INCLUDED, PROJECTS_KEYS };
+enum stream_view { STREAM_BOTH_IMAGES, STREAM_KEYS, STREAM_NEW_IMAGE, STREAM_OLD_IMAGE };
+
+struct key_attribute {
+    struct view name;
+    enum attribute_type type;
+};
+
+/* Both are 0 for a table that is billed by request. They throttle nothing. */
+struct throughput {
+    uint64_t reads;
+    uint64_t writes;
+};
+
+/* The table's own order of items counts as an index too. */
+struct table_index {
+    enum index_kind kind;
+    struct view name; /* empty for the primary one */
+    uint64_t id;      /* names its buckets, and is never used again. A local index has its number here */
+    struct key_attribute keys[2];
+    uint32_t key_count;
+    enum projection_type projection;
+    struct attribute included; /* a list of names */
+    uint64_t added_in;         /* the version that added it to an existing table, or 0 */
+    uint64_t deleted_in;       /* the version that began to delete it, or 0 */
+    struct throughput throughput;
+};
+
+struct table_stream {
+    uint64_t began_ms; /* names the latest stream; 0: there never was one */
+    enum stream_view view;
+    bool is_enabled;
+};
+
+/* A change of the schema raises `version`. It is finished when every bucket has that version, and has built the rows
+ * that it needs. */
+struct table {
+    struct view name;
+    uint32_t bucket_count;
+    uint64_t version;
+    uint64_t rebuilt_in; /* the latest version that needs new rows for existing items, or 0 */
+    struct table_index *indexes;
+    uint32_t index_count;
+    struct table_stream stream;
+    struct view ttl_attribute; /* empty: items do not expire */
+
+    /* The rest is not part of the schema. */
+    uint64_t finished_version;
+    bool is_deleting;
+    bool is_protected; /* against deletion */
+    uint64_t created_ms;
+    struct attribute tags;   /* a map of strings */
+    struct attribute echoed; /* a map from fields of DescribeTable that Gramme does not act on to their JSON */
+};
+
+static inline const struct table_index *table_primary(const struct table *table) {
+    return &table->indexes[0];
+}
+
+static inline bool index_is_live_global(const struct table_index *index) {
+    return index->kind == INDEX_GLOBAL && index->deleted_in == 0;
+}
+
+static inline bool index_is_building(const struct table *table, const struct table_index *index) {
+    return index->added_in > table->finished_version;
+}
+
+static inline bool table_is_changing(const struct table *table) {
+    return table->is_deleting || table->finished_version < table->version;
+}
+
+/* Also finds one that is being deleted. Returns NULL if there is none. */
+struct table_index *table_find_index(const struct table *table, struct view name);
+
+struct view table_encode_schema(const struct table *table, struct arena *arena);
+struct view table_encode(const struct table *table, struct arena *arena);
+/* Takes either encoding, and leaves room for one more index. Returns NULL if the bytes are malformed. */
+struct table *table_decode(struct view bytes, struct arena *arena);
+
+#endif

@@ -1,0 +1,43 @@
+/* One shard's part in the tables of the DynamoDB API: its tasks, its cache of the catalogue, and its background work.
+ *
+ * Three kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
+ * the same job, and any shard can take over from one that has failed.
+ *
+ *     upkeep   of a bucket: delivers its outbox, builds new rows, deletes expired items and trims its stream
+ *     change   of a table: brings a new schema or the deletion to all buckets, and then records that in the catalogue
+ *     sweep    every few seconds: starts the other two for the buckets and the catalogue that this shard coordinates */
+#ifndef GRAMME_TABLES_TABLES_H
+#define GRAMME_TABLES_TABLES_H
+
+#include "tables/catalogue.h"
+
+struct table_counts {
+    uint64_t delivered; /* outbox entries */
+    uint64_t expired;   /* items */
+    uint64_t backlog;   /* the outbox entries that the last sweep has seen */
+};
+
+struct tables {
+    struct scheduler scheduler;
+    struct catalogue catalogue;
+    struct map jobs;    /* running or queued */
+    struct list queued; /* of upkeep */
+    uint32_t upkeeps;   /* running */
+    struct instant next_sweep;
+    struct table_counts counts;
+};
+
+/* Registers the programs and a listener, so it must not move. Release it after shard_stop(). */
+void tables_attach(struct tables *tables, struct shard *core);
+void tables_detach(struct tables *tables);
+
+/* Has the bucket's upkeep run soon, even if it is running now. */
+void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
+void tables_start_change(struct tables *tables, struct view name);
+
+/* Brings the table's schema to all its buckets. Writes that begin afterwards follow it, whichever node takes them. */
+struct result tables_publish_schema(struct task *task, const struct table *table);
+/* Finishes the change that the catalogue has for the table, if any. It may take long. */
+struct result tables_finish_change(struct tables *tables, struct task *task, struct view name);
+
+#endif

@@ -1,0 +1,200 @@
+/* The program that does one step of a bucket's background work. Every step is idempotent, so two nodes may run it for
+ * one bucket. It has at most one kind of work on items, because its reads do not see its own changes.
+ *
+ *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 only adopts
+ *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
+#include "tables/programs.h"
+
+#include "base/mutant.h"
+#include "items/text.h"
+#include "tables/records.h"
+
+enum { STEP_ROWS = 256, STEP_EXPIRIES = 32, EXPIRY_NAME_BYTES = 9 };
+/* As in DynamoDB, an older time is taken for a mistake, and the item stays. */
+enum { EXPIRY_AGE_MAX_S = 5 * 365 * 24 * 60 * 60 };
+
+/* ---- for the sender ---- */
+
+struct operation upkeep_operation(const struct table *table, uint32_t bucket, const struct upkeep_request *request,
+                                  struct arena *arena) {
+    const struct view key = bucket_key(table, table_primary(table), bucket, arena);
+    struct buffer text = {0};
+    write_sized(&text, table_encode_schema(table, arena));
+    write_varint(&text, request->delivered.sequence);
+    write_varint(&text, request->delivered.offset);
+    write_u8(&text, request->only_adopts ? 1 : 0);
+    return program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
+}
+
+bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply) {
+    struct reader reader = reader_of(reply);
+    (void)read_u8(&reader);
+    *ret_reply = (struct upkeep_reply){.has_more = read_u8(&reader) != 0};
+    ret_reply->expired = (uint32_t)read_varint(&reader);
+    ret_reply->state = bucket_state_decode(read_sized(&reader));
+    return !reader.failed && (reader_left(&reader) == 0 ||
+                              rows_decode(read_bytes(&reader, reader_left(&reader)), arena, &ret_reply->outbox, 1));
+}
+
+/* ---- what is due ---- */
+
+/* All expiry rows are due once the TTL is turned off, because they are of no use any more. */
+static bool expiry_is_due(const struct table *table, struct row row, struct wall_time now) {
+    return table->ttl_attribute.size == 0 || row_number(row.name, 0) < now.ms / 1000;
+}
+
+static bool record_is_due(struct row row, struct wall_time now) {
+    return stream_record_decode(row.value).time_ms + STREAM_KEEPS_MS < now.ms;
+}
+
+struct view upkeep_probe(struct arena *arena) {
+    const struct row_range ranges[] = {row_named(STATE_ROW), rows_of_kind(ROW_EXPIRY, 1, arena),
+                                       rows_of_kind(ROW_RECORD, 1, arena)};
+    return rows_query(ranges, 3, arena);
+}
+
+bool upkeep_is_due(const struct table *table, struct view reply, struct wall_time now, struct arena *arena,
+                   uint64_t *backlog) {
+    struct row_page pages[3];
+    if (!rows_decode(reply, arena, pages, 3)) {
+        return false;
+    }
+    const struct bucket_state state = bucket_state_decode(row_page_value(pages[0]));
+    *backlog += state.outbox_tail.sequence - state.outbox_head.sequence;
+    return state.outbox_head.sequence < state.outbox_tail.sequence || table->rebuilt_in > state.built_version ||
+           (pages[1].count > 0 && expiry_is_due(table, pages[1].rows[0], now)) ||
+           (pages[2].count > 0 && record_is_due(pages[2].rows[0], now));
+}
+
+/* ---- the run ---- */
+
+/* After a failure the program has been refused, and the page is empty. */
+static struct row_page read_page(const struct bucket *bucket, struct row_range range) {
+    struct row_page page;
+    return program_read_rows(bucket->call, bucket->key, &range, &page, 1) == BUCKET_DONE ? page : (struct row_page){0};
+}
+
+static void trim_outbox(struct bucket *bucket, struct outbox_mark delivered) {
+    struct outbox_mark *head = &bucket->state.outbox_head;
+    if (delivered.sequence <= head->sequence || delivered.sequence > bucket->state.outbox_tail.sequence) {
+        return;
+    }
+    for (; head->sequence < delivered.sequence; head->sequence++) {
+        rows_add_change(&bucket->changes, row_numbered(ROW_OUTBOX, head->sequence, VIEW(""), bucket->call->memory),
+                        VIEW(""));
+    }
+    head->offset = delivered.offset;
+}
+
+/* Returns whether it has finished. */
+static bool build_rows(struct bucket *bucket) {
+    struct bucket_state *state = &bucket->state;
+    struct row_range range = rows_of_kind(ROW_ITEM, STEP_ROWS, bucket->call->memory);
+    range.first = state->built_until.size > 0 ? state->built_until : range.first;
+    const struct row_page page = read_page(bucket, range);
+    for (uint32_t i = 0; i < page.count; i++) {
+        bucket_build_item(bucket, item_of_row(page.rows[i].value));
+    }
+    const bool has_finished = page.count == page.total || page.count == 0;
+    state->built_until = has_finished ? VIEW("") : row_after(page.rows[page.count - 1].name, bucket->call->memory);
+    state->built_version = has_finished ? state->version : state->built_version;
+    return has_finished;
+}
+
+/* A row may be left from an earlier TTL attribute, so the item must still lead to it. Returns the deleted items. */
+static uint32_t expire_items(struct bucket *bucket) {
+    const struct program_call *call = bucket->call;
+    const struct row_page page = read_page(bucket, rows_of_kind(ROW_EXPIRY, STEP_EXPIRIES, call->memory));
+    struct row_range names[STEP_EXPIRIES];
+    struct row_page items[STEP_EXPIRIES];
+    size_t count = 0;
+    for (; count < page.count && count < STEP_EXPIRIES && expiry_is_due(bucket->table, page.rows[count], call->wall);
+         count++) {
+        struct reader name = reader_of(page.rows[count].name);
+        (void)read_bytes(&name, EXPIRY_NAME_BYTES);
+        names[count] = row_named(read_bytes(&name, reader_left(&name)));
+    }
+    if (program_read_rows(call, bucket->key, names, items, count) != BUCKET_DONE) {
+        return 0;
+    }
+    uint32_t expired = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct attribute item = item_of_row(row_page_value(items[i]));
+        const struct view row = page.rows[i].name;
+        if (view_equal(bucket_expiry_row(bucket, item), row) &&
+            row_number(row, 0) + EXPIRY_AGE_MAX_S >= call->wall.ms / 1000) {
+            bucket_change_item(bucket, item, NO_ATTRIBUTE, true, NULL);
+            expired++;
+        } else {
+            rows_add_change(&bucket->changes, row, VIEW(""));
+        }
+    }
+    return expired;
+}
+
+static void trim_stream(struct bucket *bucket) {
+    const struct row_page page = read_page(bucket, rows_of_kind(ROW_RECORD, STEP_ROWS, bucket->call->memory));
+    for (uint32_t i = 0; i < page.count && record_is_due(page.rows[i], bucket->call->wall); i++) {
+        rows_add_change(&bucket->changes, page.rows[i].name, VIEW(""));
+    }
+}
+
+/* Building waits for the outbox to drain, so that it never throttles the clients. */
+static struct upkeep_reply work(struct bucket *bucket, struct row_page expiries, struct row_page records) {
+    const struct bucket_state *state = &bucket->state;
+    const struct wall_time now = bucket->call->wall;
+    const bool has_room = state->outbox_tail.sequence - state->outbox_head.sequence < STEP_ROWS;
+    const bool has_expiries = expiries.count > 0 && expiry_is_due(bucket->table, expiries.rows[0], now);
+    const bool has_old_records = records.count > 0 && record_is_due(records.rows[0], now);
+    struct upkeep_reply reply = {.has_more = has_expiries || has_old_records};
+    if (bucket->table->rebuilt_in > state->built_version) {
+        reply.has_more = !has_room || !build_rows(bucket) || reply.has_more;
+    } else if (has_expiries && has_room) {
+        reply.expired = expire_items(bucket);
+    }
+    if (has_old_records) {
+        trim_stream(bucket);
+    }
+    return reply;
+}
+
+static void write_outbox(const struct bucket *bucket) {
+    const struct program_call *call = bucket->call;
+    const struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, call->memory);
+    const struct operation query = {
+        .kind = OPERATION_QUERY, .key = bucket->key, .value = rows_query(&range, 1, call->memory)};
+    write_bytes(call->reply, execution_apply(call->execution, &query).object);
+}
+
+void upkeep_run(const struct program_call *call) {
+    struct reader reader = reader_of(call->message->text);
+    const struct table *table = table_decode(read_sized(&reader), call->memory);
+    struct upkeep_request request;
+    request.delivered.sequence = read_varint(&reader);
+    request.delivered.offset = read_varint(&reader);
+    request.only_adopts = read_u8(&reader) != 0;
+    if (table == NULL || !reader_finished(&reader)) {
+        program_refuse_malformed(call);
+        return;
+    }
+    const struct row_range ranges[] = {rows_of_kind(ROW_EXPIRY, 1, call->memory),
+                                       rows_of_kind(ROW_RECORD, 1, call->memory)};
+    struct row_page pages[2];
+    struct bucket bucket;
+    struct upkeep_reply reply = {0};
+    const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
+    const bool works = status == BUCKET_DONE && !request.only_adopts;
+    if (works) {
+        trim_outbox(&bucket, MUTANT(OUTBOX_TRIMMED_EARLY) && request.delivered.sequence > 0 ? bucket.state.outbox_tail
+                                                                                            : request.delivered);
+        reply = work(&bucket, pages[0], pages[1]);
+    }
+    bucket_close(&bucket, status == BUCKET_DONE);
+    write_u8(call->reply, (uint8_t)status);
+    write_u8(call->reply, reply.has_more ? 1 : 0);
+    write_varint(call->reply, reply.expired);
+    write_sized(call->reply, bucket_state_encode(&bucket.state, call->memory));
+    if (works && bucket.state.outbox_head.sequence < bucket.state.outbox_tail.sequence) {
+        write_outbox(&bucket);
+    }
+}
