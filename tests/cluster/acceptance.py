@@ -11,7 +11,8 @@ KEYS how many keys `deletes` (100,000), `million_keys` and `ring_changes` (1,000
 `moves_killed` (20,000) have, RATE the operations a second of the two that change the members, JOBS (1,000,000) how long
 the queue of `backlog` and the stream of `consumer_group` are, KILLS (100) how often `all_killed` kills.
 FAULTS (200) is the number of faults in `bank`, which draws them from SEED. JOBS also replaces the number of jobs in
-`bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000). `linearizable` also uses ACCEPTANCE_SECONDS and SEED.
+`bullmq` (30,000), and in `sidekiq`, `rq` and `celery` (50,000). `linearizable` and `dynamodb` also use
+ACCEPTANCE_SECONDS and SEED.
 """
 
 import collections
@@ -32,6 +33,7 @@ from bank import bank
 from counters import counters
 from growing import growing
 from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
+from dynamodb_faults import transfers_under_faults
 from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
 from killing import killing
 from linearizable import linearizable
@@ -434,6 +436,11 @@ def linearizable_under_faults():
     linearizable(number_of("ACCEPTANCE_SECONDS", 600), number_of("SEED", 1))
 
 
+def dynamodb_under_faults():
+    """Transfers through the DynamoDB API pay once and keep their total, and an index and a stream follow them."""
+    transfers_under_faults(number_of("ACCEPTANCE_SECONDS", 600), number_of("SEED", 1))
+
+
 def consumer_group():
     """Four consumers of one group work off a million entries, once undisturbed and once with the coordinator killed."""
     count = number_of("JOBS", 1_000_000)
@@ -475,7 +482,7 @@ RUNS = {"availability": availability_under_faults, "deletes": deletes, "stopped_
         "counters": counters_under_faults, "backlog": long_queue, "all_killed": all_killed_at_once,
         "bank": bank_under_faults, "bullmq": bullmq, "sidekiq": sidekiq, "rq": rq, "celery": celery,
         "consumer_group": consumer_group, "backup_and_flush": backup_and_flush,
-        "linearizable": linearizable_under_faults,
+        "linearizable": linearizable_under_faults, "dynamodb": dynamodb_under_faults,
         "regions_separated": regions_separated, "region_added_and_lost": region_added_and_lost}
 
 

@@ -62,7 +62,9 @@ DEPENDS = {
     "tracking": ["coordinator"],
     "core": ["transactions", "eviction", "expiry", "upgrade", "tracking", "admin"],
     "store": ["shared"],
-    "dynamodb": ["api", "http", "users"],
+    "items": ["base"],
+    "tables": ["api", "types", "items"],
+    "dynamodb": ["tables", "http", "users"],
     "node": ["front", "dynamodb", "core"],
     "rocksdb": ["store"],
     "tls": ["base"],
@@ -80,7 +82,7 @@ COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "route
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
-        "api", "core", "store", "dynamodb", "node"]
+        "api", "core", "store", "items", "tables", "dynamodb", "node"]
 
 PURE_HEADERS = {"endian.h", "inttypes.h", "limits.h", "stdalign.h", "stdbool.h", "stddef.h", "stdint.h", "string.h"}
 # What single layers or files may see beside those: memory, in the two layers that ask libc for it; the hash library; the
@@ -96,6 +98,7 @@ EXTRA_HEADERS = {
     "base/geohash.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
+    "dynamodb/json_value.c": {"yajl/yajl_parse.h"},
     "dynamodb/reply.c": {"zlib.h"},
     "dynamodb/session.c": {"llhttp.h"},
     "ring/snapshot.h": {"stdatomic.h"},
@@ -134,6 +137,8 @@ EXTRA_SYMBOLS = {
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
     "base/pattern.c": {"memmem"},  # searches in linear time
+    "items/condition.c": {"memmem"},
+    "dynamodb/json_value.c": {f"yajl_{name}" for name in ("alloc", "config", "parse", "complete_parse", "free")},
     "dynamodb/reply.c": {"crc32_z"},
     # llhttp parses the bytes that it is given, in its caller's memory.
     "dynamodb/session.c": {f"llhttp_{name}" for name in ("init", "reset", "execute", "should_keep_alive",
@@ -286,7 +291,7 @@ def symbol_problems(root, build, layer):
         yield f"{archive_path(build, layer)}: not built"
         return
     allowed = PURE_SYMBOLS.union(*(defined_symbols(build, name) for name in layers_below(layer)))
-    if layer in ("front", "dynamodb"):
+    if layer in ("front", "tables", "dynamodb"):
         allowed |= api_functions(root)
     for member, symbol in sorted(set(nm(build, layer, "--undefined-only"))):
         if symbol in allowed or COMPILER_SYMBOLS.match(symbol):

@@ -68,6 +68,9 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     if (holder == NULL) {
         return lock;
     }
+    if (request_is_linearizable(holder) && operation_reads_one_replica(operation)) {
+        return NULL; /* it may be stale, and the store has only committed writes */
+    }
     if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
         !MUTANT(READ_PASSES_COMMIT) && !MUTANT(READ_PASSES_LOCK)) {
         return lock; /* commit_waits.h */
