@@ -338,7 +338,7 @@ void api_batch_execute_statement(struct api_call *call) {
                                         JSON_IS_OBJECT, "BatchStatementRequest");
     struct statement statements[BATCH_STATEMENTS_MAX] = {0};
     struct item_request requests[BATCH_STATEMENTS_MAX];
-    struct view errors[BATCH_STATEMENTS_MAX];
+    struct view errors[BATCH_STATEMENTS_MAX] = {0};
     struct fields element;
     size_t count = 0;
     call_read_capacity_report(call);

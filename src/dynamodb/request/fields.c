@@ -234,9 +234,10 @@ bool field_list_next(struct field_list *list, struct fields *ret_element) {
     if (list->next == NULL) {
         return false;
     }
+    list->taken++;
     *ret_element = (struct fields){call, list->next,
                                    FORMAT(call->arena, "%.%.member.", path_of(list->parent, list->name),
-                                          text_of_integer(call->arena, ++list->taken))};
+                                          text_of_integer(call->arena, list->taken))};
     list->next = list->next->next;
     return true;
 }
