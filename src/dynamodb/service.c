@@ -118,7 +118,9 @@ static void run_call(struct task *task) {
         (void)api_fail(call, API_UNKNOWN_OPERATION, VIEW("The header X-Amz-Target names no operation of DynamoDB"));
         return;
     }
-    const char *problem = json_value_parse(call->request.body, call->arena, &call->input);
+    const struct memory_budget *budget = core_facts(task->scheduler->core).memory;
+    const char *problem =
+        json_value_parse(call->request.body, budget != NULL ? budget->full_bytes : SIZE_MAX, call->arena, &call->input);
     if (problem != NULL || call->input->kind != JSON_IS_OBJECT) {
         (void)api_fail(call, API_SERIALIZATION,
                        problem != NULL ? view_of_string(problem) : VIEW("The request is not a JSON object"));

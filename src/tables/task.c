@@ -50,11 +50,37 @@ static void give_fiber(struct scheduler *scheduler, struct task_fiber *fiber) {
     scheduler->idle_count++;
 }
 
+/* ---- memory ---- */
+
+/* Returns whether the other clients of the node leave room for the task. */
+static bool hold(struct task *task, size_t bytes) {
+    struct scheduler *scheduler = task->scheduler;
+    struct memory_budget *budget = core_facts(scheduler->core).memory;
+    scheduler->held_bytes = scheduler->held_bytes - task->held_bytes + bytes;
+    task->held_bytes = bytes;
+    const size_t used = memory_budget_report(budget, MEMORY_FOR_CLIENTS, &scheduler->account, scheduler->held_bytes);
+    return budget == NULL || used - bytes <= budget->full_bytes;
+}
+
+static struct result keep_result(const struct submission *submission, const struct result *result) {
+    struct task *task = submission->task;
+    if (result->object.size >= MEMORY_LARGE_BYTES && operation_is_read(&submission->operation) &&
+        !hold(task, arena_bytes(task->arena) + result->object.size)) {
+        (void)hold(task, arena_bytes(task->arena));
+        return (struct result){.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)};
+    }
+    return (struct result){.outcome = result->outcome,
+                           .reason = result->reason,
+                           .object = arena_copy(task->arena, result->object),
+                           .detail = arena_copy(task->arena, result->detail)};
+}
+
 /* ---- running ---- */
 
 static void resume(struct scheduler *scheduler, struct task *task) {
     struct task_fiber *fiber = task->fiber;
     (void)fiber_resume(fiber->fiber);
+    (void)hold(task, fiber->task != NULL ? arena_bytes(task->arena) : 0);
     if (fiber->task == NULL) {
         task->finish(task);
         give_fiber(scheduler, fiber);
@@ -84,10 +110,7 @@ static void complete(void *self, uint64_t token, const struct result *result) {
     struct scheduler *scheduler = self;
     struct submission *submission = (struct submission *)(uintptr_t)token;
     struct task *task = submission->task;
-    submission->result = (struct result){.outcome = result->outcome,
-                                         .reason = result->reason,
-                                         .object = arena_copy(task->arena, result->object),
-                                         .detail = arena_copy(task->arena, result->detail)};
+    submission->result = keep_result(submission, result);
     if (--task->awaited == 0) {
         list_remove(&task->link);
         list_push_back(&scheduler->ready, &task->link);

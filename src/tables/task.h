@@ -5,11 +5,13 @@
  *                        ^         |
  *                        +- WAITS -+  for results, or for the next tick
  *
- * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. */
+ * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. Its arena
+ * counts as clients' memory meanwhile, and a large read fails with OUTCOME_BUSY while others have used that up. */
 #ifndef GRAMME_TABLES_TASK_H
 #define GRAMME_TABLES_TASK_H
 
 #include "base/list.h"
+#include "base/memory_budget.h"
 #include "core/api.h"
 
 struct task;
@@ -23,6 +25,8 @@ struct scheduler {
     struct list waiting;
     struct list idle_fibers;
     size_t idle_count;
+    struct memory_account account;
+    size_t held_bytes; /* by all tasks */
     bool is_running;
     bool is_stopping; /* every operation fails at once, so that the tasks end */
 };
@@ -45,6 +49,7 @@ struct task {
     struct submission **outgoing;
     size_t outgoing_count;
     size_t awaited;
+    size_t held_bytes;
 };
 
 void scheduler_init(struct scheduler *scheduler, struct shard *core);

@@ -276,6 +276,17 @@ def test_bad_requests_are_refused_and_write_nothing(cluster):
     client.send("PutItem", good.encode("utf-8-sig"))
 
 
+def test_requests_stay_within_the_memory_of_a_small_node(_):
+    with Cluster(1, settings={"memory-limit": "64mb"}, dynamodb=True) as small:
+        client = Client(small.nodes[0])
+        client.create("wide", ["id"], {"id": "N"})
+        try:
+            raise AssertionError(client.send("PutItem", b'{"Item": [' + b"0," * 1_500_000 + b"0]}"))
+        except ApiError as error:
+            assert "too many JSON values for the node's memory" in error.message, error
+        client.PutItem(TableName="wide", Item=item(id=1, numbers=list(range(50_000))))
+
+
 def test_redis_clients_can_neither_see_nor_flush_tables(cluster):
     client = Client(cluster.nodes[0])
     client.create("hidden", ["id"], {"id": "N"})

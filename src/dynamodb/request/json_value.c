@@ -14,7 +14,7 @@ struct tree_builder {
     struct json_value *open[JSON_DEPTH_MAX + 1]; /* [0] holds the root */
     struct json_value *last[JSON_DEPTH_MAX + 1];
     uint32_t depth;
-    uint32_t values;
+    size_t values_left;
     struct view name; /* of the next value */
     const char *problem;
 };
@@ -30,8 +30,8 @@ static struct view keep_text(struct tree_builder *builder, const void *data, siz
 }
 
 static int add(struct tree_builder *builder, enum json_kind kind, struct view text) {
-    if (++builder->values > JSON_VALUES_MAX) {
-        builder->problem = "The request has more than 2,000,000 JSON values; send fewer items at a time";
+    if (builder->values_left-- == 0) {
+        builder->problem = "The request has too many JSON values for the node's memory; send fewer items at a time";
     }
     struct json_value *value = ARENA_ARRAY(builder->arena, struct json_value, 1);
     struct json_value *parent = builder->open[builder->depth];
@@ -82,7 +82,8 @@ static int on_end(void *self) {
     return 1;
 }
 
-const char *json_value_parse(struct view document, struct arena *arena, const struct json_value **ret_value) {
+const char *json_value_parse(struct view document, size_t bytes_max, struct arena *arena,
+                             const struct json_value **ret_value) {
     static const yajl_callbacks callbacks = {.yajl_null = on_null,
                                              .yajl_boolean = on_boolean,
                                              .yajl_number = on_number,
@@ -94,9 +95,12 @@ const char *json_value_parse(struct view document, struct arena *arena, const st
                                              .yajl_end_array = on_end};
     const struct view byte_order_mark = VIEW("\xef\xbb\xbf");
     const size_t skipped = view_starts_with(document, byte_order_mark) ? byte_order_mark.size : 0;
+    const size_t values_max = bytes_max / sizeof(struct json_value);
     struct json_value holder = {.kind = JSON_IS_LIST};
-    struct tree_builder builder = {
-        .document = view_slice(document, skipped, document.size - skipped), .arena = arena, .open = {&holder}};
+    struct tree_builder builder = {.document = view_slice(document, skipped, document.size - skipped),
+                                   .arena = arena,
+                                   .open = {&holder},
+                                   .values_left = values_max < JSON_VALUES_MAX ? values_max : JSON_VALUES_MAX};
     yajl_handle parser = yajl_alloc(&callbacks, NULL, &builder);
     (void)yajl_config(parser, yajl_dont_validate_strings, 1);
     const bool is_whole = yajl_parse(parser, builder.document.data, builder.document.size) == yajl_status_ok &&

@@ -15,8 +15,10 @@ struct json_value {
     const struct json_value *next;
 };
 
-/* The texts may borrow from the document. Returns what is wrong with it, or NULL. */
-const char *json_value_parse(struct view document, struct arena *arena, const struct json_value **ret_value);
+/* The texts may borrow from the document. The tree may take about `bytes_max`. Returns what is wrong with the
+ * document, or NULL. */
+const char *json_value_parse(struct view document, size_t bytes_max, struct arena *arena,
+                             const struct json_value **ret_value);
 
 /* The last field of that name. Returns NULL if it is missing or null, or if `object` is NULL. */
 const struct json_value *json_value_field(const struct json_value *object, struct view name);
