@@ -192,7 +192,17 @@ static uint64_t next_expiry_ms(struct shard *shard, const struct object *object,
                : expiry_sooner(end, part_next_field_expiry(object, after, trees, &shard->scratch)).ms;
 }
 
+/* A string can remain as a sibling of a later delete. Clients saw the key go then, so it does not expire as well. */
+static bool was_deleted_in_time(const struct object *object) {
+    const struct value *latest = object_latest(object);
+    return object->collection == NULL && latest != NULL && latest->type == VALUE_TOMBSTONE &&
+           written_ms(object) < end_ms(object);
+}
+
 static void announce_end(struct shard *shard, struct view key, const struct object *object) {
+    if (was_deleted_in_time(object)) {
+        return;
+    }
     if (ends_with_fields(object)) {
         notifications_publish_in_region(shard, KEY_EVENT_HEXPIRED, key);
     }
