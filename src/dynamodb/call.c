@@ -40,6 +40,19 @@ bool api_check(struct api_call *call, struct view problem) {
     return problem.size > 0 ? api_fail(call, API_VALIDATION, problem) : call->attempt.error == API_NO_ERROR;
 }
 
+/* The core's messages begin with a Redis error code such as BUSY, which means nothing to a DynamoDB client. */
+static struct view message_of(const struct result *result, struct view otherwise) {
+    const struct view detail = result->detail;
+    size_t size = 0;
+    while (size < detail.size && detail.data[size] >= 'A' && detail.data[size] <= 'Z') {
+        size++;
+    }
+    if (size > 1 && size < detail.size && detail.data[size] == ' ') {
+        return view_of(detail.data + size + 1, detail.size - size - 1);
+    }
+    return detail.size > 0 ? detail : otherwise;
+}
+
 bool api_check_result(struct api_call *call, const struct result *result) {
     switch (result->outcome) {
     case OUTCOME_DONE:
@@ -52,18 +65,16 @@ bool api_check_result(struct api_call *call, const struct result *result) {
     case OUTCOME_NOREPLICAS:
     case OUTCOME_NOQUORUM:
         return api_fail(call, API_UNAVAILABLE,
-                        result->detail.size > 0 ? result->detail
-                                                : VIEW("Too few replicas are reachable; nothing was done"));
+                        message_of(result, VIEW("Too few replicas are reachable; nothing was done")));
     default:
         break;
     }
     if (reason_is_limit(result->reason)) {
-        return api_fail(call, API_VALIDATION, result->detail);
+        return api_fail(call, API_VALIDATION, message_of(result, VIEW("The request is too large")));
     }
     const bool lasts = result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
     return api_fail(call, lasts ? API_INTERNAL : API_THROTTLED,
-                    result->detail.size > 0 ? result->detail
-                                            : VIEW("The node could not take the request; nothing was done"));
+                    message_of(result, VIEW("The node could not take the request; nothing was done")));
 }
 
 bool call_is_valid(struct api_call *call) {

@@ -89,6 +89,7 @@ static void resume(struct scheduler *scheduler, struct task *task) {
     task->awaited = task->outgoing_count;
     list_push_back(task->awaited > 0 ? &scheduler->waiting : &scheduler->sleeping, &task->link);
     for (size_t i = 0; i < task->outgoing_count; i++) {
+        task->outgoing[i]->is_postponed = false;
         core_submit(scheduler->core, &scheduler->client, &task->outgoing[i]->operation, (uintptr_t)task->outgoing[i]);
     }
     task->outgoing_count = 0;
@@ -106,20 +107,45 @@ static void run_ready(struct scheduler *scheduler) {
     scheduler->is_running = false;
 }
 
-static void complete(void *self, uint64_t token, const struct result *result) {
-    struct scheduler *scheduler = self;
-    struct submission *submission = (struct submission *)(uintptr_t)token;
+static void take_result(struct submission *submission, const struct result *result) {
     struct task *task = submission->task;
     submission->result = keep_result(submission, result);
     if (--task->awaited == 0) {
         list_remove(&task->link);
-        list_push_back(&scheduler->ready, &task->link);
-        run_ready(scheduler);
+        list_push_back(&task->scheduler->ready, &task->link);
     }
 }
 
+static void complete(void *self, uint64_t token, const struct result *result) {
+    take_result((struct submission *)(uintptr_t)token, result);
+    run_ready(self);
+}
+
+/* Tasks count a result when it arrives, so they reserve nothing ahead. */
+static bool reserve(void *self, uint64_t token, size_t bytes) {
+    (void)self, (void)token, (void)bytes;
+    return true;
+}
+
+static bool lacks_reservation(void *self, uint64_t token) {
+    (void)self, (void)token;
+    return false;
+}
+
+/* A replica has dropped a large result, because too many others are on their way from it. The core still has the
+ * operation during this call, so the task goes on later. */
+static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
+    struct submission *submission = (struct submission *)(uintptr_t)token;
+    (void)self, (void)operation, (void)bytes;
+    submission->is_postponed = true;
+    take_result(submission, &(struct result){.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)});
+    return true;
+}
+
 void scheduler_init(struct scheduler *scheduler, struct shard *core) {
-    *scheduler = (struct scheduler){.core = core, .client = {.self = scheduler, .complete = complete}};
+    static const struct client_memory memory = {reserve, reserve, lacks_reservation, postpone};
+    *scheduler =
+        (struct scheduler){.core = core, .client = {.self = scheduler, .complete = complete, .memory = &memory}};
     list_init(&scheduler->ready);
     list_init(&scheduler->sleeping);
     list_init(&scheduler->waiting);
@@ -167,8 +193,9 @@ bool task_sleep(struct task *task) {
 }
 
 /* An election or a restart usually ends these failures within a moment. */
-static bool is_worth_repeating(const struct result *result) {
-    return result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM;
+static bool is_worth_repeating(const struct submission *submission) {
+    const enum outcome outcome = submission->result.outcome;
+    return submission->is_postponed || outcome == OUTCOME_NOREPLICAS || outcome == OUTCOME_NOQUORUM;
 }
 
 void task_submit(struct task *task, struct submission *submissions, size_t count) {
@@ -191,7 +218,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         count = 0;
         for (size_t i = 0; i < submitted; i++) {
             unfinished[count] = unfinished[i];
-            count += is_worth_repeating(&unfinished[i]->result) ? 1 : 0;
+            count += is_worth_repeating(unfinished[i]) ? 1 : 0;
         }
     }
 }

@@ -35,6 +35,7 @@ struct submission {
     struct operation operation; /* a deadline of 0 stands for the usual one */
     struct result result;       /* its views are in the task's arena */
     struct task *task;
+    bool is_postponed;
 };
 
 /* Set `run` and `finish`, and leave the rest zero. */

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from dynamodb_client import ApiError, Client, canonical, definitions, index, item, typed, values
 from harness import Cluster, ReplyError, run_tests_on, wait_until
+from test_memory_bounds import peak_mib_of
 
 STREAM = {"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"}
 
@@ -285,6 +286,26 @@ def test_requests_stay_within_the_memory_of_a_small_node(_):
         except ApiError as error:
             assert "too many JSON values for the node's memory" in error.message, error
         client.PutItem(TableName="wide", Item=item(id=1, numbers=list(range(50_000))))
+
+
+def test_many_large_reads_do_not_pile_up_at_the_replicas(_):
+    def read(_):
+        try:
+            return len(Client(small.nodes[0]).BatchGetItem(RequestItems=request)["Responses"]["big"])
+        except ApiError as error:
+            assert error.name == "ThrottlingException" and "BUSY" not in error.message, error
+            return 0
+
+    keys = [item(id=number) for number in range(40)]
+    request = {"big": {"Keys": keys, "ProjectionExpression": "id"}}
+    with Cluster(4, settings={"memory-limit": "128mb"}, dynamodb=True) as small, ThreadPoolExecutor(60) as pool:
+        client = Client(small.nodes[0])
+        client.create("big", ["id"], {"id": "N"}, buckets=16)
+        for key in keys:
+            client.PutItem(TableName="big", Item=key | item(text="x" * 400_000))
+        assert sum(pool.map(read, range(60))) > 0
+        assert all(peak_mib_of(node) < 192 for node in small.nodes[1:])
+        assert read(None) == len(keys)
 
 
 def test_redis_clients_can_neither_see_nor_flush_tables(cluster):
