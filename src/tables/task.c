@@ -3,7 +3,9 @@
 #include "base/fiber.h"
 #include "base/heap.h"
 
-enum { IDLE_FIBERS_MAX = 64, TASK_DEADLINES = 5, TRANSACTION_DEADLINES = 4 };
+enum { IDLE_FIBERS_MAX = 64 };
+/* In units of `deadline-ms`. A read that times out is repeated, but a write would be in doubt, so it waits longer. */
+enum { TASK_DEADLINES = 5, WRITE_DEADLINES = 4 };
 
 /* A fiber and an arena serve one task after another, because new ones cost system calls and page faults. */
 struct task_fiber {
@@ -204,8 +206,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
     for (size_t i = 0; i < count; i++) {
         struct operation *operation = &submissions[i].operation;
         if (operation->deadline_ms == 0) {
-            operation->deadline_ms =
-                deadline_ms * (operation_transaction(operation).on_keys ? TRANSACTION_DEADLINES : 1);
+            operation->deadline_ms = deadline_ms * (operation_is_read(operation) ? 1 : WRITE_DEADLINES);
         }
         submissions[i].task = task;
         submissions[i].result = (struct result){.outcome = OUTCOME_INDOUBT};
