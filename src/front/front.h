@@ -101,6 +101,14 @@ struct metric_source {
     void (*list)(const void *self, const struct figure_list *list);
 };
 
+/* GRAMME.DYNAMODB hands its requests to the shard's other front end. */
+struct table_gateway {
+    void *self;
+    /* `rules` are those of the session's user. Exactly one front_complete() with the token follows, perhaps before
+     * this returns. Its result has the HTTP status as decimal text in `detail`, and the JSON in `object`. */
+    void (*call)(void *self, struct view operation, struct view json, struct view rules, uint64_t token);
+};
+
 struct front_options {
     uint32_t deadline_ms;
     uint32_t shard_index;
@@ -126,6 +134,7 @@ struct front_options {
     uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
     struct metric_source other_metrics; /* of the shard's other front ends, which INFO reports too; optional */
+    struct table_gateway tables;        /* optional */
 };
 
 struct front *front_new(struct front_options options, struct front_port port);

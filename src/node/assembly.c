@@ -19,6 +19,7 @@ static void on_table(void *self, enum table_id id, uint64_t version, struct view
 
 static void start_dynamodb(struct assembly *assembly, const struct dynamodb_options *options) {
     assembly->dynamodb = service_new(assembly->core);
+    assembly->gateway = (struct gateway){.service = assembly->dynamodb, .redis = &assembly->redis};
     const struct transport_options transport = {
         .driver = options->driver,
         .service = {.service = assembly->dynamodb, .call = service_call, .abandon = service_abandon},
@@ -35,6 +36,7 @@ void assembly_init(struct assembly *assembly, const struct shard_options *core, 
     assembly->core = shard_new(core, moment);
     redis.secrets = core->secrets;
     redis.other_metrics = (struct metric_source){.self = assembly, .list = list_dynamodb_metrics};
+    redis.tables = (struct table_gateway){.self = &assembly->gateway, .call = gateway_call};
     binding_init(&assembly->redis, assembly->core, redis, driver);
     start_dynamodb(assembly, dynamodb);
 }

@@ -8,6 +8,7 @@
 #include "core/shard.h"
 #include "dynamodb/transport/transport.h"
 #include "front/binding/binding.h"
+#include "node/gateway.h"
 
 struct http_session;
 
@@ -16,6 +17,7 @@ struct assembly {
     struct binding redis;
     struct service *dynamodb;
     struct transport transport; /* of the DynamoDB API; the driver opens its sessions */
+    struct gateway gateway;
 };
 
 struct dynamodb_options {

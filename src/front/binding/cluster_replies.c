@@ -4,6 +4,7 @@
 
 #include "base/limits.h"
 #include "front/node_names.h"
+#include "ring/keyspace_name.h"
 #include "ring/regions.h"
 #include "ring/slot.h"
 #include "wire/resp_writer.h"
@@ -318,7 +319,7 @@ static void describe(const struct keyspace *keyspace, int protocol, struct buffe
     resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9U : 7U) + region_options + (has_consistency ? 2U : 0U),
                    protocol);
     resp_write_bulk(reply, VIEW("prefix"));
-    resp_write_bulk(reply, view_of(keyspace->prefix, keyspace->prefix_bytes));
+    resp_write_bulk(reply, keyspace_name(keyspace));
     describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
     describe_number(reply, VIEW("write-quorum"), keyspace->write_quorum);
     describe_number(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);

@@ -242,6 +242,9 @@ void run_gramme_backup(struct call *call);
 void run_gramme_snapshot(struct call *call);
 void run_gramme_restore(struct call *call);
 
+/* dynamodb.c */
+void run_gramme_dynamodb(struct call *call);
+
 /* absent.c */
 /* FLUSH [SYNC | ASYNC]; else the error is written. */
 bool accepts_flush(struct call *call, struct view error);

@@ -2,6 +2,7 @@
 #include "front/commands/keyspaces.h"
 
 #include "front/commands/commands.h"
+#include "ring/keyspace_name.h"
 
 void run_gramme_keyspaces(struct call *call) {
     call->front->port.keyspaces(call->front->port.self, call_protocol(call), call->reply);
@@ -149,7 +150,7 @@ void submit_keyspace_change(struct call *call, const struct keyspace_change *cha
 }
 
 static bool read_prefix(struct call *call, struct keyspace *keyspace) {
-    struct view prefix = call->arguments[2];
+    struct view prefix = keyspace_prefix_of_name(call->arguments[2]);
     if (prefix.size > KEYSPACE_PREFIX_SIZE) {
         call_error(call, VIEW("ERR a keyspace prefix can be at most 128 bytes long"));
         return false;
@@ -165,6 +166,10 @@ void run_gramme_keyspace_set(struct call *call) {
     struct keyspace_change change = keyspace_change_none();
     if (!read_prefix(call, &change.keyspace)) {
         return;
+    }
+    /* An operator may choose the tables' home before the first table has created their keyspace. */
+    if (key_is_internal(keyspace_prefix(&change.keyspace))) {
+        change.keyspace.consistency = CONSISTENCY_LINEARIZABLE;
     }
     if (call->count % 2 == 0) {
         call_syntax_error(call);

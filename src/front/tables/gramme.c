@@ -12,7 +12,8 @@ static const struct command keyspace_table[] = {
      "`primary-read-quorum n`, `primary-write-quorum n`, "
      "`maxmemory bytes`, `maxmemory-policy name`, "
      "`conflict siblings|lww`, `durability sync|interval|none`, `write-scope local|all-regions`, "
-     "`home-region name|none`, `home-unreachable refuse|local` and `region-failover yes|no`. " NEEDS_ALL,
+     "`home-region name|none`, `home-unreachable refuse|local` and `region-failover yes|no`. "
+     "`@dynamodb-tables` stands for the keyspace of all DynamoDB tables. " NEEDS_ALL,
      PART_OF("gramme.keyspace")},
     {"del", run_gramme_keyspace_del, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Removes a keyspace's settings and keeps its keys", COST_MEMBERS, "Takes a prefix. " NEEDS_ALL,
@@ -93,6 +94,11 @@ static const struct command gramme_rows[] = {
      UNDOCUMENTED, PARENT_OF(keyspace_table)},
     {"gramme.accesskey", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
      "Commands for managing the access keys of the DynamoDB API", UNDOCUMENTED, PARENT_OF(accesskey_table)},
+    {"gramme.dynamodb", run_gramme_dynamodb, 3, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.4.0",
+     "Runs one operation of the DynamoDB API", "That of the operation",
+     "Takes `operation json`, and returns the HTTP status and the JSON of the reply. It needs no `dynamodb-port`. The "
+     "user also needs the rights for that operation and table. Pipelined requests run concurrently, in any order.",
+     LEAF},
     {"gramme.members", run_gramme_members, -1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Reports the members and the progress of a membership change", COST_MEMBERS,
      "Returns this node's view as JSON, including staged changes. It does not wait for other members.",
