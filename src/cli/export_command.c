@@ -1,11 +1,13 @@
 #include "cli/copy/export.h"
+#include "cli/dynamodb/transfer.h"
 #include "cli/import/source_url.h"
 #include "cli/remote/topology.h"
 #include "rdb/format.h"
 
 static int run_export(const struct command *command, int argc, char **argv) {
-    enum { VERSION, TIMEOUT, LOGIN };
-    struct option options[] = {{"--rdb-version", NULL}, {"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
+    enum { VERSION, TABLE, TIMEOUT, LOGIN };
+    struct option options[] = {
+        {"--rdb-version", NULL}, {"--table", NULL}, {"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
     struct job job = {.command = command, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
     struct export_options export = {.version = RDB_VERSION_REDIS_7,
                                     .replaces = options_take_flag(&argc, argv, "--replace")};
@@ -21,10 +23,16 @@ static int run_export(const struct command *command, int argc, char **argv) {
     if (status != OPTIONS_OK) {
         return status == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
+    const char *table = options[TABLE].value;
     struct address mistaken;
     if (count == 0 || words[0][0] == '\0' || strcmp(words[0], "-") == 0 ||
         (address_parse(words[0], &mistaken) && mistaken.port != 0)) {
-        return command_usage_error(command, "the first argument must be the FILE to write");
+        return command_usage_error(command, "the first argument must be the %s to write",
+                                   table != NULL ? "FOLDER" : "FILE");
+    }
+    if (table != NULL && (export.replaces || export.omits_padding || options[VERSION].value != NULL)) {
+        return command_usage_error(command, "--replace, --rdb-version and --new-listpacks are for RDB files, and "
+                                            "cannot be used with --table");
     }
     if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_VALKEY_9, &export.version) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &job.timeout_s)) {
@@ -38,7 +46,11 @@ static int run_export(const struct command *command, int argc, char **argv) {
     export.path = words[0];
     job.exit_code = login_read(command, words[1], &options[LOGIN], &address);
     if (job_ok(&job) && remote_open_gramme(&gramme, &job, &address)) {
-        export_to_file(&gramme, &export);
+        if (table != NULL) {
+            table_export(&gramme, table, export.path);
+        } else {
+            export_to_file(&gramme, &export);
+        }
     }
     remote_close(&gramme);
     return job.exit_code;
@@ -47,14 +59,19 @@ static int run_export(const struct command *command, int argc, char **argv) {
 const struct command command_export = {
     .name = "export",
     .arguments = "FILE [--replace] [--rdb-version N] [--new-listpacks]\n"
-                 "                     [HOST:PORT]",
+                 "                     [HOST:PORT]\n"
+                 "       gramme export FOLDER --table NAME [HOST:PORT]",
     .summary = "write all keys to an RDB file that Redis and Valkey load",
     .help = "Writes all databases to FILE, with TTLs and consumer groups. FILE appears only\n"
             "when it is complete. It is a snapshot only if no client writes meanwhile. Of a\n"
             "key's siblings, it has the value that GET returns.\n"
             "\n"
+            "An RDB file has no DynamoDB tables. With --table, the command writes one table\n"
+            "to a new folder in FOLDER/AWSDynamoDB, in the format of DynamoDB's export to S3.\n"
+            "\n"
             "  HOST:PORT        any node of the cluster (default: the node that the package\n"
             "                   runs on this machine, or else 127.0.0.1:7001)\n"
+            "  --table NAME     export this DynamoDB table instead of the keys\n"
             "  --replace        overwrite FILE if it exists\n"
             "  --rdb-version N  10 for Redis 7 and later and for Valkey (the default), or 9,\n"
             "                   which Redis 5 and 6 load too. Hashes with field TTLs need 12\n"

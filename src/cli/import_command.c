@@ -1,12 +1,14 @@
 #include "base/heap.h"
+#include "cli/dynamodb/transfer.h"
 #include "cli/follow/follow.h"
 #include "cli/import/from_file.h"
 #include "cli/import/source_url.h"
 #include "cli/remote/topology.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
-enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, TIMEOUT, LOGIN };
+enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, TABLE, TIMEOUT, LOGIN };
 
 struct source {
     const char *word; /* the argument that is its URL, or NULL */
@@ -107,6 +109,22 @@ static int run_from_server(struct import *import, const struct option *options, 
     return import->job.exit_code;
 }
 
+static int run_into_table(struct import *import, const char *table, const char *path) {
+    if (import->replaces || import->goal == GOAL_VERIFY) {
+        return command_usage_error(import->job.command, "--table cannot be used with --replace or --verify: it always "
+                                                        "overwrites items with the same key, and keeps all others");
+    }
+    if (remote_open_gramme(&import->target, &import->job, &import->target_address)) {
+        table_import(&import->target, table, path, import->goal == GOAL_CHECK);
+    }
+    return import->job.exit_code;
+}
+
+static bool is_folder(const char *path) {
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISDIR(status.st_mode);
+}
+
 static int run_from_file(struct import *import, const struct option *options, const struct source *source,
                          const char *path) {
     const char *misplaced = import->goal == GOAL_FOLLOW ? "--follow" : import->uses_notifications ? "--scan" : NULL;
@@ -118,16 +136,27 @@ static int run_from_file(struct import *import, const struct option *options, co
         return command_usage_error(import->job.command, "%s needs a running server as the source: redis://HOST:PORT",
                                    misplaced);
     }
+    if (options[TABLE].value != NULL) {
+        return run_into_table(import, options[TABLE].value, path);
+    }
     import_from_file(import, path);
+    if (!job_ok(&import->job) && is_folder(path)) {
+        command_complain(import->job.command, "if the folder has a DynamoDB export, add --table NAME");
+    }
     return import->job.exit_code;
 }
 
 static int parse_and_run(struct import *import, int argc, char **argv) {
     const struct command *command = import->job.command;
-    struct option options[] = {{"--source-user", NULL}, {"--source-password-file", NULL},
-                               {"--source-ca", NULL},   {"--source-cert", NULL},
-                               {"--source-key", NULL},  {"--timeout", NULL},
-                               LOGIN_OPTIONS,           {NULL, NULL}};
+    struct option options[] = {{"--source-user", NULL},
+                               {"--source-password-file", NULL},
+                               {"--source-ca", NULL},
+                               {"--source-cert", NULL},
+                               {"--source-key", NULL},
+                               {"--table", NULL},
+                               {"--timeout", NULL},
+                               LOGIN_OPTIONS,
+                               {NULL, NULL}};
     struct source source = {0};
     const char *words[2] = {NULL};
     size_t count;
@@ -141,6 +170,9 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
     if (count == 0 || conflict != NULL) {
         return command_usage_error(command, "%s",
                                    count == 0 ? "the source is missing: FILE or redis://HOST:PORT" : conflict);
+    }
+    if (options[TABLE].value != NULL && words[0] == source.word) {
+        return command_usage_error(command, "--table needs a folder or a file; download an export with 'aws s3 sync'");
     }
     if (!option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &import->job.timeout_s)) {
         return EXIT_CODE_USAGE;
@@ -167,7 +199,8 @@ static int run_import(const struct command *command, int argc, char **argv) {
 const struct command command_import = {
     .name = "import",
     .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
-                 "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]",
+                 "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]\n"
+                 "       gramme import FOLDER --table NAME [--check] [HOST:PORT]",
     .summary = "copy data from an RDB file, or from a running Redis or Valkey",
     .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
             "everything that Gramme cannot store. If an import is interrupted, run the same\n"
@@ -188,6 +221,11 @@ const struct command command_import = {
             "  --scan       follow keyspace notifications, for hosts that forbid PSYNC\n"
             "  --quick      cut over without comparing, unless the import saw a fault\n"
             "  --timeout S  give up when a server has failed for S seconds (default: 300)\n"
+            "\n"
+            "With --table NAME, it reads a downloaded DynamoDB export, full or incremental,\n"
+            "into that table, which must exist. FOLDER is the export's folder or one above\n"
+            "it. Files without a manifest work too, plain or gzipped, with a line such as\n"
+            "{\"Item\": {\"id\": {\"N\": \"7\"}}} for each item.\n"
             "\n"
             "Options for a URL:\n"
             "\n"

@@ -4,11 +4,11 @@
 #include "ring/database.h"
 #include "server/config.h"
 
-enum { INTO, PREFIX, DATABASE, TIMEOUT, LOGIN };
+enum { INTO, PREFIX, DATABASE, TABLE, TIMEOUT, LOGIN };
 enum { TIMEOUT_S_DEFAULT = 60 };
 
 static int run_restore(const struct command *command, int argc, char **argv) {
-    struct option options[] = {{"--into", NULL},    {"--prefix", NULL}, {"--database", NULL},
+    struct option options[] = {{"--into", NULL},    {"--prefix", NULL}, {"--database", NULL}, {"--table", NULL},
                                {"--timeout", NULL}, LOGIN_OPTIONS,      {NULL, NULL}};
     struct restore_run run = {.job = {.command = command, .timeout_s = TIMEOUT_S_DEFAULT},
                               .options = {.database = ALL_DATABASES}};
@@ -34,11 +34,19 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     if (options[PREFIX].value != NULL && options[PREFIX].value[0] == '\0') {
         return command_usage_error(command, "--prefix is empty; leave it out to restore all keys");
     }
+    if (options[TABLE].value != NULL && options[TABLE].value[0] == '\0') {
+        return command_usage_error(command, "--table is empty; leave it out to restore all keys and tables");
+    }
+    if (options[TABLE].value != NULL && (options[PREFIX].value != NULL || options[DATABASE].value != NULL)) {
+        return command_usage_error(command,
+                                   "--table restores no keys, so it cannot be used with --prefix or --database");
+    }
     if (!option_number(command, &options[DATABASE], 0, DATABASE_COUNT - 1, &run.options.database) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &run.job.timeout_s)) {
         return EXIT_CODE_USAGE;
     }
     run.options.prefix = view_of_string(options[PREFIX].value != NULL ? options[PREFIX].value : "");
+    run.options.table = view_of_string(options[TABLE].value != NULL ? options[TABLE].value : "");
     int code = login_read(command, options[INTO].value, &options[LOGIN], &run.options.address);
     if (code != EXIT_CODE_OK) {
         return code;
@@ -62,13 +70,18 @@ const struct command command_restore = {
             "merged with the restored ones. It also gets missing users, keyspaces and\n"
             "functions.\n"
             "\n"
+            "Each DynamoDB table is created again and filled with its items. A table that\n"
+            "exists stays as it is, and makes the restore incomplete.\n"
+            "\n"
             "The restore brings back all that it can, lists what is missing, and exits with 1\n"
             "if anything is.\n"
             "\n"
             "  --into HOST:PORT  any node of the cluster; optional in a node's container\n"
             "  --prefix TEXT     restore only the keys that start with TEXT\n"
             "  --database N      restore only the keys of database N\n"
-            "  --replace         also overwrite keys that exist\n"
+            "  --table NAME      restore only this DynamoDB table\n"
+            "  --replace         also overwrite keys that exist, and delete tables that exist\n"
+            "                    before restoring them\n"
             "  --settings        also set users, keyspaces and functions as in the backup\n"
             "  --accept-missing  exit with 0 even if something is missing; keys that the\n"
             "                    cluster refuses are still an error\n"

@@ -3,10 +3,13 @@
 #include "cli/backup/actions.h"
 #include "cli/backup/coverage.h"
 #include "cli/backup/repository.h"
+#include "cli/backup/table_rows.h"
 #include "cli/restore/shown_key.h"
+#include "ring/database.h"
 #include "server/clock.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, struct restore_report *report) {
@@ -18,7 +21,7 @@ static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, s
     for (struct backup_key key; backup_reader_next(reader, &key); arena_reset(&arena)) {
         backup_coverage_check_key(coverage, &key);
         struct shown_key shown = shown_key_open(reader, &key, now, &arena);
-        count += shown.collection != NULL || shown.value != NULL ? 1 : 0;
+        count += (shown.collection != NULL || shown.value != NULL) && !key_is_internal(key.name) ? 1 : 0;
         shown_key_close(&shown);
         if (shows_progress) {
             job_progress(job, "%" PRIu64 " keys verified", count);
@@ -29,10 +32,19 @@ static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, s
     return count;
 }
 
+/* count_live_keys() has already looked for damage in their buckets. */
+static size_t count_tables(struct backup_reader *reader, struct restore_report *report) {
+    struct arena arena = {0};
+    const size_t count = backup_read_tables(reader, NULL, report, &arena).count;
+    arena_release(&arena);
+    return count;
+}
+
 static void verify(struct job *job, struct backup_reader *reader, struct restore_report *report, const char *path,
                    bool json) {
     backup_reader_check_digests(reader);
     uint64_t keys = count_live_keys(job, reader, report);
+    size_t tables = count_tables(reader, report);
     struct backup_reading read = backup_reader_figures(reader);
     if (read.damaged > 0) {
         (void)restore_report_add(report, FINDING_MISSING, "damaged-records", "%" PRIu64 " record%s cannot be read",
@@ -41,12 +53,17 @@ static void verify(struct job *job, struct backup_reader *reader, struct restore
     bool is_complete = restore_report_is_complete(report);
     size_t nodes = backup_reader_count(reader);
     if (json) {
-        restore_report_print_json(report, json_pack("{s:b, s:o, s:I, s:I, s:I}", "complete", is_complete, "path",
-                                                    report_string(path), "nodes", (json_int_t)nodes, "keys",
-                                                    (json_int_t)keys, "damaged", (json_int_t)read.damaged));
+        restore_report_print_json(report,
+                                  json_pack("{s:b, s:o, s:I, s:I, s:I, s:I}", "complete", is_complete, "path",
+                                            report_string(path), "nodes", (json_int_t)nodes, "keys", (json_int_t)keys,
+                                            "tables", (json_int_t)tables, "damaged", (json_int_t)read.damaged));
     } else {
-        job_print(job, "%s: %" PRIu64 " key%s from %zu node%s%s", path, keys, plural(keys), nodes, plural(nodes),
-                  is_complete ? "; complete and intact" : "");
+        char and_tables[64] = "";
+        if (tables > 0) {
+            (void)snprintf(and_tables, sizeof(and_tables), " and %zu DynamoDB table%s", tables, plural(tables));
+        }
+        job_print(job, "%s: %" PRIu64 " key%s%s from %zu node%s%s", path, keys, plural(keys), and_tables, nodes,
+                  plural(nodes), is_complete ? "; complete and intact" : "");
     }
     restore_report_print(report, job->command);
     if (!is_complete) {

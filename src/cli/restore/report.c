@@ -54,6 +54,10 @@ json_t *finding_text(struct view bytes) {
 json_t *finding_key(struct view stored) {
     char prefix[sizeof("(database 255) ")] = "";
     struct view key = page_owner(stored);
+    if (key_is_internal(key)) {
+        return escaped_string("(DynamoDB) ", view_slice(key, DATABASE_MARK_BYTES, key.size - DATABASE_MARK_BYTES),
+                              TEXT_BYTES_MAX);
+    }
     if (database_of_key(key) != 0) {
         (void)snprintf(prefix, sizeof(prefix), "(database %u) ", database_of_key(key));
     }

@@ -7,6 +7,7 @@
 #include "cli/restore/barrier.h"
 #include "cli/restore/settings.h"
 #include "cli/restore/staging.h"
+#include "cli/restore/tables.h"
 #include "ring/database.h"
 #include "ring/page.h"
 #include "server/clock.h"
@@ -16,7 +17,7 @@
 #include <unistd.h>
 
 static bool is_filtered(const struct restore_options *options) {
-    return options->prefix.size > 0 || options->database != ALL_DATABASES;
+    return options->prefix.size > 0 || options->database != ALL_DATABASES || options->table.size > 0;
 }
 
 /* A restored marker would let a finished import continue without consent, and overwrite what clients have written. */
@@ -26,7 +27,7 @@ static bool is_work_in_progress(struct view stored) {
 
 static bool selects(const struct restore_options *options, struct view stored) {
     struct view key = page_owner(stored);
-    return !is_work_in_progress(key) &&
+    return !is_work_in_progress(key) && !key_is_internal(key) &&
            (options->database == ALL_DATABASES || options->database == database_of_key(key)) &&
            view_starts_with(database_strip(key), options->prefix);
 }
@@ -72,6 +73,9 @@ static void print_json(struct restore_run *run, bool is_complete, double seconds
         {"sent_again", run->sender.again},
         {"verified", run->verified},
         {"verified_of", run->verified_of},
+        {"tables", run->tables},
+        {"restored_tables", run->restored_tables},
+        {"items", run->items},
     };
     json_t *result = json_pack("{s:b}", "complete", is_complete);
     for (size_t i = 0; i < sizeof(counts) / sizeof(counts[0]); i++) {
@@ -82,7 +86,7 @@ static void print_json(struct restore_run *run, bool is_complete, double seconds
     restore_report_print_json(&run->report, result);
 }
 
-static void print_text(struct restore_run *run, double seconds) {
+static void print_keys(struct restore_run *run, double seconds) {
     const struct backup_reading read = backup_reader_figures(run->reader);
     job_print(&run->job,
               "%" PRIu64 " records read, %" PRIu64 " damaged; %" PRIu64 " keys found: %" PRIu64
@@ -99,8 +103,18 @@ static void print_text(struct restore_run *run, double seconds) {
     job_print(&run->job, "%s", "");
 }
 
+static void print_text(struct restore_run *run, double seconds) {
+    if (run->options.table.size == 0) {
+        print_keys(run, seconds);
+    }
+    if (run->tables > 0) {
+        job_print(&run->job, "%" PRIu64 " DynamoDB table%s found: %" PRIu64 " restored with %" PRIu64 " item%s",
+                  run->tables, plural(run->tables), run->restored_tables, run->items, plural(run->items));
+    }
+}
+
 static void print_result(struct restore_run *run, bool is_sent, double seconds) {
-    bool is_stored = is_sent && run->sender.failed == 0 && run->verified == run->verified_of;
+    bool is_stored = is_sent && run->sender.failed == 0 && run->failed_tables == 0 && run->verified == run->verified_of;
     bool is_complete = is_stored && restore_report_is_complete(&run->report);
     if (run->options.json) {
         print_json(run, is_complete, seconds);
@@ -121,10 +135,8 @@ static void print_result(struct restore_run *run, bool is_sent, double seconds) 
 static bool write_keys(struct restore_run *run, bool is_same_cluster) {
     uint64_t flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
     bool rewrites = is_same_cluster || flushed_ms != 0 || run->options.replaces;
-    run->coverage = backup_coverage_new(run->reader, &run->report, MEMBERS_LOCAL);
     run->is_checked = barrier_is_supported(run);
     bool is_sent = rewrites ? restore_by_rewriting(run, flushed_ms) : restore_by_merging(run);
-    backup_coverage_free(run->coverage);
     if (!is_sent) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "interrupted",
                                  "the restore stopped before its last key%s%s. It is safe to run it again",
@@ -133,7 +145,19 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "no-keys",
                                  "the backup has no live key that matches; --prefix is not a pattern, and a key that "
                                  "was already deleted needs an earlier backup");
-    } else if (run->keys == run->left_out) {
+    }
+    return is_sent;
+}
+
+static bool write_keys_and_tables(struct restore_run *run, bool is_same_cluster) {
+    const bool has_one_table = run->options.table.size > 0;
+    run->coverage = backup_coverage_new(run->reader, &run->report, MEMBERS_LOCAL);
+    bool is_sent = has_one_table || write_keys(run, is_same_cluster);
+    if (is_sent && (has_one_table || !is_filtered(&run->options))) {
+        is_sent = restore_tables(run);
+    }
+    backup_coverage_free(run->coverage);
+    if (is_sent && !is_filtered(&run->options) && run->keys == run->left_out && run->tables == 0) {
         (void)restore_report_add(&run->report, FINDING_NOTE, "no-keys",
                                  "the backup has no keys; if it was taken after a flush, name an earlier one");
     }
@@ -163,7 +187,7 @@ static void restore_from_reader(struct restore_run *run) {
     struct restore_settings settings = {
         .sender = &run->sender, .reader = run->reader, .mode = settings_mode(&run->options, is_same_cluster)};
     restore_settings_before_keys(&settings);
-    bool is_sent = write_keys(run, is_same_cluster);
+    bool is_sent = write_keys_and_tables(run, is_same_cluster);
     if (is_sent) {
         restore_settings_after_keys(&settings);
     }

@@ -12,6 +12,7 @@ struct restore_options {
     struct address address;
     struct view prefix;
     uint32_t database; /* or ALL_DATABASES */
+    struct view table; /* restores only this DynamoDB table; empty: all, unless the keys are filtered */
     bool replaces;
     bool sets_settings;
     bool accepts_missing;
@@ -36,6 +37,11 @@ struct restore_run {
     uint64_t values;
     uint64_t verified;
     uint64_t verified_of;
+
+    uint64_t tables; /* that the options select */
+    uint64_t restored_tables;
+    uint64_t failed_tables; /* not those that exist already */
+    uint64_t items;
 };
 
 /* `job` and `options` must be set. Reports to the user, and leaves the exit code in the job. */

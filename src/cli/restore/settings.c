@@ -4,6 +4,7 @@
 #include "cli/remote/remote.h"
 #include "front/shared_settings.h"
 #include "members/users.h"
+#include "ring/keyspace_name.h"
 #include "script/function_table.h"
 #include "users/table.h"
 #include "wire/table_message.h"
@@ -235,7 +236,7 @@ static struct keyspace adapt(struct keyspace keyspace, struct replica_counts rep
 /* The first item of GRAMME.KEYSPACES is the table's version. */
 static const struct resp_reply *find_keyspace(const struct resp_reply *table, const struct keyspace *keyspace) {
     for (size_t i = 1; i < table->count; i++) {
-        if (view_equal(reply_field(&table->items[i], "prefix")->text, keyspace_prefix(keyspace))) {
+        if (view_equal(reply_field(&table->items[i], "prefix")->text, keyspace_name(keyspace))) {
             return &table->items[i];
         }
     }
@@ -365,6 +366,27 @@ static bool is_lacking(const struct resp_reply *present, const struct keyspace_t
     return index == 0 ? reply_item(present, 0)->integer == 0 : found == &reply_null;
 }
 
+/* The first restored table creates this keyspace, so only its home needs restoring. The new cluster may have other
+ * regions, and its tables work with any home. */
+static void restore_home_of_tables(const struct restore_settings *settings, const struct keyspace *keyspace,
+                                   const struct resp_reply *found) {
+    const char *home = keyspace->regions.home;
+    if (home[0] == '\0' || has_text(found, region_option_names[REGION_OPTION_HOME], home)) {
+        return;
+    }
+    const bool sets = settings->mode == SETTINGS_OVERWRITE || (settings->mode == SETTINGS_ADD && found == &reply_null);
+    const struct resp_reply *reply =
+        sets ? try_change(settings->sender, VIEW("consistency linearizable"),
+                          WORDS(VIEW("GRAMME.KEYSPACE"), VIEW("SET"), keyspace_prefix(keyspace), VIEW("home-region"),
+                                view_of_string(home)))
+             : NULL;
+    if (reply == NULL || reply_is_error(reply)) {
+        (void)restore_report_add(settings->sender->report, FINDING_NOTE, "home-of-tables",
+                                 "the DynamoDB tables had the home region %s, and do not have it in this cluster",
+                                 home);
+    }
+}
+
 static void restore_keyspaces(const struct restore_settings *settings, enum keyspace_part part) {
     const struct keyspace_table *table = backup_reader_keyspaces(settings->reader);
     const struct replica_counts replicas = {
@@ -378,6 +400,12 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     for (size_t i = 0; table != NULL && i < table->count; i++) {
         const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
         const struct resp_reply *found = find_keyspace(&present, &keyspace);
+        if (key_is_internal(keyspace_prefix(&keyspace))) {
+            if (part == KEYSPACE_RULES) {
+                restore_home_of_tables(settings, &keyspace, found);
+            }
+            continue;
+        }
         bool differs = !is_equivalent(found, &keyspace, part);
         if ((settings->mode == SETTINGS_OVERWRITE && (differs || part != KEYSPACE_REGIONS)) ||
             (differs && settings->mode == SETTINGS_ADD && is_lacking(&present, table, i, part))) {

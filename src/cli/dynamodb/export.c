@@ -1,0 +1,230 @@
+/* Scans the segments of a table concurrently, each into a data file of its own. The summary is written last, so an
+ * export without one is unfinished. */
+#include "cli/dynamodb/export_files.h"
+#include "cli/dynamodb/requests.h"
+#include "cli/dynamodb/transfer.h"
+#include "cli/random_number.h"
+#include "dynamodb/request/item_json.h"
+#include "items/text.h"
+#include "server/clock.h"
+#include "server/folder.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+
+/* The limit on items bounds the JSON of a page of tiny items, which is many times their size. */
+enum { SEGMENTS = 8, PAGE_ITEMS = 2000 };
+
+struct segment {
+    const char *name; /* of its file, within the export's folder */
+    gzFile file;
+    struct buffer last_key; /* as JSON; empty before the first page */
+    uint64_t item_count;
+    bool is_done;
+};
+
+struct table_export {
+    struct remote *remote;
+    struct job *job;
+    const struct json_value *description;
+    uint64_t began_ms;
+    const char *id;
+    const char *folder;
+    struct segment segments[SEGMENTS];
+    uint64_t item_count;
+    uint64_t item_bytes;
+    struct arena arena;
+};
+
+static const char *path_of(struct table_export *export, const char *name) {
+    return arena_printf(&export->arena, "%s/%s", export->folder, name);
+}
+
+static bool check_written(struct table_export *export, bool is_written, const char *name) {
+    const int error = errno;
+    return is_written || job_fail(export->job, "cannot write %s: %s", path_of(export, name), strerror(error));
+}
+
+/* ---- data files ---- */
+
+static struct view scan_request(const struct table_export *export, const struct segment *segment, struct arena *arena) {
+    struct buffer body = {0};
+    struct json json = {.output = &body};
+    json_begin(&json, JSON_NO_NAME, '{');
+    json_text(&json, VIEW("TableName"), member_text(export->description, "TableName"));
+    json_bool(&json, VIEW("ConsistentRead"), true);
+    json_number(&json, VIEW("Limit"), PAGE_ITEMS);
+    json_number(&json, VIEW("Segment"), (uint64_t)(segment - export->segments));
+    json_number(&json, VIEW("TotalSegments"), SEGMENTS);
+    if (buffer_size(&segment->last_key) > 0) {
+        json_as_is(&json, VIEW("ExclusiveStartKey"), buffer_view(&segment->last_key));
+    }
+    json_end(&json, '}');
+    return arena_adopt(arena, &body);
+}
+
+static void write_page(struct table_export *export, struct segment *segment, const struct json_value *page,
+                       struct arena *arena) {
+    const struct json_value *last_key = member(page, "LastEvaluatedKey");
+    struct item_reader reader = {.arena = arena};
+    struct buffer lines = {0};
+    for (const struct json_value *json = member_first(page, "Items"); json != NULL; json = json->next) {
+        const struct attribute item = item_from_json(&reader, json);
+        buffer_append_view(&lines, VIEW("{\"Item\":"));
+        json_item(&(struct json){.output = &lines}, JSON_NO_NAME, item);
+        buffer_append_view(&lines, VIEW("}\n"));
+        segment->item_count++;
+        export->item_count++;
+        export->item_bytes += attribute_item_size(item);
+    }
+    segment->is_done = last_key == NULL;
+    buffer_clear(&segment->last_key);
+    if (last_key != NULL) {
+        json_item(&(struct json){.output = &segment->last_key}, JSON_NO_NAME, item_from_json(&reader, last_key));
+    }
+    const struct view text = buffer_view(&lines);
+    if (reader.problem.size > 0) {
+        job_fail(export->job, "the cluster sent an invalid item: %s", quote(reader.problem).text);
+    } else if (text.size > 0) {
+        (void)check_written(export, gzfwrite(text.data, 1, text.size, segment->file) == text.size, segment->name);
+    }
+    buffer_release(&lines);
+}
+
+/* Reads the next page of each unfinished segment. Returns false if there was none. */
+static bool scan_pages(struct table_export *export, struct arena *arena) {
+    struct table_request requests[SEGMENTS];
+    struct segment *segments[SEGMENTS];
+    size_t count = 0;
+    for (struct segment *segment = export->segments; segment < export->segments + SEGMENTS; segment++) {
+        if (!segment->is_done) {
+            segments[count] = segment;
+            requests[count++] =
+                (struct table_request){.operation = "Scan", .json = scan_request(export, segment, arena)};
+        }
+    }
+    (void)table_requests_run(export->remote, requests, count, arena);
+    for (size_t i = 0; i < count && job_ok(export->job); i++) {
+        if (requests[i].reply == NULL) {
+            return job_fail(export->job, "%s", table_request_problem(&requests[i], arena));
+        }
+        write_page(export, segments[i], requests[i].reply, arena);
+    }
+    return count > 0;
+}
+
+static bool write_data_files(struct table_export *export) {
+    struct arena pages = {0};
+    for (size_t i = 0; i < SEGMENTS && job_ok(export->job); i++) {
+        struct segment *segment = &export->segments[i];
+        segment->name = arena_printf(&export->arena, "data/segment-%zu.json.gz", i);
+        segment->file = gzopen(path_of(export, segment->name), "wbxe3");
+        (void)check_written(export, segment->file != NULL, segment->name);
+    }
+    while (job_ok(export->job) && scan_pages(export, &pages)) {
+        job_progress(export->job, "%" PRIu64 " of about %" PRIu64 " items exported", export->item_count,
+                     text_number(member_text(export->description, "ItemCount")));
+        arena_reset(&pages);
+    }
+    for (struct segment *segment = export->segments; segment < export->segments + SEGMENTS; segment++) {
+        (void)check_written(export, segment->file == NULL || gzclose(segment->file) == Z_OK, segment->name);
+        buffer_release(&segment->last_key);
+    }
+    arena_release(&pages);
+    return job_ok(export->job) && check_written(export, folder_sync(path_of(export, "data")), "data");
+}
+
+/* ---- manifests ---- */
+
+static struct view s3_key(struct table_export *export, const char *name) {
+    return view_of_string(arena_printf(&export->arena, "AWSDynamoDB/%s/%s", export->id, name));
+}
+
+static struct view iso_time(uint64_t ms, struct arena *arena) {
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm civil = {0};
+    char text[32] = "";
+    (void)gmtime_r(&seconds, &civil);
+    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &civil);
+    return view_of_string(arena_printf(arena, "%s.%03uZ", text, (unsigned)(ms % 1000)));
+}
+
+/* Releases the text. */
+static bool write_manifest(struct table_export *export, const char *stem, struct buffer *text) {
+    const char *name = arena_printf(&export->arena, "%s.json", stem);
+    const char *checksum = arena_printf(&export->arena, "%s.checksum", stem);
+    const struct view contents = arena_adopt(&export->arena, text);
+    struct file_md5 md5 = {0};
+    return job_ok(export->job) && check_written(export, folder_write_file(path_of(export, name), contents), name) &&
+           file_md5(export->job, path_of(export, name), &export->arena, &md5) &&
+           check_written(export, folder_write_file(path_of(export, checksum), md5.hex), checksum);
+}
+
+static bool write_file_list(struct table_export *export) {
+    struct buffer text = {0};
+    struct file_md5 md5 = {0};
+    for (const struct segment *segment = export->segments;
+         segment < export->segments + SEGMENTS &&
+         file_md5(export->job, path_of(export, segment->name), &export->arena, &md5);
+         segment++) {
+        struct json json = {.output = &text};
+        json_begin(&json, JSON_NO_NAME, '{');
+        json_number(&json, VIEW("itemCount"), segment->item_count);
+        json_text(&json, VIEW("md5Checksum"), md5.base64);
+        json_text(&json, VIEW("etag"), md5.hex);
+        json_text(&json, VIEW("dataFileS3Key"), s3_key(export, segment->name));
+        json_end(&json, '}');
+        buffer_append_byte(&text, '\n');
+    }
+    return write_manifest(export, EXPORT_FILE_LIST, &text);
+}
+
+static bool write_summary(struct table_export *export) {
+    const struct view arn = member_text(export->description, "TableArn");
+    struct arena *arena = &export->arena;
+    struct buffer text = {0};
+    struct json json = {.output = &text};
+    json_begin(&json, JSON_NO_NAME, '{');
+    json_text(&json, VIEW("version"), VIEW("2020-06-30"));
+    json_text(&json, VIEW("exportArn"), FORMAT(arena, "%/export/%", arn, view_of_string(export->id)));
+    json_text(&json, VIEW("startTime"), iso_time(export->began_ms, arena));
+    json_text(&json, VIEW("endTime"), iso_time(unix_time_ms(), arena));
+    json_text(&json, VIEW("tableArn"), arn);
+    json_text(&json, VIEW("tableId"), member_text(export->description, "TableId"));
+    json_text(&json, VIEW("exportTime"), iso_time(export->began_ms, arena));
+    json_text(&json, VIEW("s3Bucket"), VIEW(""));
+    json_as_is(&json, VIEW("s3Prefix"), VIEW("null"));
+    json_as_is(&json, VIEW("s3SseAlgorithm"), VIEW("null"));
+    json_as_is(&json, VIEW("s3SseKmsKeyId"), VIEW("null"));
+    json_text(&json, VIEW("manifestFilesS3Key"), s3_key(export, EXPORT_FILE_LIST ".json"));
+    json_number(&json, VIEW("billedSizeBytes"), export->item_bytes);
+    json_number(&json, VIEW("itemCount"), export->item_count);
+    json_text(&json, VIEW("outputFormat"), VIEW("DYNAMODB_JSON"));
+    json_text(&json, VIEW("exportType"), VIEW("FULL_EXPORT"));
+    json_end(&json, '}');
+    buffer_append_byte(&text, '\n');
+    return write_manifest(export, EXPORT_SUMMARY, &text);
+}
+
+static bool write_export(struct table_export *export) {
+    return check_written(export, folder_make(path_of(export, "data")), "data") &&
+           check_written(export, folder_write_file(path_of(export, EXPORT_STARTED), VIEW("")), EXPORT_STARTED) &&
+           write_data_files(export) && write_file_list(export) && write_summary(export) &&
+           check_written(export, folder_sync_parent(path_of(export, "data")) && folder_sync_parent(export->folder), "");
+}
+
+void table_export(struct remote *remote, const char *table, const char *folder) {
+    struct table_export export = {.remote = remote, .job = remote->job, .began_ms = unix_time_ms()};
+    const int64_t began_ms = clock_now_ms();
+    export.id = arena_printf(&export.arena, "%014" PRIu64 "-%08" PRIx32, export.began_ms, (uint32_t)random_number());
+    export.folder = arena_printf(&export.arena, "%s/AWSDynamoDB/%s", folder, export.id);
+    export.description = table_describe(remote, view_of_string(table), "", &export.arena);
+    if (export.description != NULL && write_export(&export)) {
+        job_print(export.job, "%" PRIu64 " item%s of %s written to %s, in %.1f s", export.item_count,
+                  plural(export.item_count), table, export.folder, (double)(clock_now_ms() - began_ms) / 1000);
+    } else if (export.description != NULL) {
+        folder_remove(export.folder);
+    }
+    arena_release(&export.arena);
+}

@@ -1,0 +1,133 @@
+#include "cli/dynamodb/import_plan.h"
+#include "cli/dynamodb/item_writer.h"
+#include "cli/dynamodb/transfer.h"
+#include "dynamodb/request/item_json.h"
+#include "items/text.h"
+#include "server/clock.h"
+#include "tables/layout.h"
+
+#include <inttypes.h>
+
+struct table_import {
+    struct job *job;
+    struct table table;
+    struct import_plan plan;
+    struct item_writer writer;
+    bool only_checks;
+    uint64_t puts;
+    uint64_t deletions;
+    struct arena arena; /* of one line */
+};
+
+struct record {
+    enum item_change_kind kind;
+    struct attribute item;
+};
+
+/* A full export has `Item`. An incremental one has `Keys`, and `NewImage` unless the item was deleted. Returns what is
+ * wrong with the line, or an empty text. The cluster checks the same, but could not say which line is at fault. */
+static struct view read_record(struct table_import *import, struct view line, struct record *ret_record) {
+    struct item_reader reader = {.arena = &import->arena};
+    const struct json_value *json = NULL;
+    const char *problem = json_value_parse(line, &import->arena, &json);
+    if (problem != NULL) {
+        return FORMAT(&import->arena, "not one JSON object (%)", view_of_string(problem));
+    }
+    const struct json_value *image = member(json, member(json, "Keys") != NULL ? "NewImage" : "Item");
+    const struct json_value *attributes = image != NULL ? image : member(json, "Keys");
+    if (attributes == NULL || attributes->kind != JSON_IS_OBJECT) {
+        return VIEW("expected {\"Item\": {...}}, or a record of an incremental export with \"Keys\"");
+    }
+    *ret_record = (struct record){.kind = image != NULL ? CHANGE_PUT : CHANGE_DELETE,
+                                  .item = item_from_json(&reader, attributes)};
+    if (reader.problem.size > 0) {
+        return reader.is_malformed
+                   ? FORMAT(&import->arena, "not DynamoDB JSON, such as {\"id\": {\"N\": \"7\"}} (%)", reader.problem)
+                   : reader.problem;
+    }
+    return image != NULL ? item_problem(&import->table, ret_record->item, NO_ATTRIBUTE, &import->arena)
+                         : key_problem(&import->table, table_primary(&import->table), ret_record->item, &import->arena);
+}
+
+static void show_progress(struct table_import *import) {
+    const uint64_t done = import->only_checks ? import->puts + import->deletions : import->writer.written;
+    const char *verb = import->only_checks ? "checked" : "imported";
+    if (import->plan.item_count > 0) {
+        job_progress(import->job, "%" PRIu64 " of %" PRIu64 " items %s", done, import->plan.item_count, verb);
+    } else {
+        job_progress(import->job, "%" PRIu64 " items %s", done, verb);
+    }
+}
+
+static void check_refusal(struct table_import *import) {
+    if (import->writer.refusal != NULL) {
+        job_fail(import->job, "%s", import->writer.refusal);
+    }
+}
+
+static void import_line(struct table_import *import, const struct line_reader *reader, struct view line) {
+    struct record record = {0};
+    const struct view problem = read_record(import, line, &record);
+    if (problem.size > 0) {
+        job_fail(import->job, "%s, line %" PRIu64 ": %s", reader->path, reader->number,
+                 arena_string(&import->arena, problem));
+        return;
+    }
+    if (!import->only_checks && !item_writer_add(&import->writer, record.kind, record.item)) {
+        check_refusal(import);
+    }
+    import->puts += record.kind == CHANGE_PUT ? 1 : 0;
+    import->deletions += record.kind == CHANGE_DELETE ? 1 : 0;
+    show_progress(import);
+}
+
+static void import_file(struct table_import *import, const struct data_file *file) {
+    struct line_reader reader;
+    uint64_t count = 0;
+    (void)line_reader_open(&reader, import->job, file->path);
+    for (struct view line; line_reader_next(&reader, &line); count++) {
+        import_line(import, &reader, line);
+        arena_reset(&import->arena);
+    }
+    line_reader_close(&reader);
+    if (file->is_listed && count != file->item_count) {
+        job_fail(import->job, "%s has %" PRIu64 " items, but its manifest lists %" PRIu64, file->path, count,
+                 file->item_count);
+    }
+}
+
+static void print_result(struct table_import *import, int64_t began_ms) {
+    const char *name = arena_string(&import->arena, import->table.name);
+    const uint64_t records = import->puts + import->deletions;
+    if (!job_ok(import->job)) {
+        if (import->writer.written > 0) {
+            command_complain(import->job->command, "the table has a part of the items; it is safe to import again");
+        }
+    } else if (import->only_checks) {
+        job_print(import->job, "%" PRIu64 " item%s can be imported into %s", records, plural(records), name);
+    } else {
+        job_print(import->job, "%" PRIu64 " item%s written to %s and %" PRIu64 " deleted, in %.1f s", import->puts,
+                  plural(import->puts), name, import->deletions, (double)(clock_now_ms() - began_ms) / 1000);
+    }
+}
+
+void table_import(struct remote *remote, const char *table, const char *source, bool only_checks) {
+    const int64_t began_ms = clock_now_ms();
+    struct table_import import = {.job = remote->job, .only_checks = only_checks};
+    const struct json_value *description =
+        table_describe(remote, view_of_string(table),
+                       "; create it first, because an export does not define keys or indexes", &import.plan.arena);
+    if (description != NULL && import_plan_make(&import.plan, import.job, source)) {
+        import.table = table_of_description(description, &import.plan.arena);
+        import.writer = (struct item_writer){.remote = remote, .table = &import.table};
+        for (size_t i = 0; i < import.plan.count && job_ok(import.job); i++) {
+            import_file(&import, &import.plan.files[i]);
+        }
+        (void)item_writer_flush(&import.writer);
+        check_refusal(&import);
+        print_result(&import, began_ms);
+    }
+    item_writer_release(&import.writer);
+    arena_release(&import.plan.arena);
+    arena_release(&import.arena);
+}

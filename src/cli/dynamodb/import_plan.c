@@ -1,0 +1,293 @@
+#include "cli/dynamodb/import_plan.h"
+
+#include "cli/dynamodb/requests.h"
+#include "items/text.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { FOLDER_DEPTH_MAX = 12, SUMMARY_BYTES_MAX = 1024 * 1024 };
+
+/* The times are in ISO 8601 and UTC, so they sort as text. */
+struct export {
+    const char *folder;
+    const struct json_value *summary;
+    bool is_incremental;
+    struct view from;
+    struct view until;
+};
+
+struct search {
+    struct import_plan *plan;
+    struct job *job;
+    struct arena *arena;
+    struct export *exports;
+    size_t export_count;
+    const char *unfinished; /* the folder of an export without a summary, or NULL */
+};
+
+static void add_file(struct import_plan *plan, struct data_file file) {
+    plan->files = arena_grow(&plan->arena, plan->files, plan->count, sizeof(*plan->files));
+    plan->files[plan->count++] = file;
+}
+
+static bool exists(struct search *search, const char *folder, const char *name) {
+    return access(arena_printf(search->arena, "%s/%s", folder, name), F_OK) == 0;
+}
+
+/* ---- manifests ---- */
+
+/* Joins the lines of a small file. */
+static struct view read_text(struct search *search, const char *path) {
+    struct line_reader reader;
+    struct buffer text = {0};
+    struct view line;
+    (void)line_reader_open(&reader, search->job, path);
+    while (buffer_size(&text) < SUMMARY_BYTES_MAX && line_reader_next(&reader, &line)) {
+        buffer_append_view(&text, line);
+    }
+    line_reader_close(&reader);
+    return arena_adopt(search->arena, &text);
+}
+
+/* AWS has used both endings for the checksum file, and its guide does not say how the digest is encoded. */
+static bool check_manifest(struct search *search, const char *folder, const char *name) {
+    static const char *const endings[] = {"checksum", "md5"};
+    const char *path = arena_printf(search->arena, "%s/%s.json", folder, name);
+    for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]) && job_ok(search->job); i++) {
+        const char *checksum = arena_printf(search->arena, "%s/%s.%s", folder, name, endings[i]);
+        struct file_md5 md5 = {0};
+        if (access(checksum, F_OK) != 0 || !file_md5(search->job, path, search->arena, &md5)) {
+            continue;
+        }
+        struct view text = read_text(search, checksum);
+        const struct view digest = text_split(&text, ' ');
+        if (digest.size != md5.hex.size && digest.size != md5.base64.size) {
+            command_complain(search->job->command, "ignoring %s, which has no MD5 checksum", checksum);
+        } else if (!view_equal_ignoring_case(digest, md5.hex) && !view_equal(digest, md5.base64)) {
+            job_fail(search->job, "%s does not match %s; download the export again", path, checksum);
+        }
+    }
+    return job_ok(search->job);
+}
+
+static void add_export(struct search *search, const char *folder) {
+    const char *path = arena_printf(search->arena, "%s/" EXPORT_SUMMARY ".json", folder);
+    struct export export = {.folder = folder};
+    if (json_value_parse(read_text(search, path), search->arena, &export.summary) != NULL ||
+        member(export.summary, "itemCount") == NULL) {
+        job_fail(search->job, "%s is not the summary of a DynamoDB export; download it again", path);
+        return;
+    }
+    export.is_incremental = view_equal(member_text(export.summary, "exportType"), VIEW("INCREMENTAL_EXPORT"));
+    export.from = member_text(export.summary, "exportFromTime");
+    export.until = member_text(export.summary, export.is_incremental ? "exportToTime" : "exportTime");
+    search->exports = arena_grow(search->arena, search->exports, search->export_count, sizeof(export));
+    search->exports[search->export_count++] = export;
+}
+
+/* Only the last part of the S3 key is used, because the export may have been downloaded from any level. */
+static const char *find_data_file(struct search *search, const struct export *export, struct view key) {
+    static const char *const places[] = {"data", "../data", "."};
+    struct view name = key;
+    while (key.size > 0) {
+        name = text_split(&key, '/');
+    }
+    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+        const char *path =
+            arena_printf(search->arena, "%s/%s/%s", export->folder, places[i], arena_string(search->arena, name));
+        if (access(path, F_OK) == 0) {
+            return path;
+        }
+    }
+    job_fail(search->job, "the data file %s of %s is missing; %s", quote(name).text, export->folder,
+             export->is_incremental ? "an incremental export also needs the folder AWSDynamoDB/data beside it"
+                                    : "download the export again");
+    return NULL;
+}
+
+/* Returns the file's number of items. */
+static uint64_t add_listed_file(struct search *search, const struct export *export, const struct line_reader *list,
+                                struct view line) {
+    const struct json_value *entry = NULL;
+    struct data_file file = {.is_listed = true};
+    if (json_value_parse(arena_copy(search->arena, line), search->arena, &entry) != NULL ||
+        member_text(entry, "dataFileS3Key").size == 0 ||
+        !view_to_uint64(member_text(entry, "itemCount"), &file.item_count)) {
+        job_fail(search->job, "%s, line %" PRIu64 ": expected JSON with dataFileS3Key and itemCount", list->path,
+                 list->number);
+        return 0;
+    }
+    file.md5 = member_text(entry, "md5Checksum");
+    file.path = find_data_file(search, export, member_text(entry, "dataFileS3Key"));
+    add_file(search->plan, file);
+    return file.item_count;
+}
+
+static void add_files_of(struct search *search, const struct export *export) {
+    const struct view format = member_text(export->summary, "outputFormat");
+    if (format.size > 0 && !view_equal(format, VIEW("DYNAMODB_JSON"))) {
+        job_fail(search->job, "%s is in the format %s; export the table again as DYNAMODB_JSON", export->folder,
+                 view_equal(format, VIEW("ION")) ? "Amazon Ion" : quote(format).text);
+    }
+    if (!check_manifest(search, export->folder, EXPORT_SUMMARY) ||
+        !check_manifest(search, export->folder, EXPORT_FILE_LIST)) {
+        return;
+    }
+    const uint64_t expected = text_number(member_text(export->summary, "itemCount"));
+    uint64_t listed = 0;
+    struct line_reader list;
+    (void)line_reader_open(&list, search->job,
+                           arena_printf(search->arena, "%s/" EXPORT_FILE_LIST ".json", export->folder));
+    for (struct view line; line_reader_next(&list, &line);) {
+        listed += add_listed_file(search, export, &list, line);
+    }
+    if (listed != expected) {
+        job_fail(search->job, "%s lists %" PRIu64 " items, but its summary has %" PRIu64 "; download the export again",
+                 list.path, listed, expected);
+    }
+    line_reader_close(&list);
+    search->plan->item_count += listed;
+    if (job_ok(search->job)) {
+        job_print(search->job, "%s: %s export with %" PRIu64 " item%s", export->folder,
+                  export->is_incremental ? "incremental" : "full", listed, plural(listed));
+    }
+}
+
+/* ---- several exports ---- */
+
+/* A full export sorts after an incremental one that ends at the same time, and so replaces it. */
+static int compare_exports(const void *first, const void *second) {
+    const struct export *one = first;
+    const struct export *other = second;
+    const int order = view_compare(one->until, other->until);
+    return order != 0 ? order : (int)other->is_incremental - (int)one->is_incremental;
+}
+
+/* A table that was deleted and created again has the same ARN, but another id. */
+static bool have_same_table(const struct export *one, const struct export *other) {
+    return view_equal(member_text(one->summary, "tableArn"), member_text(other->summary, "tableArn")) &&
+           view_equal(member_text(one->summary, "tableId"), member_text(other->summary, "tableId"));
+}
+
+static void plan_exports(struct search *search) {
+    struct export *exports = search->exports;
+    size_t first = 0;
+    qsort(exports, search->export_count, sizeof(*exports), compare_exports);
+    for (size_t i = 1; i < search->export_count; i++) {
+        first = exports[i].is_incremental ? first : i;
+        if (!have_same_table(&exports[0], &exports[i])) {
+            job_fail(search->job, "%s and %s are exports of different tables; name the folder of one export",
+                     exports[0].folder, exports[i].folder);
+        }
+    }
+    for (size_t i = first; i < search->export_count && job_ok(search->job); i++) {
+        if (i > first && view_compare(exports[i].from, exports[i - 1].until) > 0) {
+            job_fail(search->job, "no export has the changes from %s to %s, between %s and %s",
+                     quote(exports[i - 1].until).text, quote(exports[i].from).text, exports[i - 1].folder,
+                     exports[i].folder);
+            return;
+        }
+        add_files_of(search, &exports[i]);
+    }
+}
+
+/* ---- folders ---- */
+
+/* Ion and Zstandard files are included, so that the import names their format instead of finding nothing. */
+static bool is_data_file(const char *name) {
+    static const char *const endings[] = {".json", ".jsonl", ".ndjson", ".gz", ".ion", ".zst"};
+    const char *ending = strrchr(name, '.');
+    for (size_t i = 0; ending != NULL && i < sizeof(endings) / sizeof(endings[0]); i++) {
+        if (strcmp(ending, endings[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): FOLDER_DEPTH_MAX bounds the depth */
+static void search_folder(struct search *search, const char *folder, int depth) {
+    struct dirent **entries = NULL;
+    if (exists(search, folder, EXPORT_SUMMARY ".json")) {
+        add_export(search, folder);
+        return;
+    }
+    if (exists(search, folder, EXPORT_STARTED) || exists(search, folder, EXPORT_FILE_LIST ".json")) {
+        search->unfinished = folder;
+        return;
+    }
+    const int count = scandir(folder, &entries, NULL, alphasort);
+    if (count < 0) {
+        job_fail(search->job, "cannot read %s: %s", folder, strerror(errno));
+    }
+    for (int i = 0; i < count; i++) {
+        const char *name = entries[i]->d_name;
+        const char *path = arena_printf(search->arena, "%s/%s", folder, name);
+        const bool is_wanted = name[0] != '.' && strcmp(name, "lost+found") != 0 && job_ok(search->job);
+        struct stat status;
+        const bool is_folder = stat(path, &status) == 0 && S_ISDIR(status.st_mode);
+        if (is_wanted && is_folder && depth == FOLDER_DEPTH_MAX) {
+            job_fail(search->job, "%s is nested too deeply; name a folder that is nearer to the export", path);
+        } else if (is_wanted && is_folder) {
+            search_folder(search, path, depth + 1);
+        } else if (is_wanted && is_data_file(name)) {
+            add_file(search->plan, (struct data_file){.path = path});
+        }
+        free(entries[i]);
+    }
+    free((void *)entries);
+}
+
+static void plan_folder(struct search *search, const char *folder) {
+    search_folder(search, folder, 0);
+    if (search->export_count > 0 && job_ok(search->job)) {
+        if (search->unfinished != NULL) {
+            command_complain(search->job->command, "ignoring the unfinished export %s", search->unfinished);
+        }
+        search->plan->count = 0; /* only the files that a manifest lists belong to an export */
+        search->plan->files = NULL;
+        plan_exports(search);
+    } else if (search->unfinished != NULL) {
+        job_fail(search->job, "%s has no " EXPORT_SUMMARY ".json, so the export or its download is unfinished",
+                 search->unfinished);
+    } else if (search->plan->count == 0) {
+        job_fail(search->job, "%s has neither a DynamoDB export nor files that end in .json, .jsonl or .gz", folder);
+    }
+}
+
+static void check_data_files(const struct import_plan *plan, struct job *job) {
+    struct arena arena = {0};
+    for (size_t i = 0; i < plan->count && job_ok(job); i++, arena_reset(&arena)) {
+        const struct data_file *file = &plan->files[i];
+        struct file_md5 md5 = {0};
+        job_progress(job, "%zu of %zu files verified", i, plan->count);
+        if (file->md5.size > 0 && file_md5(job, file->path, &arena, &md5) && !view_equal(md5.base64, file->md5)) {
+            job_fail(job, "%s does not match the checksum in its manifest; download it again", file->path);
+        }
+    }
+    arena_release(&arena);
+}
+
+bool import_plan_make(struct import_plan *plan, struct job *job, const char *source) {
+    struct search search = {.plan = plan, .job = job, .arena = &plan->arena};
+    const char *slash = strrchr(source, '/');
+    const char *name = slash != NULL ? slash + 1 : source;
+    struct stat status;
+    if (stat(source, &status) != 0) {
+        return job_fail(job, "cannot read %s: %s", source, strerror(errno));
+    }
+    if (S_ISDIR(status.st_mode)) {
+        plan_folder(&search, source);
+    } else if (strcmp(name, EXPORT_SUMMARY ".json") == 0 || strcmp(name, EXPORT_FILE_LIST ".json") == 0) {
+        plan_folder(&search, slash != NULL ? arena_printf(search.arena, "%.*s", (int)(slash - source), source) : ".");
+    } else {
+        add_file(plan, (struct data_file){.path = source});
+    }
+    check_data_files(plan, job);
+    return job_ok(job);
+}

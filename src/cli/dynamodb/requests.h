@@ -1,0 +1,52 @@
+/* Requests of the DynamoDB API, sent with GRAMME.DYNAMODB. A request is repeated, through another node if necessary,
+ * until it gets a lasting answer or the job's timeout has passed. */
+#ifndef GRAMME_CLI_DYNAMODB_REQUESTS_H
+#define GRAMME_CLI_DYNAMODB_REQUESTS_H
+
+#include "cli/remote/remote.h"
+#include "dynamodb/request/json_value.h"
+#include "tables/table.h"
+
+struct table_request {
+    const char *operation;
+    struct view json;
+
+    const struct json_value *reply; /* NULL unless the request has succeeded */
+    struct view error;              /* such as ValidationException */
+    struct view message;
+    bool was_in_doubt; /* an earlier attempt may have taken effect */
+};
+
+/* Runs the requests concurrently, and keeps their answers in the arena. Returns false if the job has failed. */
+bool table_requests_run(struct remote *remote, struct table_request *requests, size_t count, struct arena *arena);
+struct table_request table_request_run(struct remote *remote, const char *operation, struct view json,
+                                       struct arena *arena);
+/* For a request with no field but TableName. */
+struct table_request table_request_about(struct remote *remote, const char *operation, struct view table,
+                                         struct arena *arena);
+
+static inline bool table_request_failed_with(const struct table_request *request, const char *error) {
+    return view_equal(request->error, view_of_string(error));
+}
+
+/* What went wrong, as a sentence without a full stop. */
+const char *table_request_problem(const struct table_request *request, struct arena *arena);
+
+/* The result of DescribeTable. Returns NULL and fails the job if there is no such table; `advice` ends that message. */
+const struct json_value *table_describe(struct remote *remote, struct view name, const char *advice,
+                                        struct arena *arena);
+/* A definition that has only the table's name, and the names and keys of its indexes. */
+struct table table_of_description(const struct json_value *description, struct arena *arena);
+
+/* ---- JSON; each function accepts NULL ---- */
+
+const struct json_value *member(const struct json_value *object, const char *name);
+/* Of a string, a number or a boolean. Empty if it is missing. */
+struct view member_text(const struct json_value *object, const char *name);
+/* The first element of a list, or NULL. */
+const struct json_value *member_first(const struct json_value *object, const char *name);
+
+/* A copy that ends with a zero byte. */
+const char *arena_string(struct arena *arena, struct view text);
+
+#endif

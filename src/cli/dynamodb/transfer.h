@@ -1,0 +1,12 @@
+/* `gramme import --table` and `gramme export --table`. Both report to the user, and leave the exit code in the job. */
+#ifndef GRAMME_CLI_DYNAMODB_TRANSFER_H
+#define GRAMME_CLI_DYNAMODB_TRANSFER_H
+
+#include "cli/remote/remote.h"
+
+/* The table must exist. With `only_checks`, the items are read and validated, but not written. */
+void table_import(struct remote *remote, const char *table, const char *source, bool only_checks);
+/* Writes a new export below the folder, which stands for the prefix in S3. */
+void table_export(struct remote *remote, const char *table, const char *folder);
+
+#endif

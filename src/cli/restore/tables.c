@@ -1,0 +1,229 @@
+#include "cli/restore/tables.h"
+
+#include "cli/backup/table_rows.h"
+#include "cli/dynamodb/definition.h"
+#include "cli/dynamodb/item_writer.h"
+#include "cli/remote/topology.h"
+
+#include <inttypes.h>
+
+struct table_restore {
+    struct restore_run *run;
+    struct remote remote;
+    struct restore_report outcomes; /* apart from the run's report, which says whether the backup is complete */
+    json_t *existing;               /* the finding; NULL until there is one */
+
+    const struct table *table;
+    struct arena arena;
+    struct item_writer writer;
+};
+
+/* Returns false. */
+static bool fail_table(struct table_restore *restore, const char *problem) {
+    if (job_ok(&restore->run->job)) {
+        restore->run->failed_tables++;
+        finding_add_item(restore_report_add(&restore->outcomes, FINDING_MISSING, "failed-tables",
+                                            "a table was not restored (%s)", problem),
+                         finding_text(restore->table->name));
+    }
+    return false;
+}
+
+static bool expect(struct table_restore *restore, const struct table_request *request) {
+    return request->reply != NULL || fail_table(restore, table_request_problem(request, &restore->arena));
+}
+
+/* The cluster refuses to repeat a change of a table. That is a success if an earlier attempt may have made it. */
+static bool change(struct table_restore *restore, const char *operation, struct view json) {
+    const struct table_request request = table_request_run(&restore->remote, operation, json, &restore->arena);
+    return (request.was_in_doubt && text_contains(request.message, "already")) || expect(restore, &request);
+}
+
+/* ---- the table's status ---- */
+
+/* ACTIVE, UPDATING or DELETING. It is empty if the table does not exist. */
+static bool ask_status(struct table_restore *restore, struct view *ret_status) {
+    const struct table_request request =
+        table_request_about(&restore->remote, "DescribeTable", restore->table->name, &restore->arena);
+    *ret_status = member_text(member(request.reply, "Table"), "TableStatus");
+    return table_request_failed_with(&request, "ResourceNotFoundException") || expect(restore, &request);
+}
+
+static void show_progress(struct table_restore *restore, const char *activity) {
+    if (restore->run->shows_progress) {
+        job_progress(&restore->run->job, "table %s: %" PRIu64 " items restored%s", quote(restore->table->name).text,
+                     restore->writer.written, activity);
+    }
+}
+
+/* The timeout does not apply, because building an index takes as long as the table's size demands. */
+static bool await_index(struct table_restore *restore) {
+    enum { PAUSE_MS_MIN = 20, PAUSE_MS_MAX = 2000 };
+    struct view status;
+    for (int64_t pause_ms = PAUSE_MS_MIN; ask_status(restore, &status);) {
+        if (!view_equal(status, VIEW("UPDATING"))) {
+            return true;
+        }
+        show_progress(restore, "; building an index");
+        arena_reset(&restore->arena);
+        job_sleep(&restore->run->job, pause_ms);
+        pause_ms = pause_ms * 2 < PAUSE_MS_MAX ? pause_ms * 2 : PAUSE_MS_MAX;
+    }
+    return false;
+}
+
+static bool await_deletion(struct table_restore *restore) {
+    struct retry retry = {0};
+    struct view status;
+    while (ask_status(restore, &status)) {
+        if (!view_equal(status, VIEW("DELETING"))) {
+            return status.size == 0 || fail_table(restore, "a table of that name still exists");
+        }
+        (void)job_retry(&restore->run->job, &retry, "the old table is still being deleted");
+    }
+    return false;
+}
+
+/* ---- items ---- */
+
+static bool take_row(void *self, struct row row) {
+    struct table_restore *restore = self;
+    if (row.name.size == 0 || row.name.data[0] != ROW_ITEM) {
+        return true;
+    }
+    show_progress(restore, "");
+    return item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value));
+}
+
+/* Without a handler, it only looks for damage. */
+static bool read_buckets(struct table_restore *restore, struct backup_coverage *coverage, row_handler *handle) {
+    const struct table *table = restore->table;
+    enum rows_status status = ROWS_READ;
+    for (uint32_t bucket = 0; bucket < table->bucket_count && status == ROWS_READ; bucket++) {
+        const struct view key = bucket_key(table, table_primary(table), bucket, &restore->arena);
+        status = backup_read_rows(restore->run->reader, coverage, key, handle, restore);
+    }
+    if (status == ROWS_DELETED) {
+        return fail_table(restore, "it was deleted while the backup was taken; use an earlier backup");
+    }
+    return status != ROWS_UNREADABLE || fail_table(restore, "a backup became unreadable during the restore");
+}
+
+static bool write_items(struct table_restore *restore, bool was_checked) {
+    if (!read_buckets(restore, was_checked ? NULL : restore->run->coverage, take_row)) {
+        return false;
+    }
+    const bool is_written = item_writer_flush(&restore->writer);
+    restore->run->items += restore->writer.written;
+    return is_written || (restore->writer.refusal != NULL && fail_table(restore, restore->writer.refusal));
+}
+
+/* ---- one table ---- */
+
+/* Unlike a key, a table is deleted before its replacement is written. So the backup must be known to be good first. */
+static bool delete_existing(struct table_restore *restore) {
+    const struct restore_run *run = restore->run;
+    if (!run->options.replaces) {
+        if (restore->existing == NULL) {
+            restore->existing = restore_report_add(&restore->outcomes, FINDING_MISSING, "existing-tables",
+                                                   "these tables exist in the cluster and stayed unchanged; --table "
+                                                   "NAME --replace deletes one and restores it from the backup");
+        }
+        finding_add_item(restore->existing, finding_text(restore->table->name));
+        return false;
+    }
+    if (!read_buckets(restore, run->coverage, NULL)) {
+        return false;
+    }
+    if (!restore_report_is_complete(&run->report) && !run->options.accepts_missing) {
+        return fail_table(restore, "the backup is incomplete, so the existing table was kept; --accept-missing "
+                                   "replaces it anyway");
+    }
+    const struct table_request request =
+        table_request_about(&restore->remote, "DeleteTable", restore->table->name, &restore->arena);
+    return request.was_in_doubt || expect(restore, &request);
+}
+
+/* The stream comes after the items, so that its readers do not take them for new ones. The protection comes last, so
+ * that --replace can delete what an interrupted restore has left. */
+static bool finish_definition(struct table_restore *restore) {
+    const struct table *table = restore->table;
+    struct arena *arena = &restore->arena;
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        if (index_comes_after_items(index) &&
+            !(change(restore, "UpdateTable", request_to_add_index(table, index, arena)) && await_index(restore))) {
+            return false;
+        }
+    }
+    return (!table->stream.is_enabled || change(restore, "UpdateTable", request_to_enable_stream(table, arena))) &&
+           (!table->is_protected || change(restore, "UpdateTable", request_to_protect(table, arena)));
+}
+
+static bool restore_table(struct table_restore *restore) {
+    const struct table *table = restore->table;
+    struct view status;
+    if (!ask_status(restore, &status)) {
+        return false;
+    }
+    const bool exists = status.size > 0 && !view_equal(status, VIEW("DELETING"));
+    if ((exists && !delete_existing(restore)) || (status.size > 0 && !await_deletion(restore))) {
+        return false;
+    }
+    if (!change(restore, "CreateTable", request_to_create(table, &restore->arena))) {
+        return false;
+    }
+    const bool is_restored = (table->ttl_attribute.size == 0 ||
+                              change(restore, "UpdateTimeToLive", request_to_enable_ttl(table, &restore->arena))) &&
+                             write_items(restore, exists) && finish_definition(restore);
+    if (!is_restored) {
+        finding_add_item(restore_report_add(&restore->outcomes, FINDING_MISSING, "unfinished-tables",
+                                            "a table was created but not finished; restore it again with --table NAME "
+                                            "--replace"),
+                         finding_text(table->name));
+    }
+    return is_restored;
+}
+
+/* ---- all tables ---- */
+
+static struct backup_tables select_tables(struct restore_run *run, struct arena *arena) {
+    const struct backup_tables tables = backup_read_tables(run->reader, run->coverage, &run->report, arena);
+    if (run->options.table.size == 0) {
+        return tables;
+    }
+    for (size_t i = 0; i < tables.count; i++) {
+        if (view_equal(tables.all[i].name, run->options.table)) {
+            return (struct backup_tables){.all = &tables.all[i], .count = 1};
+        }
+    }
+    json_t *finding = restore_report_add(&run->report, FINDING_MISSING, "no-table", "the backup has no table %s%s",
+                                         quote(run->options.table).text, tables.count > 0 ? ", but it has these" : "");
+    for (size_t i = 0; i < tables.count; i++) {
+        finding_add_item(finding, finding_text(tables.all[i].name));
+    }
+    run->failed_tables++;
+    return (struct backup_tables){0};
+}
+
+bool restore_tables(struct restore_run *run) {
+    struct table_restore restore = {.run = run};
+    struct arena definitions = {0};
+    const struct backup_tables tables = select_tables(run, &definitions);
+    run->tables = tables.count;
+    restore_report_init(&restore.outcomes);
+    if (tables.count > 0 && remote_open_gramme(&restore.remote, &run->job, &run->options.address)) {
+        for (size_t i = 0; i < tables.count && job_ok(&run->job); i++) {
+            restore.table = &tables.all[i];
+            restore.writer = (struct item_writer){.remote = &restore.remote, .table = restore.table};
+            run->restored_tables += restore_table(&restore) ? 1 : 0;
+            item_writer_release(&restore.writer);
+            arena_reset(&restore.arena);
+        }
+    }
+    (void)json_array_extend(run->report.missing, restore.outcomes.missing);
+    restore_report_release(&restore.outcomes);
+    remote_close(&restore.remote);
+    arena_release(&restore.arena);
+    arena_release(&definitions);
+    return job_ok(&run->job);
+}
