@@ -98,6 +98,15 @@ groups:
           summary: "A keyspace of {{ $labels.job }} has not finished switching, and its keys answer BUSY"
           description: "Start all members, and repeat the GRAMME.KEYSPACE command. GRAMME.KEYSPACES shows the keyspace."
 
+      # A busy table nearly always has a few changes on their way to its indexes.
+      - alert: GrammeIndexBacklog
+        expr: sum by (job) (gramme_dynamodb_index_backlog) > 1000
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Global indexes of {{ $labels.job }} stay behind their DynamoDB tables"
+          description: "Queries of those indexes return old items. Bring back unreachable members, or reduce the writes."
+
       - alert: GrammeWritesInDoubt
         expr: max by (job, name, member) (gramme_finding{name="writes-in-doubt"})
         labels: {severity: info}

@@ -61,5 +61,12 @@ def test_linearizable_keys_alert_only_on_lasting_trouble() -> None:
            alert_case(*switching, ["0x13 1x1"] * 3, fires=False)])
 
 
+def test_an_index_backlog_alerts_only_if_it_stays() -> None:
+    backlog = ("GrammeIndexBacklog", "gramme_dynamodb_index_backlog")
+    check([alert_case(*backlog, ["0x2 600x12", "0x2 600x12"], fires=True),
+           alert_case(*backlog, ["20x15"] * 3, fires=False),
+           alert_case(*backlog, ["0x10 90000x4"], fires=False)])
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

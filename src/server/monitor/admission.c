@@ -5,7 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { REPLIES_MOST = 3 };
+/* The reply to a query has a line each for its array, its status, the size of its JSON and that JSON. */
+enum { QUERY_LINES = 4, REPLIES_MOST = 3 + QUERY_LINES };
 
 static void add_request(struct buffer *text, const struct view *words, size_t count) {
     char line[32];
@@ -20,7 +21,7 @@ static void add_request(struct buffer *text, const struct view *words, size_t co
 }
 
 /* A section that there is not, and none of the entries: only whether it is allowed matters. */
-static bool ask(const struct admission *admission, const struct admission_login *login) {
+static bool ask(const struct admission *admission, const struct admission_login *login, struct table_query query) {
     struct buffer text;
     buffer_init(&text);
     if (login->is_given) {
@@ -30,6 +31,9 @@ static bool ask(const struct admission *admission, const struct admission_login 
     }
     add_request(&text, (struct view[]){VIEW("INFO"), VIEW("nothing")}, 2);
     add_request(&text, (struct view[]){VIEW("SLOWLOG"), VIEW("GET"), VIEW("0")}, 3);
+    if (admission->has_query) {
+        add_request(&text, (struct view[]){VIEW("GRAMME.DYNAMODB"), query.operation, query.json}, 3);
+    }
     struct view bytes = buffer_view(&text);
     bool is_sent = send(admission->descriptor, bytes.data, bytes.size, MSG_NOSIGNAL) == (ssize_t)bytes.size;
     OPENSSL_cleanse(text.data, text.capacity);
@@ -38,7 +42,7 @@ static bool ask(const struct admission *admission, const struct admission_login 
 }
 
 bool admission_begin(struct admission *admission, struct node *node, const struct arrival *visitor, struct view names,
-                     const struct admission_login *login) {
+                     const struct admission_login *login, struct table_query query) {
     struct loop *loops = atomic_load(&node->loops);
     int ends[2];
     if (loops == NULL || socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) != 0) {
@@ -51,8 +55,9 @@ bool admission_begin(struct admission *admission, struct node *node, const struc
     buffer_append_view(&arrival->names, names);
     admission->descriptor = ends[0];
     admission->has_login = login->is_given;
+    admission->has_query = query.operation.size > 0;
     buffer_init(&admission->answer);
-    bool is_asked = ask(admission, login);
+    bool is_asked = ask(admission, login, query);
     atomic_fetch_add(&node->clients, 1);
     loop_hand_over(&loops[0], arrival);
     if (!is_asked) {
@@ -97,9 +102,26 @@ static enum admission_outcome judge(const struct admission *admission, const str
     return of_info.data[0] == '$' ? ADMISSION_GRANTED : ADMISSION_REFUSED;
 }
 
+/* The lines end with a carriage return. Returns false if the reply is not complete yet. */
+static bool take_table_reply(struct admission *admission, const struct view *lines, size_t count) {
+    int64_t status = 0;
+    if (count > 0 && lines[0].data[0] == '-') {
+        admission->table_status = view_starts_with(lines[0], VIEW("-NOPERM")) ? 403 : 503;
+        admission->table_json = VIEW("{}");
+        return true;
+    }
+    if (count < QUERY_LINES || !view_to_int64(view_slice(lines[1], 1, lines[1].size - 2), &status)) {
+        return false;
+    }
+    admission->table_json = view_slice(lines[3], 0, lines[3].size - 1);
+    admission->table_status = status == 200 || status == 400 ? (int)status : 503;
+    return true;
+}
+
 enum admission_outcome admission_read(struct admission *admission, enum slow_detail *ret_slow_detail) {
     struct view replies[REPLIES_MOST];
-    size_t room = ADMISSION_ANSWER_BYTES_MOST - buffer_size(&admission->answer);
+    size_t limit = admission->has_query ? TABLE_REPLY_BYTES_MAX : ADMISSION_ANSWER_BYTES_MOST;
+    size_t room = limit - buffer_size(&admission->answer);
     ssize_t count = recv(admission->descriptor, buffer_reserve(&admission->answer, room + 1), room, 0);
     if (count < 0 && (errno == EAGAIN || errno == EINTR)) {
         return ADMISSION_WAITS;
@@ -108,7 +130,11 @@ enum admission_outcome admission_read(struct admission *admission, enum slow_det
     size_t wanted = admission->has_login ? 3 : 2;
     size_t found = read_replies(buffer_view(&admission->answer), replies);
     if (found >= wanted) {
-        return judge(admission, replies, ret_slow_detail);
+        enum admission_outcome outcome = judge(admission, replies, ret_slow_detail);
+        if (outcome != ADMISSION_GRANTED || !admission->has_query ||
+            take_table_reply(admission, replies + wanted, found - wanted)) {
+            return outcome;
+        }
     }
     /* Strangers from other machines are told why, and sent away at once. */
     bool is_denied = found > 0 && view_starts_with(replies[found - 1], VIEW("-DENIED"));

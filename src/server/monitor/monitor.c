@@ -5,6 +5,7 @@
 #include "http/exposition.h"
 #include "http/fields.h"
 #include "server/acceptor.h"
+#include "http/json.h"
 #include "server/certificates.h"
 #include "server/clock.h"
 #include "server/discovery/founding.h"
@@ -104,6 +105,33 @@ static bool must_speak_tls(const struct node *node, const struct visitor *visito
     return visitor->tls == NULL && node->certificates != NULL && !config_is_loopback(visitor->arrival->address);
 }
 
+#define TABLES_PATH "/tables/"
+
+/* /tables/ lists the tables, and /tables/NAME describes one. The JSON is in the monitor's text. */
+static struct table_query table_query_of(struct monitor *monitor, struct view path) {
+    const size_t start = sizeof(TABLES_PATH) - 1;
+    struct json json = {.output = &monitor->text};
+    if (!view_starts_with(path, VIEW(TABLES_PATH))) {
+        return (struct table_query){0};
+    }
+    buffer_clear(&monitor->text);
+    json_begin(&json, JSON_NO_NAME, '{');
+    if (path.size > start) {
+        json_text(&json, VIEW("TableName"), view_slice(path, start, path.size - start));
+    }
+    json_end(&json, '}');
+    return (struct table_query){.operation = path.size > start ? VIEW("DescribeTable") : VIEW("ListTables"),
+                                .json = buffer_view(&monitor->text)};
+}
+
+/* Answering ends the admission, so the JSON is copied first. */
+static void answer_table_query(struct monitor *monitor, struct visitor *visitor) {
+    buffer_clear(&monitor->text);
+    buffer_append_view(&monitor->text, visitor->admission.table_json);
+    answer(monitor, visitor, (uint16_t)visitor->admission.table_status, "application/json",
+           buffer_view(&monitor->text));
+}
+
 static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) {
     struct buffer user;
     struct buffer password;
@@ -112,7 +140,7 @@ static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) 
     bool is_given = http_read_login(visitor->request.authorization, &user, &password);
     struct admission_login login = {is_given, buffer_view(&user), buffer_view(&password)};
     if (admission_begin(&visitor->admission, monitor->node, visitor->arrival, buffer_view(&visitor->arrival->names),
-                        &login)) {
+                        &login, table_query_of(monitor, visitor->request.path))) {
         visitor_enter(visitor, VISITOR_ENTERING, clock_now_ms());
     } else {
         say(monitor, visitor, 503, "The node is busy. Try again shortly.\n");
@@ -127,6 +155,10 @@ static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
     case ADMISSION_WAITS:
         break;
     case ADMISSION_GRANTED:
+        if (visitor->admission.has_query) {
+            answer_table_query(monitor, visitor);
+            break;
+        }
         admission_end(&visitor->admission);
         if (page != NULL) {
             answer_page(monitor, visitor, page);
@@ -183,7 +215,7 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
     struct node *node = monitor->node;
     const struct http_request *request = &visitor->request;
     const struct page *page = page_of(request->path);
-    bool is_document = false;
+    bool is_document = view_starts_with(request->path, VIEW(TABLES_PATH));
     for (size_t i = 0; i < sizeof(documents) / sizeof(documents[0]); i++) {
         is_document = is_document || view_equal(request->path, documents[i]);
     }

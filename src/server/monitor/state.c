@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "http/json.h"
+#include "ring/keyspace_name.h"
 #include "server/information.h"
 #include "wire/troubles.h"
 
@@ -117,7 +118,8 @@ static void write_keyspaces(struct json *json, const struct overview *overview) 
         for (size_t i = 0; i < table.count; i++) {
             const struct keyspace *keyspace = &table.keyspaces[i];
             json_begin(json, JSON_NO_NAME, '{');
-            json_text(json, VIEW("prefix"), view_of(keyspace->prefix, keyspace->prefix_bytes));
+            json_text(json, VIEW("prefix"), keyspace_name(keyspace));
+            json_bool(json, VIEW("has_tables"), key_is_internal(keyspace_prefix(keyspace)));
             json_number(json, VIEW("read"), keyspace->read_quorum);
             json_number(json, VIEW("write"), keyspace->write_quorum);
             json_text(json, VIEW("conflict"), view_of_string(conflict_names[keyspace->conflict]));

@@ -17,7 +17,7 @@
  * @typedef {{id: string, verdict: string, since_ms: number, heard_ms?: number, protocol: number}} Verdict
  * @typedef {{name: string, calls: number, failed: number, buckets: number[]}} Command
  * @typedef {{prefix: string, read: number, write: number, conflict: string, durability: string, scope?: string,
- *            home?: string, consistency: string, switching: boolean}} Keyspace
+ *            home?: string, consistency: string, switching: boolean, has_tables: boolean}} Keyspace
  * @typedef {{at: number, us: number, client: string, words: string[], more: number}} Slow
  * @typedef {{node: Node, ring: number, figures: Record<string, number>, cluster: Cluster, verdicts: Verdict[],
  *            hints: {for: string, count: number}[], uninformed: number[], commands: Command[],

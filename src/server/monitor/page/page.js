@@ -4,6 +4,7 @@
 import {copiesOf, drawRing, marksOf} from './ring.js';
 import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
 import {HISTORY_MS, History} from './history.js';
+import {TableList} from './tables.js';
 
 /**
  * @typedef {import('./judge.js').State} State
@@ -21,6 +22,7 @@ const COMMANDS_SHOWN = 12;
 const SLOW_SHOWN = 8;
 
 const history = new History();
+const tables = new TableList();
 /** @type {{state: State | null, ring: Ring | null, heard: number, answers: boolean, chosen: string | null,
  *          most: Map<string, number[]>}} */
 const known = {state: null, ring: null, heard: Date.now(), answers: true, chosen: null, most: new Map()};
@@ -382,7 +384,8 @@ function showKeyspaces(state) {
     const quorum = (/** @type {number | string} */ count, /** @type {string | undefined} */ place) =>
         place ? `${count} in ${place}` : `${count} of ${state.cluster.replicas}`;
     fillRows('keyspaces', state.keyspaces.map((keyspace) => [
-        keyspace.prefix !== '' ? keyspace.prefix : state.keyspaces.length > 1 ? 'all other keys' : 'all keys',
+        keyspace.has_tables ? 'DynamoDB tables' :
+            keyspace.prefix !== '' ? keyspace.prefix : state.keyspaces.length > 1 ? 'all other keys' : 'all keys',
         keyspace.switching ? `${keyspace.consistency}, switching` : keyspace.consistency,
         ...keyspace.consistency === 'linearizable' ?
             [quorum('a majority', keyspace.home), quorum('a majority', keyspace.home), 'ordered by a leader'] :
@@ -390,6 +393,21 @@ function showKeyspaces(state) {
                 quorum(keyspace.write, keyspace.scope === 'all-regions' ? 'every region' : keyspace.home),
                 keyspace.conflict === 'lww' ? 'last write wins' : 'kept as siblings'],
         durabilities[keyspace.durability] ?? keyspace.durability]));
+}
+
+/** @param {State} state */
+function showTables({keyspaces, figures}) {
+    at('tables').hidden = !keyspaces.some((keyspace) => keyspace.has_tables);
+    if (at('tables').hidden) {
+        return;
+    }
+    tables.refresh(show);
+    at('tables-list').hidden = tables.rows.length === 0;
+    fillRows('table-rows', tables.rows.map(({name, status, items, indexes}) =>
+        [name, status, items === null ? '' : number(items), indexes.join(', ') || 'none']));
+    setText(at('tables-words'), tables.remark);
+    setText(at('index-backlog'),
+        `Changes on this node that wait for a global index: ${number(figures.gramme_dynamodb_index_backlog)}.`);
 }
 
 function show() {
@@ -407,6 +425,7 @@ function show() {
         showMembers(state);
         showCommands(state);
         showSlow(state);
+        showTables(state);
         showKeyspaces(state);
     }
 }

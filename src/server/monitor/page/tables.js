@@ -1,0 +1,80 @@
+// The DynamoDB tables of the cluster. Counting a table's items reads all its buckets, so the list is refreshed much
+// less often than the rest of the page, and only while the page is visible.
+
+/**
+ * @typedef {{IndexName: string, IndexStatus?: string}} Index
+ * @typedef {{TableStatus: string, ItemCount: number, LocalSecondaryIndexes?: Index[],
+ *            GlobalSecondaryIndexes?: Index[]}} Description
+ * @typedef {{TableNames?: string[], Table?: Description, __type?: string}} Reply
+ * @typedef {{name: string, status: string, items: number | null, indexes: string[]}} TableRow
+ */
+
+const REFRESH_MS = 30000;
+const PATIENCE_MS = 8000;
+const TABLES_SHOWN = 50;
+
+/**
+ * @param {string} name of a table, or empty for the list
+ * @returns {Promise<Reply & {isDenied: boolean}>}
+ */
+async function ask(name) {
+    try {
+        const response = await fetch(`/tables/${name}`, {cache: 'no-store', signal: AbortSignal.timeout(PATIENCE_MS)});
+        const reply = /** @type {Reply} */ (await response.json());
+        return {...reply, isDenied: response.status === 403 || (reply.__type ?? '').endsWith('AccessDeniedException')};
+    } catch {
+        return {isDenied: false};
+    }
+}
+
+/**
+ * @param {string} name
+ * @returns {Promise<TableRow>}
+ */
+async function describe(name) {
+    const {Table: table, isDenied} = await ask(name);
+    if (table === undefined) {
+        return {name, status: isDenied ? 'no access' : 'unknown', items: null, indexes: ['unknown']};
+    }
+    const indexes = [...table.LocalSecondaryIndexes ?? [], ...table.GlobalSecondaryIndexes ?? []].map(
+        ({IndexName, IndexStatus = 'ACTIVE'}) =>
+            IndexStatus === 'ACTIVE' ? IndexName : `${IndexName} (${IndexStatus.toLowerCase()})`);
+    return {name, status: table.TableStatus.toLowerCase(), items: table.ItemCount, indexes};
+}
+
+export class TableList {
+    /** @type {TableRow[]} */
+    rows = [];
+    remark = 'Loading …';
+    #dueAt = 0;
+
+    /**
+     * Does nothing unless a refresh is due.
+     * @param {() => void} onChange
+     */
+    refresh(onChange) {
+        if (Date.now() >= this.#dueAt && !document.hidden) {
+            this.#dueAt = Infinity;
+            void this.#load().then(onChange);
+        }
+    }
+
+    async #load() {
+        const {TableNames: names, isDenied} = await ask('');
+        if (isDenied) {
+            // The page does not ask again, because each refusal would be added to ACL LOG.
+            this.remark = 'To see the tables, log in as a user with the rules +gramme.dynamodb +dynamodb|listtables ' +
+                '+dynamodb|describetable %R~dynamodb:*';
+            return;
+        }
+        const rows = [];
+        for (const name of names?.slice(0, TABLES_SHOWN) ?? []) {
+            rows.push(await describe(name));
+        }
+        this.rows = rows;
+        this.remark = names === undefined ? 'The node cannot read the list of tables now.' :
+            names.length === 0 ? 'There are no tables.' :
+                names.length > TABLES_SHOWN ? `Only the first ${TABLES_SHOWN} tables are shown.` : '';
+        this.#dueAt = Date.now() + REFRESH_MS;
+    }
+}
