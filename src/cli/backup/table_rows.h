@@ -3,22 +3,33 @@
 #define GRAMME_CLI_BACKUP_TABLE_ROWS_H
 
 #include "cli/backup/coverage.h"
+#include "cli/restore/collection.h"
 #include "tables/layout.h"
 
-/* Returns false to stop. The row is borrowed. */
-typedef bool row_handler(void *self, struct row row);
-
 enum rows_status {
-    ROWS_READ,       /* also if the key does not exist, like a bucket that was never written */
-    ROWS_STOPPED,    /* by the handler */
+    ROWS_READABLE,   /* also if the key does not exist, like a bucket that was never written */
     ROWS_DELETED,    /* the key has the marker of a deleted table */
-    ROWS_UNREADABLE, /* a record became unreadable between the two passes */
+    ROWS_UNREADABLE, /* a record has become unreadable since the key was opened */
 };
 
-/* Damage goes to the reader's report, and to that of `coverage` unless it is NULL. Without a handler, the rows are only
- * checked. */
-enum rows_status backup_read_rows(struct backup_reader *reader, struct backup_coverage *coverage, struct view key,
-                                  row_handler *handle, void *self);
+/* The rows of one key. It must not move while it is open. */
+struct backup_rows {
+    enum rows_status status;
+    struct backup_key key;
+    struct restore_collection *collection; /* NULL if there are no rows */
+    struct update step;
+    uint32_t steps_read;
+    uint32_t piece; /* the place of the next row in the step */
+    uint64_t entry;
+    struct arena arena;
+};
+
+/* Reads all rows once. Damage goes to the reader's report, and to that of `coverage` unless it is NULL. */
+void backup_rows_open(struct backup_rows *rows, struct backup_reader *reader, struct backup_coverage *coverage,
+                      struct view key);
+void backup_rows_close(struct backup_rows *rows);
+/* The row is valid until the next call. Returns false at the end, and after a failure. */
+bool backup_rows_next(struct backup_rows *rows, struct row *ret_row);
 
 struct backup_tables {
     struct table *all; /* in the order of their names, without those that were being deleted */

@@ -123,8 +123,9 @@ static bool write_data_files(struct table_export *export) {
         (void)check_written(export, segment->file != NULL, segment->name);
     }
     while (job_ok(export->job) && scan_pages(export, &pages)) {
+        const uint64_t estimate = text_number(member_text(export->description, "ItemCount"));
         job_progress(export->job, "%" PRIu64 " of about %" PRIu64 " items exported", export->item_count,
-                     text_number(member_text(export->description, "ItemCount")));
+                     estimate > export->item_count ? estimate : export->item_count);
         arena_reset(&pages);
     }
     for (struct segment *segment = export->segments; segment < export->segments + SEGMENTS; segment++) {

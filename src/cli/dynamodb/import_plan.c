@@ -54,7 +54,7 @@ static struct view read_text(struct search *search, const char *path) {
     return arena_adopt(search->arena, &text);
 }
 
-/* AWS has used both endings for the checksum file, and its guide does not say how the digest is encoded. */
+/* The checksum file is optional. Its ending and the encoding of its digest may each be one of two. */
 static bool check_manifest(struct search *search, const char *folder, const char *name) {
     static const char *const endings[] = {"checksum", "md5"};
     const char *path = arena_printf(search->arena, "%s/%s.json", folder, name);

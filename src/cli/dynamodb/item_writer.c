@@ -87,23 +87,19 @@ static void send_window(struct item_writer *writer) {
     }
 }
 
-static bool is_working(const struct item_writer *writer) {
-    return job_ok(writer->remote->job) && writer->refusal == NULL;
-}
-
 bool item_writer_flush(struct item_writer *writer) {
     const size_t added = writer->count;
     struct retry retry = {0};
     writer->count = added > 0 ? sort_and_keep_last(writer->changes, added) : 0;
-    while (writer->count > 0 && is_working(writer)) {
+    while (writer->count > 0 && item_writer_works(writer)) {
         const size_t before = writer->count;
         send_window(writer);
         retry = writer->count < before ? (struct retry){0} : retry;
-        if (writer->count > 0 && is_working(writer)) {
+        if (writer->count > 0 && item_writer_works(writer)) {
             (void)job_retry(writer->remote->job, &retry, "the cluster leaves items unprocessed");
         }
     }
-    if (!is_working(writer)) {
+    if (!item_writer_works(writer)) {
         return false;
     }
     writer->written += added;
@@ -113,7 +109,7 @@ bool item_writer_flush(struct item_writer *writer) {
 }
 
 bool item_writer_add(struct item_writer *writer, enum item_change_kind kind, struct attribute item) {
-    if (!is_working(writer)) {
+    if (!item_writer_works(writer)) {
         return false;
     }
     if (writer->count == 0) {

@@ -19,7 +19,11 @@ struct item_writer {
     const char *refusal; /* why the cluster has refused a batch, or NULL */
 };
 
-/* Both return false once the job has failed or there is a refusal. A deletion takes the item's key. */
+static inline bool item_writer_works(const struct item_writer *writer) {
+    return job_ok(writer->remote->job) && writer->refusal == NULL;
+}
+
+/* Both return item_writer_works(). A deletion takes the item's key. */
 bool item_writer_add(struct item_writer *writer, enum item_change_kind kind, struct attribute item);
 bool item_writer_flush(struct item_writer *writer);
 void item_writer_release(struct item_writer *writer);

@@ -86,22 +86,47 @@ static bool await_deletion(struct table_restore *restore) {
 
 /* ---- items ---- */
 
-static bool take_row(void *self, struct row row) {
-    struct table_restore *restore = self;
-    if (row.name.size == 0 || row.name.data[0] != ROW_ITEM) {
-        return true;
+/* Takes the next row of each bucket, and writes those that are items. Returns false if none has one, or after a
+ * failure. */
+static bool write_next_items(struct table_restore *restore, struct backup_rows *buckets, size_t count) {
+    bool has_rows = false;
+    for (size_t i = 0; i < count; i++) {
+        struct row row;
+        if (!backup_rows_next(&buckets[i], &row)) {
+            continue;
+        }
+        has_rows = true;
+        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM &&
+            !item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
+            return false;
+        }
     }
-    show_progress(restore, "");
-    return item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value));
+    return has_rows;
 }
 
-/* Without a handler, it only looks for damage. */
-static bool read_buckets(struct table_restore *restore, struct backup_coverage *coverage, row_handler *handle) {
+/* One leader orders all writes of a bucket, so several buckets are written at a time. Unless it `writes`, this only
+ * looks for damage. */
+static bool read_buckets(struct table_restore *restore, struct backup_coverage *coverage, bool writes) {
+    enum { BUCKETS_AT_ONCE = 8 };
     const struct table *table = restore->table;
-    enum rows_status status = ROWS_READ;
-    for (uint32_t bucket = 0; bucket < table->bucket_count && status == ROWS_READ; bucket++) {
-        const struct view key = bucket_key(table, table_primary(table), bucket, &restore->arena);
-        status = backup_read_rows(restore->run->reader, coverage, key, handle, restore);
+    const uint32_t stride = (table->bucket_count + BUCKETS_AT_ONCE - 1) / BUCKETS_AT_ONCE;
+    enum rows_status status = ROWS_READABLE;
+    for (uint32_t first = 0; first < stride && status == ROWS_READABLE && item_writer_works(&restore->writer);
+         first++) {
+        struct backup_rows buckets[BUCKETS_AT_ONCE];
+        size_t count = 0;
+        for (uint32_t bucket = first; bucket < table->bucket_count; bucket += stride) {
+            backup_rows_open(&buckets[count++], restore->run->reader, coverage,
+                             bucket_key(table, table_primary(table), bucket, &restore->arena));
+            show_progress(restore, "; reading the backup");
+        }
+        while (writes && write_next_items(restore, buckets, count)) {
+            show_progress(restore, "");
+        }
+        for (size_t i = 0; i < count; i++) {
+            status = buckets[i].status != ROWS_READABLE ? buckets[i].status : status;
+            backup_rows_close(&buckets[i]);
+        }
     }
     if (status == ROWS_DELETED) {
         return fail_table(restore, "it was deleted while the backup was taken; use an earlier backup");
@@ -110,7 +135,7 @@ static bool read_buckets(struct table_restore *restore, struct backup_coverage *
 }
 
 static bool write_items(struct table_restore *restore, bool was_checked) {
-    if (!read_buckets(restore, was_checked ? NULL : restore->run->coverage, take_row)) {
+    if (!read_buckets(restore, was_checked ? NULL : restore->run->coverage, true)) {
         return false;
     }
     const bool is_written = item_writer_flush(&restore->writer);
@@ -132,7 +157,7 @@ static bool delete_existing(struct table_restore *restore) {
         finding_add_item(restore->existing, finding_text(restore->table->name));
         return false;
     }
-    if (!read_buckets(restore, run->coverage, NULL)) {
+    if (!read_buckets(restore, run->coverage, false)) {
         return false;
     }
     if (!restore_report_is_complete(&run->report) && !run->options.accepts_missing) {
