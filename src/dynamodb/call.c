@@ -155,7 +155,8 @@ struct table *call_table_for(struct api_call *call, enum api_access access, stru
     struct table *table = call->distrusts_cache ? NULL : catalogue_cached(&call->tables->catalogue, &call->task, name);
     attempt->has_used_cache = attempt->has_used_cache || table != NULL;
     if (table == NULL) {
-        const struct result result = catalogue_read(&call->tables->catalogue, &call->task, name, &table);
+        const struct result result = (call->operation->access == API_READS ? catalogue_read_for_reads : catalogue_read)(
+            &call->tables->catalogue, &call->task, name, &table);
         if (!api_check_result(call, &result)) {
             return NULL;
         }

@@ -185,6 +185,33 @@ struct result catalogue_read(struct catalogue *catalogue, struct task *task, str
     return page.count > 0 && *ret_table == NULL ? malformed : done;
 }
 
+static bool is_home_elsewhere(const struct shard *core) {
+    const struct ring *ring = core_cluster(core).ring;
+    const struct keyspace *keyspace = find_keyspace(core);
+    return keyspace != NULL && ring_has_regions(ring) && keyspace->regions.home[0] != '\0' &&
+           strcmp(keyspace->regions.home, ring_region_name(ring, ring_home(ring))) != 0;
+}
+
+struct result catalogue_read_for_reads(struct catalogue *catalogue, struct task *task, struct view name,
+                                       struct table **ret_table) {
+    const struct instant until = task->until;
+    struct row_page page;
+    if (is_home_elsewhere(task->scheduler->core)) {
+        task->until = task_moment(task).now; /* the home gets one attempt */
+        const struct result result = catalogue_read(catalogue, task, name, ret_table);
+        task->until = until;
+        if (result.outcome == OUTCOME_DONE) {
+            return result;
+        }
+        task_renew(task);
+        if (read_range(task, row_named(name), false, &page).outcome == OUTCOME_DONE && page.count > 0) {
+            *ret_table = table_decode(row_page_value(page), task->arena);
+            return *ret_table != NULL ? done : malformed;
+        }
+    }
+    return catalogue_read(catalogue, task, name, ret_table);
+}
+
 struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
                              struct view encoded) {
     const struct instant asked = task_moment(task).now;
