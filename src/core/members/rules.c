@@ -5,6 +5,7 @@
 #include "members/region_rules.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
+#include "ring/keyspace_name.h"
 
 /* Of all W and R: so many owners have what was acknowledged, and so many answer a read. An owner that was declared dead
  * and lives must be no quorum of reads by itself. */
@@ -160,6 +161,8 @@ static bool empties_region(const struct shard *shard, const struct membership *a
     return true;
 }
 
+#define SET_HOME_OF_TABLES "run GRAMME.KEYSPACE SET " TABLES_KEYSPACE_NAME " home-region NAME"
+
 /* Only a switch may move the leaders of a linearizable keyspace to another region (keyspace_switch.h). */
 static const char *homes_problem(const struct shard *shard, const struct membership *asked) {
     const struct keyspace_table *table = shard->options.keyspaces;
@@ -174,14 +177,19 @@ static const char *homes_problem(const struct shard *shard, const struct members
         if (!keyspace_is_linearizable(&table->keyspaces[index])) {
             continue;
         }
+        const bool has_tables = key_is_internal(keyspace_prefix(&table->keyspaces[index]));
         if (!ring_has_serving_region(shard->ring, name) && adds_region) {
-            return "a linearizable keyspace needs a home-region before there are several regions; set one with "
-                   "GRAMME.KEYSPACE SET";
+            return has_tables
+                       ? "the DynamoDB tables need a home before there are several regions; " SET_HOME_OF_TABLES
+                       : "a linearizable keyspace needs a home-region before there are several regions; set one with "
+                         "GRAMME.KEYSPACE SET";
         }
         if (ring_has_serving_region(shard->ring, name) && ring_find_region(shard->ring, name, &home) &&
             empties_region(shard, asked, home)) {
-            return "the region is the home of a linearizable keyspace; first give that another home-region with "
-                   "GRAMME.KEYSPACE SET";
+            return has_tables
+                       ? "the region is the home of the DynamoDB tables; first " SET_HOME_OF_TABLES
+                       : "the region is the home of a linearizable keyspace; first give that another home-region with "
+                         "GRAMME.KEYSPACE SET";
         }
     }
     return NULL;
