@@ -58,7 +58,8 @@ def item(name, **texts):
 
 def put(node, table, items):
     for first in range(0, len(items), 25):
-        call(node, "BatchWriteItem", RequestItems={table: [{"PutRequest": {"Item": one}} for one in items[first:][:25]]})
+        batch = [{"PutRequest": {"Item": one}} for one in items[first:first + 25]]
+        call(node, "BatchWriteItem", RequestItems={table: batch})
 
 
 def in_order(items):
@@ -113,7 +114,7 @@ def test_a_backup_restores_tables_with_their_definitions():
         blobs = in_order([item(n, text="x" * 300000) for n in range(7)])  # a bucket needs several steps
         put(node, "blobs", blobs)
         node.ask("SET", "k", "v")
-        assert node.ask("DBSIZE") <= 1
+        assert [key for member in old.nodes for key in member.ask("KEYS", "*") if key != b"k"] == []
         path = collect(old, folder)["path"]
         assert "1 key and 2 DynamoDB tables from 3 nodes" in gramme("backup", "--verify", path).stdout
 
@@ -256,8 +257,7 @@ def home_of_tables(node):
 
 
 def test_another_region_writes_through_the_home_and_reads_locally():
-    settings = {**SMALL, "storage": "memory"}
-    with RegionCluster({"east": 1, "west": 1}, replicas=1, round_trip_ms=10, settings=settings) as cluster:
+    with RegionCluster({"east": 1, "west": 1}, replicas=1, round_trip_ms=10, settings=SMALL) as cluster:
         east, west = cluster.nodes
 
         def read(node, **fields):
@@ -274,6 +274,10 @@ def test_another_region_writes_through_the_home_and_reads_locally():
 
         cluster.separate()
         call(east, "PutItem", TableName="carts", Item=item(1, v=3))
+        assert read(west) == (200, {"Item": item(1, v=2)})
+        west.stop()
+        west.start()
+        wait_until(west.is_ready, "the node has started without its cache of definitions")
         assert read(west) == (200, {"Item": item(1, v=2)}) and scan(west, "carts") == [item(1, v=2)]
         cluster.heal()
         wait_until(lambda: read(west) == (200, {"Item": item(1, v=3)}), "the other region has caught up")

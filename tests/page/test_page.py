@@ -6,6 +6,7 @@ import sys
 from browser import PHONE, browser
 from harness import Cluster, run_tests, wait_until
 from regions import RegionCluster, ask
+from test_dynamodb_data import create, index, item, put, strings
 
 SETTINGS = {"storage": "memory", "partitions": 64}
 
@@ -91,6 +92,18 @@ def test_what_clients_write_stays_text():
         assert "eventual" in page.text("#keyspaces"), page.text("#keyspaces")
         assert page.run("return document.querySelectorAll('main script, main img, main b').length") == 0
         assert page.text("h1") == "Clients are served." and page.run("return document.title").startswith("Clients are")
+        assert not page.complaints(), page.complaints()
+
+
+def test_tables_are_listed():
+    with Cluster(1, settings={**SETTINGS, "replicas": 1}) as cluster, browser() as page:
+        node = cluster.nodes[0]
+        create(node, "orders", AttributeDefinitions=strings("id", "shop"),
+               GlobalSecondaryIndexes=[index("by-shop", "shop")])
+        put(node, "orders", [item(1), item(2)])
+        page.open(node)
+        wait_until(lambda: page.texts("#table-rows tr > *") == ["orders", "active", "2", "by-shop"], "it is listed")
+        assert page.texts("#keyspaces th") == ["all other keys", "DynamoDB tables"]
         assert not page.complaints(), page.complaints()
 
 
