@@ -211,6 +211,8 @@ const struct command command_import = {
             "               Redis Cluster, any node\n"
             "  HOST:PORT    any node of Gramme (default: the node that the package runs on\n"
             "               this machine, or else 127.0.0.1:7001)\n"
+            "  --table NAME\n"
+            "               import items into this DynamoDB table; see below\n"
             "  --check      only read the source, and name what cannot be imported\n"
             "  --verify     only compare, and name the keys that differ\n"
             "  --replace    import although Gramme has keys. Keys of the same name are\n"

@@ -90,4 +90,5 @@ gramme.keyspace del other:; gramme.members; gramme.members log 0; gramme.members
 gramme.members stage none; gramme.members unstage all; gramme.members commit; gramme.members seek 1 2 3 4 5 6 7
 gramme.members acknowledge-loss; gramme.snapshot none
 gramme.accesskey create nobody; gramme.accesskey list; gramme.accesskey delete none
+gramme.dynamodb ListTables {}
 """)
