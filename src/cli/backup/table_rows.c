@@ -1,0 +1,95 @@
+#include "cli/backup/table_rows.h"
+
+#include "cli/restore/shown_key.h"
+#include "orset/keys.h"
+#include "ring/database.h"
+#include "ring/slot.h"
+#include "server/clock.h"
+
+/* Returns 0 if no manifest has a valid number. */
+static uint32_t partition_count(const struct backup_reader *reader) {
+    for (size_t i = 0; i < backup_reader_count(reader); i++) {
+        const uint64_t count = manifest_number(buffer_view(&backup_reader_folder(reader, i)->manifest), "partitions");
+        if (count >= PARTITION_COUNT_LEAST && count <= PARTITION_COUNT_MOST && (count & (count - 1)) == 0) {
+            return (uint32_t)count;
+        }
+    }
+    return 0;
+}
+
+void backup_rows_open(struct backup_rows *rows, struct backup_reader *reader, struct backup_coverage *coverage,
+                      struct view key) {
+    const uint32_t partitions = partition_count(reader);
+    *rows = (struct backup_rows){.status = ROWS_UNREADABLE};
+    if (partitions == 0) {
+        return;
+    }
+    rows->key = backup_reader_find(reader, partition_of_slot(slot_of_key(key), partitions),
+                                   arena_copy(&rows->arena, key), &rows->arena);
+    if (coverage != NULL) {
+        backup_coverage_check_key(coverage, &rows->key);
+    }
+    const struct shown_key shown = shown_key_open(reader, &rows->key, (struct wall_time){unix_time_ms()}, &rows->arena);
+    rows->status = shown.collection == NULL && shown.value != NULL ? ROWS_DELETED : ROWS_READABLE;
+    rows->collection = shown.collection;
+    if (rows->collection != NULL) {
+        /* A renewed element has one version, with the bytes that clients see. Its actor and time do not matter here. */
+        restore_collection_renew(rows->collection, 1, (struct hybrid_time){1});
+    }
+}
+
+void backup_rows_close(struct backup_rows *rows) {
+    if (rows->collection != NULL) {
+        restore_collection_close(rows->collection);
+    }
+    arena_release(&rows->arena);
+}
+
+bool backup_rows_next(struct backup_rows *rows, struct row *ret_row) {
+    while (rows->collection != NULL && rows->status == ROWS_READABLE) {
+        if (rows->piece < rows->step.piece_count && rows->entry < rows->step.pieces[rows->piece].count) {
+            const struct piece_entry *entry = &rows->step.pieces[rows->piece].entries[rows->entry++];
+            *ret_row = (struct row){.name = element_key_name(entry->key), .value = entry->cell.versions[0].bytes};
+            return true;
+        }
+        rows->entry = 0;
+        if (rows->piece < rows->step.piece_count) {
+            rows->piece++;
+        } else if (rows->steps_read < restore_collection_steps(rows->collection)) {
+            rows->steps_read++;
+            rows->piece = 0;
+            rows->status = restore_collection_next(rows->collection, &rows->step) ? ROWS_READABLE : ROWS_UNREADABLE;
+        } else {
+            break;
+        }
+    }
+    return false;
+}
+
+static bool has_tables_keyspace(const struct keyspace_table *keyspaces) {
+    return keyspaces != NULL && key_is_internal(keyspace_prefix(keyspace_of_name(keyspaces, internal_key_mark())));
+}
+
+struct backup_tables backup_read_tables(struct backup_reader *reader, struct backup_coverage *coverage,
+                                        struct restore_report *report, struct arena *arena) {
+    struct backup_tables tables = {0};
+    struct backup_rows rows;
+    backup_rows_open(&rows, reader, coverage, catalogue_key(arena));
+    for (struct row row; backup_rows_next(&rows, &row);) {
+        const struct table *table = table_decode(arena_copy(arena, row.value), arena);
+        if (table == NULL) {
+            finding_add_item(restore_report_add(report, FINDING_MISSING, "unreadable-tables",
+                                                "this release cannot read the definition of a DynamoDB table"),
+                             finding_text(row.name));
+        } else if (!table->is_deleting) {
+            tables.all = arena_grow(arena, tables.all, tables.count, sizeof(*tables.all));
+            tables.all[tables.count++] = *table;
+        }
+    }
+    if (rows.status != ROWS_READABLE && has_tables_keyspace(backup_reader_keyspaces(reader))) {
+        (void)restore_report_add(report, FINDING_MISSING, "unreadable-tables",
+                                 "the list of DynamoDB tables cannot be read");
+    }
+    backup_rows_close(&rows);
+    return tables;
+}
