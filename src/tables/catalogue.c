@@ -18,6 +18,7 @@ struct cached_table {
 };
 
 static const struct result done = {.outcome = OUTCOME_DONE};
+static const struct result unreachable = {.outcome = OUTCOME_NOREPLICAS};
 static const struct result malformed = {.outcome = OUTCOME_REFUSED, .reason = REASON_STORE_FAILED};
 
 struct operation rows_read_operation(struct view key, struct view query, bool is_consistent) {
@@ -107,6 +108,31 @@ bool catalogue_exists(const struct shard *core) {
     return find_keyspace(core) != NULL;
 }
 
+/* A node that has lost its disk starts without the keyspace, and learns of it from the first member that it reaches.
+ * Until then it must not report that there are no tables. */
+static bool may_have_missed_keyspace(const struct shard *core) {
+    const struct cluster_view cluster = core_cluster(core);
+    uint32_t members = 0;
+    uint32_t reachable = 0;
+    if (catalogue_exists(core)) {
+        return false;
+    }
+    for (struct member_index member = {0}; member.value < ring_member_count(cluster.ring); member.value++) {
+        if (ring_is_awaited(cluster.ring, member)) {
+            members++;
+            reachable += core_member(core, member).is_reachable ? 1 : 0;
+        }
+    }
+    return 2 * reachable <= members;
+}
+
+/* Returns false if it is still unknown whether the keyspace exists. */
+static bool await_members(struct task *task) {
+    while (may_have_missed_keyspace(task->scheduler->core) && task_sleep(task)) {
+    }
+    return !may_have_missed_keyspace(task->scheduler->core);
+}
+
 static struct operation creation_of_keyspace(struct task *task) {
     const struct ring *ring = core_cluster(task->scheduler->core).ring;
     struct keyspace_change change = keyspace_change_none();
@@ -136,6 +162,9 @@ static bool await_keyspace(struct task *task) {
  */
 struct result catalogue_create(struct task *task) {
     struct submission creation = {.result = done};
+    if (!await_members(task)) {
+        return unreachable;
+    }
     for (int attempt = 0; attempt < 3 && !await_keyspace(task); attempt++) {
         task_renew(task);
         creation.operation = creation_of_keyspace(task);
@@ -155,6 +184,9 @@ struct result catalogue_create(struct task *task) {
 static struct result read_range(struct task *task, struct row_range range, bool is_consistent,
                                 struct row_page *ret_page) {
     *ret_page = (struct row_page){0};
+    if (!await_members(task)) {
+        return unreachable;
+    }
     if (!await_keyspace(task) && !catalogue_exists(task->scheduler->core)) {
         return done;
     }
