@@ -149,6 +149,7 @@ static bool is_worth_repeating(const struct result *result) {
 }
 
 void task_submit(struct task *task, struct submission *submissions, size_t count) {
+    const struct result in_doubt = {.outcome = OUTCOME_INDOUBT}; /* stays if the shard stops before the result comes */
     const uint32_t deadline_ms = core_facts(task->scheduler->core).deadline_ms;
     struct submission **unfinished = task->outgoing = ARENA_ARRAY(task->arena, struct submission *, count);
     for (size_t i = 0; i < count; i++) {
@@ -158,10 +159,13 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
                 deadline_ms * (operation_transaction(operation).on_keys ? TRANSACTION_DEADLINES : 1);
         }
         submissions[i].task = task;
-        submissions[i].result = (struct result){.outcome = OUTCOME_INDOUBT};
+        submissions[i].result = in_doubt;
         unfinished[i] = &submissions[i];
     }
     for (bool goes_on = count > 0 && !task->scheduler->is_stopping; goes_on; goes_on = count > 0 && task_sleep(task)) {
+        for (size_t i = 0; i < count; i++) {
+            unfinished[i]->result = in_doubt;
+        }
         task->outgoing_count = count;
         fiber_yield(task->fiber->fiber);
         const size_t submitted = count;
