@@ -144,7 +144,8 @@ static bool edit_indexes(struct fields fields, struct table *table) {
     return list.count > 0;
 }
 
-/* A stream is named by its time, so a new one must be later than the last, whatever the clocks say. */
+/* A stream is named by its time, so a new one must be later than the last, whatever the clocks say. GetRecords takes a
+ * stream that is older than the table for that of a deleted table. */
 static bool edit_stream(struct fields fields, struct table *table) {
     struct table_stream stream;
     if (!read_stream(fields, &stream)) {
@@ -156,7 +157,8 @@ static bool edit_stream(struct fields fields, struct table *table) {
                                                               : "Table has no enabled stream to disable: TableName: %",
                                             table->name));
     }
-    stream.began_ms = stream.began_ms > table->stream.began_ms ? stream.began_ms : table->stream.began_ms + 1;
+    const uint64_t earliest_ms = table->stream.began_ms != 0 ? table->stream.began_ms + 1 : table->created_ms;
+    stream.began_ms = stream.began_ms > earliest_ms ? stream.began_ms : earliest_ms;
     table->stream =
         stream.is_enabled ? stream : (struct table_stream){table->stream.began_ms, table->stream.view, false};
     table->version++;
