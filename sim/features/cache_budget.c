@@ -56,13 +56,17 @@ static uint64_t allowed_bytes(const struct disk_usage *usage, size_t index, bool
     const uint32_t shards = usage->node->shard_count;
     const uint64_t share = (keyspace->max_bytes + shards - 1) / shards;
     uint64_t allowed = keyspace->max_bytes;
+    uint64_t all_protected_bytes = 0;
     if (!policy_is_volatile(keyspace->policy)) {
         return allowed;
     }
     for (uint32_t shard = 0; shard < shards; shard++) {
         const uint64_t protected_bytes = usage->bytes_without_ttl[index][shard];
         allowed += protected_bytes > share ? protected_bytes - share : 0;
+        all_protected_bytes += protected_bytes;
     }
+    /* The shares are rounded up, so the sum can be too small if keys without a TTL fill every shard. */
+    allowed = allowed > all_protected_bytes ? allowed : all_protected_bytes;
     return is_settled ? allowed : UINT64_MAX;
 }
 
