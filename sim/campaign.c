@@ -61,7 +61,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s", options->is_combined ? " --combined" : "", options->has_functions ? " --functions" : "");
     printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
-    printf("%s", options->checks_events ? " --events" : "");
+    printf("%s%s", options->checks_events ? " --events" : "", options->has_tables ? " --dynamodb" : "");
     printf("%s%s", options->is_linearizable ? " --linearizable" : "",
            options->is_linearizable ? switches[options->switches] : "");
     name_list_print(&serial_workload_names, options->serial_workloads);

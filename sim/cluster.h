@@ -4,6 +4,7 @@
 #ifndef GRAMME_SIM_CLUSTER_H
 #define GRAMME_SIM_CLUSTER_H
 
+#include "dynamodb/service.h"
 #include "node/assembly.h"
 #include "ring/regions.h"
 #include "sim/disk_watch.h"
@@ -239,6 +240,12 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
 void node_session_send(struct sim_session *session, struct view bytes);
 void node_session_stall(struct sim_session *session, bool is_stalled);
 void node_session_close(struct sim_session *session);
+
+/* Whether node_session_open() would succeed. Only such a node may get a DynamoDB call. */
+bool node_accepts_clients(const struct node *node);
+/* service_call() as one turn of the shard. `*ret_call` is set before any reply that comes later in that turn. */
+void node_call_api(struct node *node, uint32_t shard, const struct api_request *request,
+                   const struct api_caller *caller, struct api_call **ret_call);
 
 /* ---- from the network ---- */
 

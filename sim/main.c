@@ -61,6 +61,7 @@ static const char *const usage_text =
     "Features, which run together in place of the workloads above:\n"
     "  --cache          caches with tiny budgets\n"
     "  --client-caches  clients that use CLIENT TRACKING\n"
+    "  --dynamodb       a DynamoDB table with transactions, indexes, a stream and changes of its schema\n"
     "  --events         keyspace notifications\n"
     "  --field-ttls     hashes with field TTLs\n"
     "  --functions      FCALL on keys in two slots\n"
@@ -160,6 +161,7 @@ enum option_code {
     OPTION_COMBINED,
     OPTION_SERIAL,
     OPTION_LINEARIZABLE,
+    OPTION_DYNAMODB,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -227,6 +229,7 @@ static const struct option long_options[] = {
     {"combined", no_argument, NULL, OPTION_COMBINED},
     {"serial", required_argument, NULL, OPTION_SERIAL},
     {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
+    {"dynamodb", no_argument, NULL, OPTION_DYNAMODB},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -294,6 +297,7 @@ static bool take_feature_option(struct run_options *run, int option) {
         [OPTION_FUNCTIONS] = &run->has_functions,
         [OPTION_COMBINED] = &run->is_combined,
         [OPTION_LINEARIZABLE] = &run->is_linearizable,
+        [OPTION_DYNAMODB] = &run->has_tables,
     };
     if (switches[option] != NULL) {
         *switches[option] = true;
@@ -498,8 +502,8 @@ int main(int count, char **arguments) {
         return usage_error("--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events",
                            NULL);
     }
-    if (run->is_linearizable && (run->has_upgrade || run->reads_one)) {
-        return usage_error("--linearizable cannot be used with --upgrade or --read-one", NULL);
+    if (run_has_linearizable_keys(run) && (run->has_upgrade || run->reads_one)) {
+        return usage_error("--linearizable and --dynamodb cannot be used with --upgrade or --read-one", NULL);
     }
     if (run->switches == SWITCHES_SOME && (!run->is_linearizable || run->serial_workloads != 0)) {
         return usage_error("--switches needs --linearizable, and cannot be used with --serial", NULL);

@@ -26,7 +26,8 @@ enum workload_kind {
     TTLS,
     SERIAL_ORDER,
     LINEARIZABLE,
-    SERIAL_LINEARIZABLE
+    SERIAL_LINEARIZABLE,
+    DYNAMODB
 };
 
 enum trait {
@@ -95,6 +96,10 @@ static const struct mutant_run {
     [MUTANT_QUERY_KEEPS_LOCKS] = {67, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_OUTCOME_NEVER_ASKED] = {1, LINEARIZABLE, 0, 3, MANY_FAULTS},
     [MUTANT_MGET_TAKES_NO_LOCKS] = {52, LINEARIZABLE, 0, 3, MANY_FAULTS},
+    [MUTANT_OLD_SCHEMA_ACCEPTED] = {1, DYNAMODB, NO_FAULTS, 3, 0},
+    [MUTANT_DELIVERY_REPEATED] = {11, DYNAMODB, FAULT_BIT(PAUSE) | FAULT_BIT(SLOW), 3, MANY_FAULTS},
+    [MUTANT_OUTBOX_TRIMMED_EARLY] = {1, DYNAMODB, NO_FAULTS, 3, 0},
+    [MUTANT_TOKEN_NOT_STORED] = {1, DYNAMODB, NO_FAULTS, 3, 0},
     [MUTANT_POP_SHARES_KEY] = {8, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_GROUP_IN_PIECES] = {2, TRANSACTIONS, 0, 0, 0},
     [MUTANT_HOLD_OUTLIVES_ITSELF] = {64, TRANSACTIONS, FAULT_BIT(STOP) | FAULT_BIT(SLOW), 3, 0},
@@ -291,6 +296,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.serial_workloads =
         workload == SERIAL_ORDER || workload == SERIAL_LINEARIZABLE ? (1U << SERIAL_WORKLOADS) - 1 : 0;
     run.is_linearizable = workload == LINEARIZABLE || workload == SERIAL_LINEARIZABLE;
+    run.has_tables = workload == DYNAMODB;
     run.switches = SWITCHES_NONE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;

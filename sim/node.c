@@ -328,8 +328,22 @@ void node_link_closed(struct node *node, uint32_t shard, struct link *link) {
 
 /* ---- sessions ---- */
 
+bool node_accepts_clients(const struct node *node) {
+    return node->is_up && !node->refuses_clients && shard_lets_clients_in(node->shards[0].shard);
+}
+
+void node_call_api(struct node *node, uint32_t shard, const struct api_request *request,
+                   const struct api_caller *caller, struct api_call **ret_call) {
+    struct sim_shard *at = &node->shards[shard % node->shard_count];
+    world_note(node->cluster->world, "call", node->index, at->index, request->body);
+    shard_begin_client_step(at->shard, node_moment(node));
+    *ret_call = service_call(at->assembly.dynamodb, request, caller);
+    shard_end_client_step(at->shard);
+    turn_end(at);
+}
+
 bool node_session_open(struct node *node, uint32_t shard, struct sim_session *session) {
-    if (!node->is_up || node->refuses_clients || !shard_lets_clients_in(node->shards[0].shard)) {
+    if (!node_accepts_clients(node)) {
         return false;
     }
     struct sim_shard *at = &node->shards[shard % node->shard_count];

@@ -89,7 +89,8 @@ struct run_options plan_combine(const struct run_options *options) {
     const uint64_t features = one_in(options, DRAW_HAS_FEATURES, 2) ? draw(options->seed, DRAW_FEATURES, 32) : 0;
     drawn.has_regions |= options->node_count == 0 && one_in(options, DRAW_REGIONS, 3);
     drawn.reconfigures |= one_in(options, DRAW_RECONFIGURE, 6);
-    drawn.has_upgrade |= !options->is_quiet_network && !options->is_linearizable && one_in(options, DRAW_UPGRADE, 5);
+    drawn.has_upgrade |=
+        !options->is_quiet_network && !run_has_linearizable_keys(options) && one_in(options, DRAW_UPGRADE, 5);
     drawn.is_cache |= (features & 1) != 0;
     drawn.has_client_caches |= (features & 2) != 0;
     drawn.checks_events |= (features & 4) != 0;

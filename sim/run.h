@@ -49,6 +49,7 @@ struct run_options {
     bool has_functions;
     uint32_t serial_workloads; /* sim/serial/requests.h; 0: the serial order is not checked */
     bool is_linearizable;      /* the keyspace of --serial, or else the feature of that name */
+    bool has_tables;           /* --dynamodb */
     bool has_outage;           /* sim/outage.h */
     bool reconfigures;         /* sim/cluster.h */
     bool has_regions;          /* sim/regions/region_run.h */
@@ -79,8 +80,13 @@ static inline bool run_has_eventual_features(const struct run_options *options) 
            options->has_functions;
 }
 
+/* Such a run needs three replicas, and a majority of them that keeps its data. */
+static inline bool run_has_linearizable_keys(const struct run_options *options) {
+    return options->is_linearizable || options->has_tables;
+}
+
 static inline bool run_has_features(const struct run_options *options) {
-    return run_has_eventual_features(options) || options->serial_workloads != 0 || options->is_linearizable;
+    return run_has_eventual_features(options) || options->serial_workloads != 0 || run_has_linearizable_keys(options);
 }
 
 struct run_result {

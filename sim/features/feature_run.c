@@ -198,7 +198,7 @@ static void draw_plan(struct feature_run *run) {
     run->plan = plan_draw(options);
     run->plan.has_strict_quorums = true;
     run->regions = region_plan_draw(options, &run->plan);
-    if (options->is_linearizable) {
+    if (run_has_linearizable_keys(options)) {
         plan_majorities(run);
     }
     if (options->checks_events) {
@@ -252,12 +252,13 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->has_field_ttls, &field_ttls_feature);
     add_feature(run, options->serial_workloads != 0, &serial_order_feature);
     add_feature(run, options->is_linearizable && options->serial_workloads == 0, &linearizable_feature);
+    add_feature(run, options->has_tables, &dynamodb_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);
     cluster_init(&run->cluster, &run->world, run->cluster_options, &run->keyspaces, rng_split(&run->rng));
     run->cluster.mixes_protocols = false;
     run->cluster.reconfigures = options->reconfigures;
-    if (options->is_linearizable) {
+    if (run_has_linearizable_keys(options)) {
         run->cluster.replicas_min = 3;
         run->cluster.replicas_max = may_have_five_replicas(options) ? 5 : 3;
     }

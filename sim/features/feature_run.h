@@ -8,7 +8,7 @@
 #include "sim/regions/link_faults.h"
 #include "sim/upgrades.h"
 
-enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 6 };
+enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 7 };
 
 struct feature_run;
 
@@ -35,6 +35,7 @@ struct feature {
 
 extern const struct feature cache_feature;
 extern const struct feature client_caches_feature;
+extern const struct feature dynamodb_feature;
 extern const struct feature events_feature;
 extern const struct feature field_ttls_feature;
 extern const struct feature functions_feature;

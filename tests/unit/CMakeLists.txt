@@ -1,7 +1,7 @@
 # The tests/unit/<layer>/test_<module>.c are one program, <layer>_tests, linked to their layer and those below. Each is a
 # ctest <layer>/test_<module> with the labels "unit" and <layer>. Other C files in a layer's folder help all its tests.
 
-foreach(layer base users http tree rdb ring version orset wire types script front dynamodb core store api sim rocksdb tls server cli)
+foreach(layer base users http tree rdb ring version orset wire types script front items tables dynamodb core store api sim rocksdb tls server cli)
     if(NOT TARGET gramme_${layer})
         continue()
     endif()
@@ -13,7 +13,7 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
     file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${folder}/test_*.c)
     file(GLOB_RECURSE helpers CONFIGURE_DEPENDS ${folder}/*.c)
     if(GRAMME_SANITIZE MATCHES memory)
-        list(REMOVE_ITEM tests ${folder}/test_front_scripts.c)
+        list(REMOVE_ITEM tests ${folder}/test_front_scripts.c ${folder}/test_dynamodb.c) # Lua and YAJL
     endif()
     if(NOT tests)
         continue()

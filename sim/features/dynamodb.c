@@ -1,0 +1,593 @@
+/* Checks the DynamoDB API under faults (--dynamodb). It has no excuses.
+ *
+ * Writers transfer money between accounts, raise counters with conditions, and put and delete notes. A reader follows
+ * the table's stream all the while (table_model.h). In some runs an operator adds and deletes an index and switches the
+ * TTL, a tenant creates and deletes another table again and again, and a Redis client sends FLUSHALL. After healing,
+ * the table and each of its indexes must equal the replayed stream. */
+#include "sim/ambush.h"
+#include "sim/features/table_model.h"
+#include "sim/line_client.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { HALF = 500000, WRITERS = 4, TABLE_BUCKETS_MAX = 4, PARTITION_KEYS = 11, NAME_SIZE = 256, RECOVERY_S = 40 };
+
+#define TABLE               "'TableName':'shop'"
+#define KEY                 "'pk':{'S':'p%u'},'sk':{'N':'%u'}"
+#define KEY_OF(item)        (item) % PARTITION_KEYS, (item)
+#define HASH_KEY(name)      "{'AttributeName':'" name "','KeyType':'HASH'}"
+#define SORT_KEY(name)      "{'AttributeName':'" name "','KeyType':'RANGE'}"
+#define DEFINE(name, type)  "{'AttributeName':'" name "','AttributeType':'" type "'}"
+#define BUCKETS_AND_BILLING "'Tags':[{'Key':'gramme:buckets','Value':'%u'}],'BillingMode':'PAY_PER_REQUEST'"
+
+static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED, TRACE_VOTED, TRACE_AGREED,
+                                                 TRACE_PREPARED};
+
+enum writer_task { TASK_TRANSFER, TASK_TOTAL, TASK_READ_COUNTER, TASK_RAISE_COUNTER, TASK_PUT, TASK_DELETE, TASKS };
+
+struct writer {
+    struct api_client client;
+    struct shop *shop;
+    enum writer_task task;
+    bool goes_on; /* the next call belongs to the same task */
+    uint32_t write;
+    uint32_t item;
+    uint32_t payee;
+    int64_t number; /* an amount, or a value of the counter */
+};
+
+enum tenant_step { TENANT_CREATES, TENANT_FINDS_NOTHING, TENANT_PUTS, TENANT_FINDS_ITEM, TENANT_DELETES, TENANT_STEPS };
+
+struct shop {
+    struct feature_run *run;
+    struct ambush ambush;
+    struct table_model model;
+    uint32_t bucket_count;
+    bool is_stopping;
+    struct writer writers[WRITERS];
+    int64_t counters[TABLE_COUNTERS]; /* the highest values that a client has been told */
+
+    struct api_client reader;
+    uint32_t bucket; /* that the reader asks for */
+    char iterators[TABLE_BUCKETS_MAX][NAME_SIZE];
+
+    struct api_client operator_client;
+    bool has_late_index; /* as far as the operator knows */
+    bool has_ttl;
+    bool changes_ttl; /* in the call in progress */
+
+    struct api_client tenant;
+    uint32_t tenant_steps;
+
+    struct line_client flusher;
+    bool has_flusher;
+
+    struct api_client clerk; /* sets up and audits */
+    const char *clerk_operation;
+    char clerk_body[4 * NAME_SIZE];
+    const struct json_value *clerk_reply;
+};
+
+static uint32_t draw_below(struct shop *shop, uint32_t limit) {
+    return (uint32_t)rng_below(&shop->run->rng, limit);
+}
+
+/* ---- writers ---- */
+
+/* Most writes move their item within the indexes, so that a row which is wrongly kept is not overwritten later. */
+static void write_update(struct writer *writer, const char *operation, uint32_t item, const char *action, int64_t n) {
+    const uint32_t w = writer->write;
+    api_client_write(&writer->client, operation,
+                     TABLE ",'Key':{" KEY "},'UpdateExpression':'SET w=:w, g=:g, l=:w, h=:g%s',"
+                           "'ExpressionAttributeValues':{':w':{'N':'%u'},':g':{'S':'%u'},':n':{'N':'%" PRId64 "'}",
+                     KEY_OF(item), action, w, w % 3 == 0 ? 0 : w, n);
+}
+
+/* The condition of every eighth transfer fails, whatever the accounts hold. */
+static bool is_cancelled(const struct writer *writer) {
+    return writer->write % 8 == 0;
+}
+
+static void ask_transfer(struct writer *writer) {
+    const char *operation = "TransactWriteItems";
+    api_client_write(&writer->client, operation, "{'ClientRequestToken':'t%u','TransactItems':[{'Update':{",
+                     writer->write);
+    write_update(writer, operation, writer->item, " ADD n :n", -writer->number);
+    api_client_write(&writer->client, operation, "}}},{'Update':{");
+    write_update(writer, operation, writer->payee, " ADD n :n", writer->number);
+    api_client_write(&writer->client, operation, "},'ConditionExpression':'attribute_%s(absent)'}}]}",
+                     is_cancelled(writer) ? "exists" : "not_exists");
+}
+
+static void ask_total(struct api_client *client) {
+    for (uint32_t item = 0; item < TABLE_ACCOUNTS; item++) {
+        api_client_write(client, "TransactGetItems", "%s{'Get':{" TABLE ",'Key':{" KEY "}}}%s",
+                         item == 0 ? "{'TransactItems':[" : ",", KEY_OF(item), item + 1 == TABLE_ACCOUNTS ? "]}" : "");
+    }
+}
+
+static void ask_raise(struct writer *writer) {
+    api_client_write(&writer->client, "UpdateItem", "{");
+    write_update(writer, "UpdateItem", writer->item, ", n=:n", writer->number + 1);
+    api_client_write(&writer->client, "UpdateItem", ",':seen':{'N':'%" PRId64 "'}},'ConditionExpression':'%s'}",
+                     writer->number, "attribute_not_exists(n) OR n = :seen");
+}
+
+static void ask_put(struct writer *writer) {
+    static const char *const attributes[] = {"'g':{'S':", "'h':{'S':", "'l':{'N':"};
+    struct shop *shop = writer->shop;
+    const int64_t now_s = (int64_t)((WORLD_EPOCH_MS + shop->run->world.now.ns / NS_PER_MS) / 1000);
+    api_client_write(&writer->client, "PutItem", "{" TABLE ",'Item':{" KEY, KEY_OF(writer->item));
+    for (size_t i = 0; i < 3; i++) {
+        if (draw_below(shop, 4) != 0) {
+            api_client_write(&writer->client, "PutItem", ",%s'%u'}", attributes[i], draw_below(shop, 30));
+        }
+    }
+    api_client_write(&writer->client, "PutItem", ",'w':{'N':'%u'},'expires':{'N':'%" PRId64 "'}}}", writer->write,
+                     draw_below(shop, 3) == 0 ? now_s + draw_below(shop, 3) : DISTANT_EXPIRY_S);
+}
+
+static void draw_task(struct writer *writer) {
+    static const enum writer_task tasks[] = {TASK_TRANSFER, TASK_TOTAL, TASK_READ_COUNTER,
+                                             TASK_PUT,      TASK_PUT,   TASK_DELETE};
+    struct shop *shop = writer->shop;
+    writer->task = tasks[draw_below(shop, sizeof(tasks) / sizeof(tasks[0]))];
+    if (writer->task == TASK_TRANSFER) {
+        writer->write = table_model_add_write(&shop->model, 2);
+        writer->item = draw_below(shop, TABLE_ACCOUNTS);
+        writer->payee = (writer->item + 1 + draw_below(shop, TABLE_ACCOUNTS - 1)) % TABLE_ACCOUNTS;
+        writer->number = 1 + draw_below(shop, 1000);
+    } else if (writer->task == TASK_READ_COUNTER) {
+        writer->item = TABLE_ACCOUNTS + draw_below(shop, TABLE_COUNTERS);
+        writer->number = shop->counters[writer->item - TABLE_ACCOUNTS];
+    } else {
+        writer->item = TABLE_FIRST_NOTE + draw_below(shop, TABLE_ITEMS - TABLE_FIRST_NOTE);
+    }
+}
+
+static void writer_ask(struct api_client *client) {
+    struct writer *writer = CONTAINER_OF(client, struct writer, client);
+    if (!writer->goes_on) {
+        if (writer->shop->is_stopping) {
+            return;
+        }
+        draw_task(writer);
+    }
+    writer->goes_on = false;
+    if (writer->task == TASK_RAISE_COUNTER || writer->task == TASK_PUT) {
+        writer->write = table_model_add_write(&writer->shop->model, 1);
+        (writer->task == TASK_PUT ? ask_put : ask_raise)(writer);
+    } else if (writer->task == TASK_TRANSFER) {
+        ask_transfer(writer);
+    } else if (writer->task == TASK_TOTAL) {
+        ask_total(client);
+    } else {
+        const bool deletes = writer->task == TASK_DELETE;
+        api_client_write(client, deletes ? "DeleteItem" : "GetItem", "{" TABLE ",'Key':{" KEY "},%s}",
+                         KEY_OF(writer->item), deletes ? "'ReturnValues':'ALL_OLD'" : "'ConsistentRead':true");
+    }
+}
+
+/* A transfer is repeated until it has an answer, and sometimes once more, as if that answer had been lost. */
+static void take_transfer(struct writer *writer, const struct api_answer *answer) {
+    struct shop *shop = writer->shop;
+    const bool is_answered = answer->outcome <= CALL_REJECTED;
+    api_client_expect(&writer->client, answer, is_cancelled(writer) ? "TransactionCanceledException" : "");
+    if (answer->outcome == CALL_SUCCEEDED && is_cancelled(writer)) {
+        feature_run_fail(shop->run, "dynamodb: a transaction has succeeded although its condition fails");
+    }
+    if (is_answered) {
+        shop->model.writes[writer->write].outcome = answer->outcome;
+    }
+    writer->goes_on = !is_answered || draw_below(shop, 8) == 0;
+}
+
+static void check_total(struct shop *shop, const struct json_value *reply) {
+    const struct json_value *responses = json_at(reply, "Responses");
+    int64_t total = 0;
+    for (const struct json_value *response = responses->first; response != NULL; response = response->next) {
+        total += json_integer_at(response, "Item.n.N");
+    }
+    feature_run_fail(shop->run, total != 0 ? "dynamodb: the accounts have lost their total" : NULL);
+}
+
+static void take_counter(struct writer *writer, const struct api_answer *answer) {
+    int64_t *known = &writer->shop->counters[writer->item - TABLE_ACCOUNTS];
+    const bool has_read = writer->task == TASK_READ_COUNTER;
+    const int64_t value = has_read ? json_integer_at(answer->json, "Item.n.N") : writer->number + 1;
+    feature_run_fail(writer->shop->run, value < writer->number ? "dynamodb: a consistent read is stale" : NULL);
+    *known = value > *known ? value : *known;
+    writer->number = value;
+    writer->task = TASK_RAISE_COUNTER;
+    writer->goes_on = has_read;
+}
+
+static void writer_take(struct api_client *client, const struct api_answer *answer) {
+    struct writer *writer = CONTAINER_OF(client, struct writer, client);
+    struct table_model *model = &writer->shop->model;
+    if (writer->task == TASK_TRANSFER) {
+        take_transfer(writer, answer);
+        return;
+    }
+    api_client_expect(client, answer, writer->task == TASK_RAISE_COUNTER ? "ConditionalCheckFailedException" : "");
+    if (writer->task == TASK_RAISE_COUNTER || writer->task == TASK_PUT) {
+        model->writes[writer->write].outcome = answer->outcome;
+    }
+    if (answer->outcome != CALL_SUCCEEDED) {
+        return;
+    }
+    struct table_write *deleted = table_model_write_of(model, json_at(answer->json, "Attributes"));
+    if (writer->task == TASK_TOTAL) {
+        check_total(writer->shop, answer->json);
+    } else if (writer->task == TASK_READ_COUNTER || writer->task == TASK_RAISE_COUNTER) {
+        take_counter(writer, answer);
+    } else if (deleted != NULL) {
+        feature_run_fail(writer->shop->run, deleted->was_deleted ? "dynamodb: an item was deleted twice" : NULL);
+        deleted->was_deleted = true;
+    }
+}
+
+/* ---- the reader of the stream ---- */
+
+static void keep_text(struct shop *shop, const struct json_value *json, char *to) {
+    feature_run_fail(shop->run, json == NULL ? "dynamodb: a reply about the stream lacks a field" : NULL);
+    if (json != NULL) {
+        (void)snprintf(to, NAME_SIZE, "%.*s", (int)json->text.size, (const char *)json->text.data);
+    }
+}
+
+/* Returns the number of records. */
+static uint32_t replay(struct shop *shop, const struct json_value *reply) {
+    const struct json_value *records = json_at(reply, "Records");
+    if (records == NULL) {
+        return 0;
+    }
+    feature_run_fail(shop->run, table_model_replay(&shop->model, records));
+    keep_text(shop, json_at(reply, "NextShardIterator"), shop->iterators[shop->bucket]);
+    return records->count;
+}
+
+static void reader_ask(struct api_client *client) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, reader);
+    if (!shop->is_stopping) {
+        shop->bucket = draw_below(shop, shop->bucket_count);
+        api_client_write(client, "GetRecords", "{'ShardIterator':'%s','Limit':%u}", shop->iterators[shop->bucket],
+                         1 + draw_below(shop, 40));
+    }
+}
+
+static void reader_take(struct api_client *client, const struct api_answer *answer) {
+    api_client_expect(client, answer, "");
+    (void)replay(CONTAINER_OF(client, struct shop, reader), answer->json);
+}
+
+/* ---- the operator changes the schema, without waiting for earlier changes to finish ---- */
+
+static void operator_ask(struct api_client *client) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, operator_client);
+    if (shop->is_stopping) {
+        return;
+    }
+    shop->changes_ttl = draw_below(shop, 3) == 0;
+    if (shop->changes_ttl) {
+        api_client_write(client, "UpdateTimeToLive",
+                         "{" TABLE ",'TimeToLiveSpecification':{'AttributeName':'expires','Enabled':%s}}",
+                         shop->has_ttl ? "false" : "true");
+    } else if (!shop->has_late_index) {
+        api_client_write(client, "UpdateTable",
+                         "{" TABLE ",'AttributeDefinitions':[%s],'GlobalSecondaryIndexUpdates':[{'Create':{"
+                         "'IndexName':'by_h','KeySchema':[%s],'Projection':{'ProjectionType':'KEYS_ONLY'}}}]}",
+                         DEFINE("h", "S"), HASH_KEY("h"));
+    } else if (draw_below(shop, 3) == 0) {
+        api_client_write(client, "UpdateTable",
+                         "{" TABLE ",'GlobalSecondaryIndexUpdates':[{'Delete':{'IndexName':'by_h'}}]}");
+    }
+}
+
+/* A rejection means that the change has been made already, or that the index is still being deleted. */
+static void operator_take(struct api_client *client, const struct api_answer *answer) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, operator_client);
+    api_client_expect(client, answer,
+                      !shop->changes_ttl && shop->has_late_index ? "ResourceNotFoundException" : "ValidationException");
+    *(shop->changes_ttl ? &shop->has_ttl : &shop->has_late_index) ^= answer->outcome <= CALL_REJECTED;
+}
+
+/* ---- the tenant reuses a table's name, so that the nodes' caches have definitions of deleted tables ---- */
+
+static void tenant_ask(struct api_client *client) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, tenant);
+    const enum tenant_step step = (enum tenant_step)(shop->tenant_steps % TENANT_STEPS);
+    if (step == TENANT_CREATES) {
+        if (!shop->is_stopping) {
+            api_client_write(client, "CreateTable",
+                             "{'TableName':'rented','AttributeDefinitions':[%s],'KeySchema':[%s]," BUCKETS_AND_BILLING
+                             "}",
+                             DEFINE("k", "N"), HASH_KEY("k"), 2U);
+        }
+    } else if (step == TENANT_PUTS) {
+        api_client_write(client, "PutItem", "{'TableName':'rented','Item':{'k':{'N':'1'},'step':{'N':'%u'}}}",
+                         shop->tenant_steps);
+    } else if (step == TENANT_DELETES) {
+        api_client_write(client, "DeleteTable", "{'TableName':'rented'}");
+    } else {
+        api_client_write(client, "GetItem", "{'TableName':'rented','Key':{'k':{'N':'1'}},'ConsistentRead':true}");
+    }
+}
+
+/* A deletion is repeated until the table is not found. */
+static void tenant_take(struct api_client *client, const struct api_answer *answer) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, tenant);
+    const enum tenant_step step = (enum tenant_step)(shop->tenant_steps % TENANT_STEPS);
+    if (step == TENANT_DELETES) {
+        const bool is_gone = view_equal(answer->error, VIEW("ResourceNotFoundException"));
+        api_client_expect(client, answer, is_gone ? "ResourceNotFoundException" : "ResourceInUseException");
+        shop->tenant_steps += is_gone ? 1 : 0;
+        return;
+    }
+    api_client_expect(client, answer, step == TENANT_CREATES ? "ResourceInUseException" : "");
+    if (answer->outcome == CALL_SUCCEEDED &&
+        json_integer_at(answer->json, "Item.step.N") != (step == TENANT_FINDS_ITEM ? shop->tenant_steps - 1 : 0)) {
+        feature_run_fail(shop->run, "dynamodb: a new table has lost its item, or has that of a deleted table");
+    }
+    shop->tenant_steps += answer->outcome <= CALL_REJECTED ? 1 : 0;
+}
+
+static void flusher_ask(struct line_client *client, struct buffer *request) {
+    const uint32_t draw = draw_below(CONTAINER_OF(client, struct shop, flusher), 64);
+    buffer_append_view(request, draw == 0 ? VIEW("FLUSHALL\n") : draw == 1 ? VIEW("FLUSHDB\n") : VIEW("PING\n"));
+}
+
+static void flusher_take(struct line_client *client, const struct resp_reply *reply) {
+    (void)client;
+    (void)reply;
+}
+
+/* ---- the clerk ---- */
+
+static void clerk_ask(struct api_client *client) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, clerk);
+    if (shop->clerk_reply == NULL) {
+        api_client_write(client, shop->clerk_operation, "%s", shop->clerk_body);
+    }
+}
+
+static void clerk_take(struct api_client *client, const struct api_answer *answer) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, clerk);
+    api_client_expect(client, answer, "");
+    if (answer->outcome == CALL_SUCCEEDED) {
+        (void)json_value_parse(arena_copy(&shop->model.arena, answer->text), &shop->model.arena, &shop->clerk_reply);
+    }
+}
+
+/* Repeats the call whose body is in `clerk_body` until it succeeds. Returns NULL if the run has failed. */
+static const struct json_value *clerk_call(struct shop *shop, const char *operation) {
+    struct world *world = &shop->run->world;
+    const struct instant limit = instant_after_ms(world->now, RECOVERY_S * UINT64_C(1000));
+    shop->clerk_operation = operation;
+    shop->clerk_reply = NULL;
+    api_client_start(&shop->clerk);
+    while (shop->clerk_reply == NULL && world->now.ns < limit.ns && !world->failed) {
+        world_run(world, instant_after_ms(world->now, shop->clerk.think_ms));
+    }
+    api_client_stop(&shop->clerk);
+    feature_run_fail(shop->run,
+                     shop->clerk_reply == NULL ? "liveness: a healthy cluster does not serve a table" : NULL);
+    return world->failed ? NULL : shop->clerk_reply;
+}
+
+#define CLERK_CALL(shop, operation, ...)                                                                               \
+    ((void)snprintf((shop)->clerk_body, sizeof((shop)->clerk_body), __VA_ARGS__), clerk_call((shop), (operation)))
+
+static void open_stream(struct shop *shop, const struct json_value *created) {
+    char arn[NAME_SIZE] = "";
+    char shard_id[NAME_SIZE] = "";
+    keep_text(shop, json_at(created, "TableDescription.LatestStreamArn"), arn);
+    const struct json_value *shards =
+        json_at(CLERK_CALL(shop, "DescribeStream", "{'StreamArn':'%s'}", arn), "StreamDescription.Shards");
+    const struct json_value *shard = shards != NULL ? shards->first : NULL;
+    for (uint32_t bucket = 0; bucket < shop->bucket_count; bucket++, shard = shard != NULL ? shard->next : NULL) {
+        keep_text(shop, json_at(shard, "ShardId"), shard_id);
+        const struct json_value *reply =
+            CLERK_CALL(shop, "GetShardIterator", "{'StreamArn':'%s','ShardId':'%s','ShardIteratorType':'%s'}", arn,
+                       shard_id, draw_below(shop, 2) == 0 ? "LATEST" : "TRIM_HORIZON");
+        keep_text(shop, json_at(reply, "ShardIterator"), shop->iterators[bucket]);
+    }
+}
+
+/* The first table's region becomes the home of all tables, and only the first region has three replicas for sure. */
+static void create_table(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    (void)run;
+    shop->clerk.stays_in_region = true;
+    const struct json_value *created = CLERK_CALL(
+        shop, "CreateTable",
+        "{" TABLE ",'AttributeDefinitions':[%s,%s,%s,%s],'KeySchema':[%s,%s]," BUCKETS_AND_BILLING ","
+        "'GlobalSecondaryIndexes':[{'IndexName':'by_g','KeySchema':[%s],'Projection':{'ProjectionType':'ALL'}}],"
+        "'LocalSecondaryIndexes':[{'IndexName':'by_l','KeySchema':[%s,%s],'Projection':{'ProjectionType':'ALL'}}],"
+        "'StreamSpecification':{'StreamEnabled':true,'StreamViewType':'NEW_AND_OLD_IMAGES'}}",
+        DEFINE("pk", "S"), DEFINE("sk", "N"), DEFINE("g", "S"), DEFINE("l", "N"), HASH_KEY("pk"), SORT_KEY("sk"),
+        shop->bucket_count, HASH_KEY("g"), HASH_KEY("pk"), SORT_KEY("l"));
+    shop->clerk.stays_in_region = false;
+    open_stream(shop, created);
+}
+
+/* ---- the audit ---- */
+
+static bool has_text(const struct json_value *json, const char *path, const char *text) {
+    json = json_at(json, path);
+    return json != NULL && view_equal(json->text, view_of_string(text));
+}
+
+/* Also finds out what the operator has achieved. */
+static bool has_finished_changes(struct shop *shop) {
+    const struct json_value *table = json_at(CLERK_CALL(shop, "DescribeTable", "{" TABLE "}"), "Table");
+    const struct json_value *indexes = json_at(table, "GlobalSecondaryIndexes");
+    const struct json_value *ttl =
+        json_at(CLERK_CALL(shop, "DescribeTimeToLive", "{" TABLE "}"), "TimeToLiveDescription");
+    shop->has_ttl = has_text(ttl, "TimeToLiveStatus", "ENABLED");
+    shop->has_late_index = indexes != NULL && indexes->count == 2;
+    bool has_finished = indexes != NULL && has_text(table, "TableStatus", "ACTIVE") &&
+                        (shop->has_ttl || has_text(ttl, "TimeToLiveStatus", "DISABLED"));
+    for (const struct json_value *index = has_finished ? indexes->first : NULL; index != NULL; index = index->next) {
+        has_finished = has_finished && has_text(index, "IndexStatus", "ACTIVE");
+    }
+    return has_finished;
+}
+
+static bool has_no_expired_items(struct shop *shop) {
+    for (shop->bucket = 0; shop->bucket < shop->bucket_count; shop->bucket++) {
+        while (replay(shop, CLERK_CALL(shop, "GetRecords", "{'ShardIterator':'%s'}", shop->iterators[shop->bucket])) >
+               0) {
+        }
+    }
+    return !shop->has_ttl || !table_model_has_expired_items(&shop->model);
+}
+
+static bool scan_matches(struct shop *shop, const char *fields, struct view key) {
+    const struct json_value *items = json_at(CLERK_CALL(shop, "Scan", "{" TABLE ",%s}", fields), "Items");
+    return items != NULL &&
+           table_model_matches(&shop->model, items, key, view_equal(key, VIEW("h")), &shop->model.arena);
+}
+
+static bool global_indexes_match(struct shop *shop) {
+    return scan_matches(shop, "'IndexName':'by_g'", VIEW("g")) &&
+           (!shop->has_late_index || scan_matches(shop, "'IndexName':'by_h'", VIEW("h")));
+}
+
+static void require(struct shop *shop, bool holds, const char *problem) {
+    feature_run_fail(shop->run, holds ? NULL : problem);
+}
+
+static void await(struct shop *shop, bool (*holds)(struct shop *shop), const char *problem) {
+    for (uint32_t waited = 0; !shop->run->world.failed && !holds(shop); waited++) {
+        require(shop, waited < RECOVERY_S, problem);
+        feature_run_pass_s(shop->run, 1);
+    }
+}
+
+static void audit(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    await(shop, has_finished_changes, "liveness: a change of a table does not finish");
+    await(shop, has_no_expired_items, "liveness: an expired item is not deleted");
+    feature_run_fail(run, table_model_check_writes(&shop->model));
+    require(shop, scan_matches(shop, "'ConsistentRead':true", VIEW("pk")), "dynamodb: a table differs from its stream");
+    require(shop, scan_matches(shop, "'IndexName':'by_l','ConsistentRead':true", VIEW("l")),
+            "dynamodb: a local index differs from its table");
+    await(shop, global_indexes_match, "dynamodb: a global index differs from its table");
+    if (!run->world.failed) {
+        feature_run_await_equal_replicas(run);
+    }
+    require(shop, global_indexes_match(shop), "dynamodb: a global index has changed without a write");
+    ask_total(&shop->clerk);
+    const struct view body = buffer_view(&shop->clerk.body);
+    const struct json_value *accounts =
+        CLERK_CALL(shop, "TransactGetItems", "%.*s", (int)body.size, (const char *)body.data);
+    if (accounts != NULL) {
+        check_total(shop, accounts);
+    }
+}
+
+/* ---- the other phases ---- */
+
+static void configure(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    shop->run = run;
+    shop->bucket_count = 1 + draw_below(shop, TABLE_BUCKETS_MAX);
+    if (run->options->is_quiet_network || rng_chance(&run->rng, HALF)) {
+        run->cluster_options.deadline_ms = 1000; /* the default */
+    }
+    const uint32_t think_ms = rng_chance(&run->rng, HALF) ? 60 : 200;
+    for (struct writer *writer = shop->writers; writer < shop->writers + WRITERS; writer++) {
+        *writer = (struct writer){.client = {.run = run, .think_ms = think_ms, .ask = writer_ask, .take = writer_take},
+                                  .shop = shop};
+    }
+    shop->reader = (struct api_client){.run = run, .think_ms = 200, .ask = reader_ask, .take = reader_take};
+    shop->operator_client = (struct api_client){
+        .run = run, .think_ms = 1500, .is_patient = true, .ask = operator_ask, .take = operator_take};
+    shop->tenant =
+        (struct api_client){.run = run, .think_ms = 300, .is_patient = true, .ask = tenant_ask, .take = tenant_take};
+    shop->clerk =
+        (struct api_client){.run = run, .think_ms = 20, .is_patient = true, .ask = clerk_ask, .take = clerk_take};
+    shop->flusher =
+        (struct line_client){.cluster = &run->cluster, .rng = &run->rng, .ask = flusher_ask, .take = flusher_take};
+}
+
+static void start(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    if (!run->options->is_quiet_network && !run->options->is_linearizable) { /* that feature has an ambush too */
+        ambush_start(&shop->ambush, &run->nemesis, NULL, run->options->seed);
+        ambush_aim(&shop->ambush, ambushed_steps, sizeof(ambushed_steps) / sizeof(ambushed_steps[0]));
+    }
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        api_client_start(&shop->writers[i].client);
+    }
+    api_client_start(&shop->reader);
+    if (draw_below(shop, 3) != 0) {
+        feature_run_describe(run, " schema-changes");
+        api_client_start(&shop->operator_client);
+    }
+    if (draw_below(shop, 3) == 0) {
+        feature_run_describe(run, " table-deletions");
+        api_client_start(&shop->tenant);
+    }
+    shop->has_flusher = draw_below(shop, 3) == 0 && run->feature_count == 1; /* other features need their keys */
+    if (shop->has_flusher) {
+        feature_run_describe(run, " flushes");
+        line_client_start(&shop->flusher);
+    }
+}
+
+static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
+    (void)run;
+    ambush_watch(&((struct shop *)state)->ambush, node, record);
+}
+
+static void stop_new_tasks(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    (void)run;
+    ambush_stop(&shop->ambush);
+    if (shop->has_flusher) {
+        line_client_stop(&shop->flusher);
+    }
+    shop->is_stopping = true;
+}
+
+static bool is_idle(struct shop *shop) {
+    bool is_idle = shop->reader.node == NULL && shop->operator_client.node == NULL && shop->tenant.node == NULL &&
+                   shop->tenant_steps % TENANT_STEPS == TENANT_CREATES;
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        is_idle = is_idle && shop->writers[i].client.node == NULL && !shop->writers[i].goes_on;
+    }
+    return is_idle;
+}
+
+static void stop_clients(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    (void)run;
+    await(shop, is_idle, "liveness: a DynamoDB client cannot finish after healing");
+    for (uint32_t i = 0; i < WRITERS; i++) {
+        api_client_stop(&shop->writers[i].client);
+    }
+    api_client_stop(&shop->reader);
+    api_client_stop(&shop->operator_client);
+    api_client_stop(&shop->tenant);
+}
+
+static void release(struct feature_run *run, void *state) {
+    (void)run;
+    table_model_release(&((struct shop *)state)->model);
+}
+
+const struct feature dynamodb_feature = {
+    .name = "dynamodb",
+    .state_bytes = sizeof(struct shop),
+    .phases = {[FEATURE_CONFIGURE] = configure,
+               [FEATURE_BEFORE_FAULTS] = create_table,
+               [FEATURE_START] = start,
+               [FEATURE_HEALING] = stop_new_tasks,
+               [FEATURE_STOP] = stop_clients,
+               [FEATURE_CHECK] = audit,
+               [FEATURE_RELEASE] = release},
+    .watch = watch,
+};
