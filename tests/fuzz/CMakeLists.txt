@@ -32,6 +32,10 @@ foreach(source ${sources})
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/tls/names.c)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
     endif()
+    if(name STREQUAL dynamodb_service)
+        target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api/tiny_cluster.c)
+        target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api)
+    endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c

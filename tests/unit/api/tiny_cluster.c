@@ -145,8 +145,10 @@ struct tiny_cluster *tiny_cluster_new(void) {
 
 void tiny_cluster_free(struct tiny_cluster *cluster) {
     for (uint32_t i = 0; i < TINY_NODES; i++) {
-        shard_stop(cluster->nodes[i].shard);
-        shard_free(cluster->nodes[i].shard);
+        if (cluster->nodes[i].shard != NULL) {
+            shard_stop(cluster->nodes[i].shard);
+            shard_free(cluster->nodes[i].shard);
+        }
         store_free(cluster->nodes[i].store);
         memory_leaf_free(cluster->nodes[i].leaf);
     }

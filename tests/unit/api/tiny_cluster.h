@@ -30,6 +30,7 @@ struct tiny_cluster {
 
 /* Returns when all nodes are ready. */
 struct tiny_cluster *tiny_cluster_new(void);
+/* A test may free a shard itself before this, and set it to NULL. */
 void tiny_cluster_free(struct tiny_cluster *cluster);
 void tiny_cluster_run(struct tiny_cluster *cluster, uint32_t ms);
 
