@@ -34,7 +34,6 @@ foreach(source ${sources})
     endif()
     if(name STREQUAL dynamodb_service)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api/tiny_cluster.c)
-        target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api)
     endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c

@@ -7,7 +7,8 @@
 #include "dynamodb/service.h"
 #include "items/text.h"
 #include "tables/programs.h"
-#include "tiny_cluster.h"
+
+#include "../unit/api/tiny_cluster.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -34,6 +34,14 @@ static int normalize(struct reference *number) {
     return sign;
 }
 
+static char *write_digit(char *text, int digit, bool follows_point) {
+    if (follows_point) {
+        *text++ = '.';
+    }
+    *text = (char)('0' + digit);
+    return text + 1;
+}
+
 /* Returns false if DynamoDB cannot store the number. */
 static bool reference_text(struct reference number, char *text) {
     const int sign = normalize(&number);
@@ -43,10 +51,13 @@ static bool reference_text(struct reference number, char *text) {
         high = number.digits[place] != 0 ? place : high;
         low = low < 0 ? high : low;
     }
-    text += sign < 0 ? sprintf(text, "-") : 0;
-    for (int place = high > UNITS ? high : UNITS; place >= UNITS || (sign != 0 && place >= low); place--) {
-        text += sprintf(text, place == UNITS - 1 ? ".%d" : "%d", number.digits[place] * sign);
+    if (sign < 0) {
+        *text++ = '-';
     }
+    for (int place = high > UNITS ? high : UNITS; place >= UNITS || (sign != 0 && place >= low); place--) {
+        text = write_digit(text, number.digits[place] * sign, place == UNITS - 1);
+    }
+    *text = '\0';
     return sign == 0 || (high - low < DIGITS_MAX && high - UNITS >= -130 && high - UNITS <= 125);
 }
 
@@ -69,15 +80,15 @@ static struct view draw_number(struct rng *rng, int exponent, struct reference *
     const int sign = rng_below(rng, 2) == 0 ? -1 : 1;
     const uint64_t style = rng_below(rng, 3);
     char text[2 * DIGITS_MAX];
-    int size = sprintf(text, "%s%s", sign < 0 ? "-" : "+", style == 0 ? "00" : "");
+    char *end = text + snprintf(text, sizeof(text), "%s%s", sign < 0 ? "-" : "+", style == 0 ? "00" : "");
     *ret_reference = (struct reference){0};
     for (int i = 0; i < count; i++) {
         const bool is_random = style == 2 || rng_below(rng, 8) == 0;
         const int digit = i == 0 || is_random ? (int)rng_between(rng, i == 0 ? 1 : 0, 9) : 9 * (int)style;
         ret_reference->digits[UNITS + exponent - i] = sign * digit;
-        size += sprintf(text + size, i == point ? ".%d" : "%d", digit);
+        end = write_digit(end, digit, i == point);
     }
-    (void)sprintf(text + size, "e%d", exponent + 1 - point);
+    (void)snprintf(end, (size_t)(text + sizeof(text) - end), "e%d", exponent + 1 - point);
     return parsed(text, arena);
 }
 
