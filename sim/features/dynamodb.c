@@ -44,6 +44,7 @@ struct shop {
     struct ambush ambush;
     struct table_model model;
     uint32_t bucket_count;
+    int64_t last_expiry_s; /* no short-lived note has a later time */
     bool is_stopping;
     struct writer writers[WRITERS];
     int64_t counters[TABLE_COUNTERS]; /* the highest values that a client has been told */
@@ -118,6 +119,7 @@ static void ask_put(struct writer *writer) {
     static const char *const attributes[] = {"'g':{'S':", "'h':{'S':", "'l':{'N':"};
     struct shop *shop = writer->shop;
     const int64_t now_s = (int64_t)((WORLD_EPOCH_MS + shop->run->world.now.ns / NS_PER_MS) / 1000);
+    shop->last_expiry_s = now_s + 2;
     api_client_write(&writer->client, "PutItem", "{" TABLE ",'Item':{" KEY, KEY_OF(writer->item));
     for (size_t i = 0; i < 3; i++) {
         if (draw_below(shop, 4) != 0) {
@@ -466,9 +468,18 @@ static void await(struct shop *shop, bool (*holds)(struct shop *shop), const cha
     }
 }
 
+/* Each node judges expiry by its own clock, and healing does not set a slow clock right. */
+static void await_slowest_clock(struct shop *shop) {
+    while (shop->has_ttl && !shop->run->world.failed &&
+           cluster_clocks(&shop->run->cluster).slowest_ms / 1000 <= (uint64_t)shop->last_expiry_s) {
+        feature_run_pass_s(shop->run, 1);
+    }
+}
+
 static void audit(struct feature_run *run, void *state) {
     struct shop *shop = state;
     await(shop, has_finished_changes, "liveness: a change of a table does not finish");
+    await_slowest_clock(shop);
     await(shop, has_no_expired_items, "liveness: an expired item is not deleted");
     feature_run_fail(run, table_model_check_writes(&shop->model));
     require(shop, scan_matches(shop, "'ConsistentRead':true", VIEW("pk")), "dynamodb: a table differs from its stream");
