@@ -74,22 +74,25 @@ static struct row_page read_page(const struct bucket *bucket, struct row_range r
     return program_read_rows(bucket->call, bucket->key, &range, &page, 1) == BUCKET_DONE ? page : (struct row_page){0};
 }
 
-static void trim_outbox(struct bucket *bucket, struct outbox_mark delivered) {
+/* Returns the number of entries that it has removed. */
+static uint64_t trim_outbox(struct bucket *bucket, struct outbox_mark delivered) {
     struct outbox_mark *head = &bucket->state.outbox_head;
+    const uint64_t first = head->sequence;
     if (delivered.sequence <= head->sequence || delivered.sequence > bucket->state.outbox_tail.sequence) {
-        return;
+        return 0;
     }
     for (; head->sequence < delivered.sequence; head->sequence++) {
         rows_add_change(&bucket->changes, row_numbered(ROW_OUTBOX, head->sequence, VIEW(""), bucket->call->memory),
                         VIEW(""));
     }
     head->offset = delivered.offset;
+    return head->sequence - first;
 }
 
 /* Returns whether it has finished. */
-static bool build_rows(struct bucket *bucket) {
+static bool build_rows(struct bucket *bucket, uint32_t count_max) {
     struct bucket_state *state = &bucket->state;
-    struct row_range range = rows_of_kind(ROW_ITEM, STEP_ROWS, bucket->call->memory);
+    struct row_range range = rows_of_kind(ROW_ITEM, count_max, bucket->call->memory);
     range.first = state->built_until.size > 0 ? state->built_until : range.first;
     const struct row_page page = read_page(bucket, range);
     for (uint32_t i = 0; i < page.count; i++) {
@@ -102,9 +105,9 @@ static bool build_rows(struct bucket *bucket) {
 }
 
 /* A row may be left from an earlier TTL attribute, so the item must still lead to it. Returns the deleted items. */
-static uint32_t expire_items(struct bucket *bucket) {
+static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     const struct program_call *call = bucket->call;
-    const struct row_page page = read_page(bucket, rows_of_kind(ROW_EXPIRY, STEP_EXPIRIES, call->memory));
+    const struct row_page page = read_page(bucket, rows_of_kind(ROW_EXPIRY, count_max, call->memory));
     struct row_range names[STEP_EXPIRIES];
     struct row_page items[STEP_EXPIRIES];
     size_t count = 0;
@@ -139,18 +142,26 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
-/* Building waits for the outbox to drain, so that it never throttles the clients. */
-static struct upkeep_reply work(struct bucket *bucket, struct row_page expiries, struct row_page records) {
-    const struct bucket_state *state = &bucket->state;
+/* How many entries a step may add to the outbox. While clients keep the outbox long, background work gets a quarter of
+ * what was delivered, so that it neither starves nor makes the outbox grow. */
+static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) {
+    enum { SHARE_DIVISOR = 4 };
+    const bool is_short = state->outbox_tail.sequence - state->outbox_head.sequence < STEP_ROWS;
+    return is_short ? STEP_ROWS : (uint32_t)(trimmed + SHARE_DIVISOR - 1) / SHARE_DIVISOR;
+}
+
+/* Expired items go first, because they are promised to go within seconds, and building can take hours. */
+static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row_page expiries,
+                                struct row_page records) {
     const struct wall_time now = bucket->call->wall;
-    const bool has_room = state->outbox_tail.sequence - state->outbox_head.sequence < STEP_ROWS;
+    const bool is_building = bucket->table->rebuilt_in > bucket->state.built_version;
     const bool has_expiries = expiries.count > 0 && expiry_is_due(bucket->table, expiries.rows[0], now);
     const bool has_old_records = records.count > 0 && record_is_due(records.rows[0], now);
-    struct upkeep_reply reply = {.has_more = has_expiries || has_old_records};
-    if (bucket->table->rebuilt_in > state->built_version) {
-        reply.has_more = !has_room || !build_rows(bucket) || reply.has_more;
-    } else if (has_expiries && has_room) {
-        reply.expired = expire_items(bucket);
+    struct upkeep_reply reply = {.has_more = has_expiries || has_old_records || is_building};
+    if (has_expiries && room > 0) {
+        reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);
+    } else if (is_building && room > 0) {
+        reply.has_more = !build_rows(bucket, room) || has_old_records;
     }
     if (has_old_records) {
         trim_stream(bucket);
@@ -185,9 +196,9 @@ void upkeep_run(const struct program_call *call) {
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
     const bool works = status == BUCKET_DONE && !request.only_adopts;
     if (works) {
-        trim_outbox(&bucket, MUTANT(OUTBOX_TRIMMED_EARLY) && request.delivered.sequence > 0 ? bucket.state.outbox_tail
-                                                                                            : request.delivered);
-        reply = work(&bucket, pages[0], pages[1]);
+        const bool trims_all = MUTANT(OUTBOX_TRIMMED_EARLY) && request.delivered.sequence > 0;
+        const uint64_t trimmed = trim_outbox(&bucket, trims_all ? bucket.state.outbox_tail : request.delivered);
+        reply = work(&bucket, outbox_room(&bucket.state, trimmed), pages[0], pages[1]);
     }
     bucket_close(&bucket, status == BUCKET_DONE);
     write_u8(call->reply, (uint8_t)status);
