@@ -239,7 +239,8 @@ void api_get_shard_iterator(struct api_call *call) {
     struct bucket_state state;
     if (call_is_valid(call) && type != TRIM_HORIZON && read_shard(call, table, &iterator, 1, &records, &state) &&
         type == LATEST) {
-        iterator.sequence = state.next_record;
+        /* A bucket without records may still give its next numbers to the table's previous stream. */
+        iterator.sequence = records.count > 0 ? state.next_record : 0;
     }
     write_iterator(call, VIEW("ShardIterator"), &iterator);
 }
