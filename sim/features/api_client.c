@@ -68,7 +68,7 @@ static void on_reply(void *self, int status, struct view text) {
         return;
     }
     world_note(world, "answer", client->node->index, (uint64_t)status, text);
-    if (json_value_parse(text, &world->scratch, &answer.json) != NULL) {
+    if (json_value_parse(text, SIZE_MAX, &world->scratch, &answer.json) != NULL) {
         fail_call(client, "dynamodb: a reply is not JSON", &answer);
         end_without_reply(client);
         return;

@@ -358,7 +358,8 @@ static void clerk_take(struct api_client *client, const struct api_answer *answe
     struct shop *shop = CONTAINER_OF(client, struct shop, clerk);
     api_client_expect(client, answer, "");
     if (answer->outcome == CALL_SUCCEEDED) {
-        (void)json_value_parse(arena_copy(&shop->model.arena, answer->text), &shop->model.arena, &shop->clerk_reply);
+        (void)json_value_parse(arena_copy(&shop->model.arena, answer->text), SIZE_MAX, &shop->model.arena,
+                               &shop->clerk_reply);
     }
 }
 

@@ -221,7 +221,7 @@ static bool is_home_elsewhere(const struct shard *core) {
     const struct ring *ring = core_cluster(core).ring;
     const struct keyspace *keyspace = find_keyspace(core);
     return keyspace != NULL && ring_has_regions(ring) && keyspace->regions.home[0] != '\0' &&
-           strcmp(keyspace->regions.home, ring_region_name(ring, ring_home(ring))) != 0;
+           !view_equal(view_of_string(keyspace->regions.home), view_of_string(ring_region_name(ring, ring_home(ring))));
 }
 
 struct result catalogue_read_for_reads(struct catalogue *catalogue, struct task *task, struct view name,

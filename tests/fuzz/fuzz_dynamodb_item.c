@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static struct attribute item_of_text(struct view text, struct arena *arena) {
     const struct json_value *json;
     struct item_reader reader = {.arena = arena};
-    if (json_value_parse(text, arena, &json) != NULL) {
+    if (json_value_parse(text, SIZE_MAX, arena, &json) != NULL) {
         return NO_ATTRIBUTE;
     }
     const struct attribute item = item_from_json(&reader, json);

@@ -41,7 +41,7 @@ static bool may_do_anything(void *self, struct view operation, enum api_access a
 static void on_reply(void *self, int status, struct view text) {
     const struct json_value *json;
     (void)self;
-    ENSURE(json_value_parse(text, &arena, &json) == NULL);
+    ENSURE(json_value_parse(text, SIZE_MAX, &arena, &json) == NULL);
     ENSURE((status == 200) == (json_value_field(json, VIEW("__type")) == NULL));
     is_answered = true;
 }

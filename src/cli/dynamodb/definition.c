@@ -95,7 +95,7 @@ static void write_echoed_settings(struct json *json, const struct table *table, 
     if (attribute_exists(on_demand)) {
         json_as_is(json, VIEW("OnDemandThroughput"), on_demand.bytes);
     }
-    if (attribute_exists(class) && json_value_parse(class.bytes, arena, &summary) == NULL) {
+    if (attribute_exists(class) && json_value_parse(class.bytes, SIZE_MAX, arena, &summary) == NULL) {
         json_text(json, VIEW("TableClass"), member_text(summary, "TableClass"));
     }
 }

@@ -29,7 +29,7 @@ struct record {
 static struct view read_record(struct table_import *import, struct view line, struct record *ret_record) {
     struct item_reader reader = {.arena = &import->arena};
     const struct json_value *json = NULL;
-    const char *problem = json_value_parse(line, &import->arena, &json);
+    const char *problem = json_value_parse(line, SIZE_MAX, &import->arena, &json);
     if (problem != NULL) {
         return FORMAT(&import->arena, "not one JSON object (%)", view_of_string(problem));
     }

@@ -78,7 +78,7 @@ static bool check_manifest(struct search *search, const char *folder, const char
 static void add_export(struct search *search, const char *folder) {
     const char *path = arena_printf(search->arena, "%s/" EXPORT_SUMMARY ".json", folder);
     struct export export = {.folder = folder};
-    if (json_value_parse(read_text(search, path), search->arena, &export.summary) != NULL ||
+    if (json_value_parse(read_text(search, path), SIZE_MAX, search->arena, &export.summary) != NULL ||
         member(export.summary, "itemCount") == NULL) {
         job_fail(search->job, "%s is not the summary of a DynamoDB export; download it again", path);
         return;
@@ -115,7 +115,7 @@ static uint64_t add_listed_file(struct search *search, const struct export *expo
                                 struct view line) {
     const struct json_value *entry = NULL;
     struct data_file file = {.is_listed = true};
-    if (json_value_parse(arena_copy(search->arena, line), search->arena, &entry) != NULL ||
+    if (json_value_parse(arena_copy(search->arena, line), SIZE_MAX, search->arena, &entry) != NULL ||
         member_text(entry, "dataFileS3Key").size == 0 ||
         !view_to_uint64(member_text(entry, "itemCount"), &file.item_count)) {
         job_fail(search->job, "%s, line %" PRIu64 ": expected JSON with dataFileS3Key and itemCount", list->path,

@@ -40,7 +40,7 @@ static enum answer_kind take_answer(struct remote *remote, struct table_request 
     if (!remote_expect(remote, answer, "GRAMME.DYNAMODB")) {
         return ANSWER_LASTING;
     }
-    if (json_value_parse(arena_copy(arena, reply_item(answer, 1)->text), arena, &json) != NULL) {
+    if (json_value_parse(arena_copy(arena, reply_item(answer, 1)->text), SIZE_MAX, arena, &json) != NULL) {
         job_fail(remote->job, "%s sent a malformed reply to %s", remote->current->address.text, request->operation);
         return ANSWER_LASTING;
     }
