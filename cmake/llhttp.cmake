@@ -16,4 +16,7 @@ target_include_directories(llhttp SYSTEM PUBLIC ${LLHTTP_INCLUDE})
 # Strict mode refuses requests that a proxy could read differently. It is the only mode from version 9 on.
 target_compile_definitions(llhttp PUBLIC LLHTTP_STRICT_MODE=1)
 # The generated code is not written for our warnings. It also calls its callbacks through pointers of another type.
-target_compile_options(llhttp PRIVATE -w $<$<AND:$<C_COMPILER_ID:Clang>,$<BOOL:${GRAMME_SANITIZE}>>:-fno-sanitize=function>)
+target_compile_options(llhttp PRIVATE -w)
+if(GRAMME_SANITIZE AND CMAKE_C_COMPILER_ID STREQUAL "Clang")
+    target_compile_options(llhttp PRIVATE -fno-sanitize=function)
+endif()
