@@ -24,7 +24,16 @@ enum { HALF = 500000, WRITERS = 4, TABLE_BUCKETS_MAX = 4, PARTITION_KEYS = 11, N
 static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED, TRACE_VOTED, TRACE_AGREED,
                                                  TRACE_PREPARED};
 
-enum writer_task { TASK_TRANSFER, TASK_TOTAL, TASK_READ_COUNTER, TASK_RAISE_COUNTER, TASK_PUT, TASK_DELETE, TASKS };
+enum writer_task {
+    TASK_TRANSFER,
+    TASK_READ_ACCOUNT,
+    TASK_TOTAL,
+    TASK_READ_COUNTER,
+    TASK_RAISE_COUNTER,
+    TASK_PUT,
+    TASK_DELETE,
+    TASKS
+};
 
 struct writer {
     struct api_client client;
@@ -48,6 +57,7 @@ struct shop {
     bool is_stopping;
     struct writer writers[WRITERS];
     int64_t counters[TABLE_COUNTERS]; /* the highest values that a client has been told */
+    int64_t paid[TABLE_ACCOUNTS];     /* the sum of the ids of an account's acknowledged transfers */
 
     struct api_client reader;
     uint32_t bucket; /* that the reader asks for */
@@ -94,9 +104,9 @@ static void ask_transfer(struct writer *writer) {
     const char *operation = "TransactWriteItems";
     api_client_write(&writer->client, operation, "{'ClientRequestToken':'t%u','TransactItems':[{'Update':{",
                      writer->write);
-    write_update(writer, operation, writer->item, " ADD n :n", -writer->number);
+    write_update(writer, operation, writer->item, " ADD n :n, paid :w", -writer->number);
     api_client_write(&writer->client, operation, "}}},{'Update':{");
-    write_update(writer, operation, writer->payee, " ADD n :n", writer->number);
+    write_update(writer, operation, writer->payee, " ADD n :n, paid :w", writer->number);
     api_client_write(&writer->client, operation, "},'ConditionExpression':'attribute_%s(absent)'}}]}",
                      is_cancelled(writer) ? "exists" : "not_exists");
 }
@@ -179,10 +189,21 @@ static void take_transfer(struct writer *writer, const struct api_answer *answer
     if (answer->outcome == CALL_SUCCEEDED && is_cancelled(writer)) {
         feature_run_fail(shop->run, "dynamodb: a transaction has succeeded although its condition fails");
     }
+    if (answer->outcome == CALL_SUCCEEDED && shop->model.writes[writer->write].outcome != CALL_SUCCEEDED) {
+        shop->paid[writer->item] += writer->write;
+        shop->paid[writer->payee] += writer->write;
+    }
     if (is_answered) {
         shop->model.writes[writer->write].outcome = answer->outcome;
     }
     writer->goes_on = !is_answered || draw_below(shop, 8) == 0;
+    if (!writer->goes_on && draw_below(shop, 2) == 0) {
+        /* The account's leader may not know the outcome yet. */
+        writer->task = TASK_READ_ACCOUNT;
+        writer->item = writer->payee;
+        writer->number = shop->paid[writer->payee];
+        writer->goes_on = true;
+    }
 }
 
 static void check_total(struct shop *shop, const struct json_value *reply) {
@@ -222,6 +243,9 @@ static void writer_take(struct api_client *client, const struct api_answer *answ
     struct table_write *deleted = table_model_write_of(model, json_at(answer->json, "Attributes"));
     if (writer->task == TASK_TOTAL) {
         check_total(writer->shop, answer->json);
+    } else if (writer->task == TASK_READ_ACCOUNT) {
+        const bool is_stale = json_integer_at(answer->json, "Item.paid.N") < writer->number;
+        feature_run_fail(writer->shop->run, is_stale ? "dynamodb: a consistent read misses a transaction" : NULL);
     } else if (writer->task == TASK_READ_COUNTER || writer->task == TASK_RAISE_COUNTER) {
         take_counter(writer, answer);
     } else if (deleted != NULL) {

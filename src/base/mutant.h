@@ -84,6 +84,7 @@
     X(OLD_SCHEMA_ACCEPTED, "old-schema-accepted", "a table's bucket takes a write with an outdated schema")            \
     X(DELIVERY_REPEATED, "delivery-repeated", "an index applies an outbox entry that it has had before")               \
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
+    X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \

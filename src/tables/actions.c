@@ -38,6 +38,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
     size_t schema_count = 0;
     size_t key_count = 0;
     size_t schema = 0;
+    uint64_t footprint = 0;
     struct buffer encoded = {0};
     for (size_t i = 0; i < count; i++) {
         const struct action *action = actions[i];
@@ -45,6 +46,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
             schema = add_unless_present(schemas, &schema_count, table_encode_schema(action->table, arena));
         }
         (void)add_unless_present(keys, &key_count, bucket_key_of(action, arena));
+        footprint |= item_footprint(action->table, action->item);
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
         write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0)));
@@ -62,7 +64,8 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
         write_sized(&text, schemas[i]);
     }
     write_bytes(&text, buffer_view(&encoded));
-    const struct operation operation = program_operation(PROGRAM_ACTIONS, buffer_view(&text), keys, key_count, arena);
+    struct operation operation = program_operation(PROGRAM_ACTIONS, buffer_view(&text), keys, key_count, arena);
+    operation.footprint = key_count > 1 ? footprint : 0;
     buffer_release(&encoded);
     buffer_release(&text);
     return operation;

@@ -48,6 +48,17 @@ uint32_t partition_key_hash(struct attribute value) {
     return (uint32_t)(hash64(value.bytes, 0) >> 32);
 }
 
+/* It uses other bits of the hash than the bucket does. */
+uint64_t partition_key_footprint(struct attribute value) {
+    enum { BITS = 64 };
+    const uint64_t hash = hash64(value.bytes, 0);
+    return UINT64_C(1) << hash % BITS | UINT64_C(1) << hash / BITS % BITS;
+}
+
+uint64_t item_footprint(const struct table *table, struct attribute item) {
+    return partition_key_footprint(attribute_get(item, table_primary(table)->keys[0].name));
+}
+
 uint32_t bucket_of_item(const struct table *table, const struct table_index *index, struct attribute item) {
     return bucket_of_hash(table, partition_key_hash(attribute_get(item, index->keys[0].name)));
 }

@@ -45,6 +45,9 @@ uint32_t partition_key_hash(struct attribute value);
 static inline uint32_t bucket_of_hash(const struct table *table, uint64_t hash) {
     return (uint32_t)(hash * table->bucket_count >> 32);
 }
+/* The `footprint` (wire/operation.h) of the items and local index rows that have a partition key. */
+uint64_t partition_key_footprint(struct attribute value);
+uint64_t item_footprint(const struct table *table, struct attribute item);
 uint32_t bucket_of_item(const struct table *table, const struct table_index *index, struct attribute item);
 
 /* ---- names of rows ---- */

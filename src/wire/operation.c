@@ -19,8 +19,8 @@ enum {
 enum { HAS_AGE = 1 << 3, HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of a result's reason. */
 enum { HAS_JUDGED_AT = 1 << 7 };
-/* In the byte of an operation's kind. */
-enum { HAS_CLIENT = 1 << 7 };
+/* In the byte of an operation's kind. A footprint needs protocol 11, as linearizable keys do. */
+enum { HAS_FOOTPRINT = 1 << 6, HAS_CLIENT = 1 << 7 };
 
 enum wire_kind {
     WIRE_READ = 1,
@@ -211,9 +211,13 @@ void operation_encode(struct buffer *buffer, const struct operation *operation) 
                   (fields.expires_at_ms > 0 ? HAS_EXPIRY : 0) | (fields.offset > 0 ? HAS_OFFSET : 0) |
                   (fields.addend != 0 ? HAS_ADDEND : 0) | (operation->awaits_all_regions ? HAS_ALL_REGIONS : 0) |
                   (operation->event != KEY_EVENT_NONE ? HAS_EVENT : 0));
-    write_u8(buffer, (uint8_t)(wire_kind | (operation->client != 0 ? HAS_CLIENT : 0)));
+    write_u8(buffer, (uint8_t)(wire_kind | (operation->client != 0 ? HAS_CLIENT : 0) |
+                               (operation->footprint != 0 ? HAS_FOOTPRINT : 0)));
     if (operation->client != 0) {
         write_varint(buffer, operation->client);
+    }
+    if (operation->footprint != 0) {
+        write_u64(buffer, operation->footprint);
     }
     write_u8(buffer, has);
     write_u8(buffer, operation->read_quorum);
@@ -368,6 +372,8 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     uint8_t kind = read_u8(reader);
     operation.client = (kind & HAS_CLIENT) != 0 ? read_varint(reader) : 0;
     kind = operation.client != 0 ? (uint8_t)(kind - HAS_CLIENT) : kind;
+    operation.footprint = (kind & HAS_FOOTPRINT) != 0 ? read_u64(reader) : 0;
+    kind = operation.footprint != 0 ? (uint8_t)(kind - HAS_FOOTPRINT) : kind;
     uint8_t has = read_u8(reader);
     operation.read_quorum = read_u8(reader);
     operation.write_quorum = read_u8(reader);

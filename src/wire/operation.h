@@ -128,6 +128,9 @@ struct operation {
     /* The id of a client that uses CLIENT TRACKING, or 0. The result then says which versions were read: that of a read
      * before its context, and that of a program before its reply (wire/tracking_message.h). */
     uint64_t client;
+    /* A Bloom filter of the parts of a linearizable key, as its sender defines them. A PROGRAM and its LOCKs change
+     * only parts whose bits they have, and a QUERY has the bits of the one part that it reads. 0: the whole key. */
+    uint64_t footprint;
     /* Only the member that is named after the kind is valid. */
     union {
         /* Also of an INSTALL. The largest member is first, so that an initializer that names none clears them all. */

@@ -56,6 +56,16 @@ bool key_lock_lets_reads_pass(const struct request *holder) {
     return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
 }
 
+/* Once a lock on a linearizable key is granted, all earlier writes of the key have been merged here. A read of a part
+ * that the transaction leaves alone is therefore up to date, whether or not the transaction has committed. */
+static bool is_unaffected(const struct operation *operation, const struct request *holder) {
+    const bool is_granted = holder->state == REQUEST_LOCKED || holder->state == REQUEST_AGREEING;
+    const uint64_t locked = holder->operation.footprint;
+    const bool is_elsewhere = (operation->footprint & ~(MUTANT(FOOTPRINT_IGNORED) ? 0 : locked)) != 0;
+    return operation->kind == OPERATION_QUERY && holder->operation.kind == OPERATION_LOCK && is_granted &&
+           locked != 0 && is_elsewhere;
+}
+
 /* A client that is about to block must wait, or it could miss the transaction's push. */
 bool key_lock_may_pass_transaction(const struct operation *operation) {
     return operation_is_read(operation) && !operation_is(operation, TRAIT_SLEEPS);
@@ -70,6 +80,9 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     }
     if (request_is_linearizable(holder) && operation_reads_one_replica(operation)) {
         return NULL; /* it may be stale, and the store has only committed writes */
+    }
+    if (is_unaffected(operation, holder)) {
+        return NULL;
     }
     if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
         !MUTANT(READ_PASSES_COMMIT) && !MUTANT(READ_PASSES_LOCK)) {
@@ -107,12 +120,17 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
     return next != NULL ? CONTAINER_OF(next, struct request, waiting) : NULL;
 }
 
-void key_lock_take_passing_reads(struct key_lock *lock, struct list *ret_reads) {
+void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, struct list *ret_reads) {
+    const bool lets_all_pass = key_lock_lets_reads_pass(holder);
     struct request *next;
     list_init(ret_reads);
+    if (!lets_all_pass && holder->operation.footprint == 0) {
+        return;
+    }
     for (struct request *queued = key_lock_next_queued(lock, NULL); queued != NULL; queued = next) {
         next = key_lock_next_queued(lock, queued);
-        if (key_lock_may_pass_transaction(&queued->operation)) {
+        if (lets_all_pass ? key_lock_may_pass_transaction(&queued->operation)
+                          : is_unaffected(&queued->operation, holder)) {
             list_remove(&queued->waiting);
             list_push_back(ret_reads, &queued->waiting);
         }

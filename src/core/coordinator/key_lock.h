@@ -34,8 +34,8 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
 bool key_lock_lets_reads_pass(const struct request *holder);
 /* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */
 bool key_lock_may_pass_transaction(const struct operation *operation);
-/* Moves those of the queued operations to the list. */
-void key_lock_take_passing_reads(struct key_lock *lock, struct list *ret_reads);
+/* Moves the queued reads that can start under the holder to the list. */
+void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, struct list *ret_reads);
 /* Whether the request holds its key but is waiting to begin its real work. */
 bool key_lock_holder_is_idle(const struct request *request);
 

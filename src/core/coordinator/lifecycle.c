@@ -220,10 +220,10 @@ void request_start_passing_reads(struct shard *shard, struct view key) {
     const struct request *holder = key_lock_holder(shard, key);
     struct list reads;
     struct list_node *node;
-    if (holder == NULL || !key_lock_lets_reads_pass(holder)) {
+    if (holder == NULL) {
         return;
     }
-    key_lock_take_passing_reads(key_lock_find(shard, key), &reads);
+    key_lock_take_passing_reads(key_lock_find(shard, key), holder, &reads);
     while ((node = list_take_first(&reads)) != NULL) {
         request_enter(shard, CONTAINER_OF(node, struct request, waiting));
     }

@@ -113,6 +113,7 @@ static void ask(struct shard *shard, struct transaction_key *key, bool may_wait)
                  .lease_ms = lock_leases_of_new_lock_ms(shard, transaction),
                  .may_wait = may_wait},
         .client = transaction->operation.client,
+        .footprint = transaction->operation.footprint,
     };
     router_route(shard, &operation, &origin);
 }

@@ -126,9 +126,11 @@ static struct operation read_of(struct api_call *call, const struct group *group
     for (size_t i = 0; i < group->count; i++) {
         rows[i] = row_named(row_of(call, group->actions[i]));
     }
-    return rows_read_operation(bucket_key(table, table_primary(table), group->bucket, call->arena),
-                               rows_query(rows, group->count, call->arena),
-                               request_of(group->actions[0])->is_consistent);
+    const bool is_consistent = request_of(group->actions[0])->is_consistent;
+    struct operation read = rows_read_operation(bucket_key(table, table_primary(table), group->bucket, call->arena),
+                                                rows_query(rows, group->count, call->arena), is_consistent);
+    read.footprint = is_consistent && group->count == 1 ? item_footprint(table, group->actions[0]->item) : 0;
+    return read;
 }
 
 void items_get(struct api_call *call, struct item_request *requests, size_t count) {

@@ -41,6 +41,7 @@ void range_set_key(struct range_read *read, struct attribute partition_key, cons
     const uint32_t hash = partition_key_hash(partition_key);
     const struct view prefix = row_prefix_add(row_prefix_of_hash(read->index, hash, arena), partition_key, true, arena);
     read->first_bucket = read->last_bucket = bucket_of_hash(read->table, hash);
+    read->footprint = partition_key_footprint(partition_key);
     read->first = prefix;
     read->end = row_prefix_end(prefix, arena);
     if (sort_condition == NULL) {
@@ -111,6 +112,7 @@ static struct submission *read_window(struct api_call *call, const struct range_
     for (uint32_t i = 0; i < window; i++) {
         reads[i].operation = rows_read_operation(
             bucket_key(read->table, read->index, read->first_bucket + i, call->arena), query, read->is_consistent);
+        reads[i].operation.footprint = read->is_consistent ? read->footprint : 0;
     }
     task_submit(&call->task, reads, window);
     return reads;

@@ -13,6 +13,7 @@ struct range_read {
     uint32_t last_bucket;
     struct view first; /* the names of rows */
     struct view end;
+    uint64_t footprint; /* of its one partition key, or 0 */
     bool is_backwards;
     bool is_consistent;
     uint64_t limit; /* on the items that are read */
