@@ -136,3 +136,17 @@ void key_lock_take_passing_reads(struct key_lock *lock, const struct request *ho
         }
     }
 }
+
+void key_lock_put_transactions_last(struct key_lock *lock) {
+    struct list transactions;
+    struct request *next;
+    list_init(&transactions);
+    for (struct request *queued = key_lock_next_queued(lock, NULL); queued != NULL; queued = next) {
+        next = key_lock_next_queued(lock, queued);
+        if (queued->operation.kind == OPERATION_LOCK) {
+            list_remove(&queued->waiting);
+            list_push_back(&transactions, &queued->waiting);
+        }
+    }
+    list_append(&lock->queue, &transactions);
+}

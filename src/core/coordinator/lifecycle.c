@@ -279,6 +279,11 @@ static struct view release(struct shard *shard, struct request *request) {
     if (request->lock.may_be_in_record && request->write.round == 0) {
         locks_give_up_dots(shard, request);
     }
+    /* The parts of such a key are unrelated, so a single write should wait for one transaction at most. The writes that
+     * have gathered share one round, and then the next transaction has its turn. */
+    if (holds_key && request->operation.kind == OPERATION_LOCK && request->operation.footprint != 0) {
+        key_lock_put_transactions_last(key_lock_find(shard, key));
+    }
     request_free(shard, request);
     if (holds_key) {
         release_key(shard, key);
