@@ -1,5 +1,6 @@
 /* A request that reads before it writes locks its key at the coordinator. Later requests for the key queue behind it in
- * their order of arrival. A lock exists only while it has a holder or a queue.
+ * their order of arrival, except after a transaction with a footprint (wire/operation.h). A lock exists only while it
+ * has a holder or a queue.
  *
  * This module keeps the locks and decides who must wait. lifecycle.c starts the requests whose turn has come. */
 #ifndef GRAMME_CORE_COORDINATOR_KEY_LOCK_H

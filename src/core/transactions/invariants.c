@@ -25,24 +25,27 @@ static const char *lock_problem(const struct shard *shard, const struct request 
     if (lock == NULL || lock->holder != holder->id || lock->is_handing_over) {
         return "a request that holds a key is the only holder of its lock";
     }
-    uint64_t previous_id = 0;
+    const bool has_footprints = key_is_internal(holder->operation.key);
+    uint64_t previous_ids[2] = {0, 0};
     uint32_t count = 0;
     for (const struct list_node *node = list_first(&lock->queue); node != NULL;
          node = next_item(&lock->queue, node, &count)) {
         const struct request *waiter = CONTAINER_OF(node, struct request, waiting);
+        /* Transactions with footprints let other requests go first, but keep their order among themselves. */
+        uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
         /* Other requests may pass those that wait for a handover or for woken clients. */
         const bool is_ordered =
             request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) && !waiter->has_yielded;
         if (waiter->state != REQUEST_QUEUED || !timer_is_scheduled(&waiter->deadline.timer)) {
             return "a request in a lock's queue has a deadline, and has not started";
         }
-        if (is_ordered && waiter->id < previous_id) {
+        if (is_ordered && waiter->id < *previous_id) {
             return "requests wait for a lock in their order of arrival";
         }
         if (!may_wait_for(waiter, holder)) {
             return "a transaction that holds locks waits only for younger ones";
         }
-        previous_id = is_ordered ? waiter->id : previous_id;
+        *previous_id = is_ordered ? waiter->id : *previous_id;
     }
     return NULL;
 }

@@ -124,6 +124,20 @@ static void each_kind_keeps_its_encoding(void **state) {
     }
 }
 
+static void a_footprint_survives_beside_a_client(void **state) {
+    (void)state;
+    const struct operation sent = {.kind = OPERATION_LOCK, .key = VIEW("k"), .client = 7, .footprint = UINT64_MAX - 2};
+    struct buffer bytes = {0};
+    struct operation decoded;
+    operation_encode(&bytes, &sent);
+    struct reader reader = reader_of(buffer_view(&bytes));
+    assert_true(operation_decode(&reader, &decoded) && reader_finished(&reader));
+    assert_int_equal(decoded.kind, sent.kind);
+    assert_int_equal(decoded.client, sent.client);
+    assert_int_equal(decoded.footprint, sent.footprint);
+    buffer_release(&bytes);
+}
+
 static void flags_that_contradict_each_other_are_refused(void **state) {
     (void)state;
     const struct sent invalid[] = {
@@ -146,6 +160,7 @@ static void flags_that_contradict_each_other_are_refused(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_keeps_its_encoding),
+        cmocka_unit_test(a_footprint_survives_beside_a_client),
         cmocka_unit_test(flags_that_contradict_each_other_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
