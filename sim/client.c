@@ -891,6 +891,16 @@ void workload_stop(struct workload *workload) {
     }
 }
 
+void workload_end_watches(struct workload *workload) {
+    for (uint32_t index = 0; index < workload->client_count; index++) {
+        struct client *client = &workload->clients[index];
+        if (client->must_move && !client->is_busy) {
+            client->must_move = false;
+            node_session_close(&client->session);
+        }
+    }
+}
+
 bool workload_is_idle(const struct workload *workload) {
     for (uint32_t index = 0; index < workload->client_count; index++) {
         if (workload->clients[index].is_busy) {

@@ -115,6 +115,8 @@ void workload_init(struct workload *workload, struct world *world, struct cluste
 void workload_release(struct workload *workload);
 /* Lets operations under way end, begins no more. */
 void workload_stop(struct workload *workload);
+/* Closes the connections of stopped clients that have left a WATCH open, which may delay purging by a minute. */
+void workload_end_watches(struct workload *workload);
 bool workload_is_idle(const struct workload *workload);
 
 /* After the workload has stopped, client 0 sends an operation to the node, and simulated time passes until it has

@@ -149,6 +149,7 @@ static void ask_unlock(struct client *client) {
 void transaction_abandon_watch(struct client *client) {
     if (client->is_watching) {
         client->is_watching = false;
+        client->must_move = client->must_move || client->stopped;
         history_end(client->workload->history, client->operation, OP_FAILED, client->workload->world->now);
     }
 }

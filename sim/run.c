@@ -397,6 +397,7 @@ static void converge(struct run *run, struct run_result *result) {
     if (run->world.failed) {
         return;
     }
+    workload_end_watches(&run->workload);
     if (run->regions != NULL) {
         region_run_await_convergence(run->regions);
     } else {
