@@ -30,7 +30,9 @@ static void check_styles(struct fields fields, unsigned clauses) {
     bool takes_values = false;
     for (enum clause clause = 0; clause < CLAUSES; clause++) {
         const char *name = clause_fields[clause].name;
-        if ((clauses & WITH(clause)) != 0 && field_is_present(fields, clause_fields[clause].legacy_name)) {
+        /* DynamoDB had filter and projection expressions before it had one for keys, so it lets them mix. */
+        const bool may_mix = clause == CLAUSE_KEY_CONDITION && !field_is_present(fields, name);
+        if ((clauses & WITH(clause)) != 0 && !may_mix && field_is_present(fields, clause_fields[clause].legacy_name)) {
             text_list_add(&lists[0], view_of_string(clause_fields[clause].legacy_name));
         }
         if ((clauses & WITH(clause)) != 0 && field_is_present(fields, name)) {
