@@ -217,18 +217,19 @@ struct result catalogue_read(struct catalogue *catalogue, struct task *task, str
     return page.count > 0 && *ret_table == NULL ? malformed : done;
 }
 
-static bool is_home_elsewhere(const struct shard *core) {
+bool catalogue_is_homed_elsewhere(const struct shard *core) {
     const struct ring *ring = core_cluster(core).ring;
     const struct keyspace *keyspace = find_keyspace(core);
-    return keyspace != NULL && ring_has_regions(ring) && keyspace->regions.home[0] != '\0' &&
-           !view_equal(view_of_string(keyspace->regions.home), view_of_string(ring_region_name(ring, ring_home(ring))));
+    struct region home;
+    return keyspace != NULL && ring_has_regions(ring) &&
+           ring_find_home(ring, view_of_string(keyspace->regions.home), &home) && home.value != ring_home(ring).value;
 }
 
 struct result catalogue_read_for_reads(struct catalogue *catalogue, struct task *task, struct view name,
                                        struct table **ret_table) {
     const struct instant until = task->until;
     struct row_page page;
-    if (is_home_elsewhere(task->scheduler->core)) {
+    if (catalogue_is_homed_elsewhere(task->scheduler->core)) {
         task->until = task_moment(task).now; /* the home gets one attempt */
         const struct result result = catalogue_read(catalogue, task, name, ret_table);
         task->until = until;

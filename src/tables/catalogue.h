@@ -22,6 +22,8 @@ void catalogue_prune(struct catalogue *catalogue, struct instant now);
 
 /* Whether the keyspace of the internal keys exists. There is no table before that. */
 bool catalogue_exists(const struct shard *core);
+/* Whether the tables are written in another region than this node's. */
+bool catalogue_is_homed_elsewhere(const struct shard *core);
 /* Creates that keyspace if necessary, with this node's region as its home. That needs every member. */
 struct result catalogue_create(struct task *task);
 

@@ -2,21 +2,10 @@
  * It probes only the buckets that this shard coordinates, by reading its own copies. */
 #include "tables/jobs.h"
 
-#include "ring/regions.h"
-
 enum { TABLES_PER_PAGE = 64 };
 
 static bool coordinates(const struct shard *core, struct view key) {
     return core_coordinates(core, ring_partition_of_key(core_cluster(core).ring, key));
-}
-
-static bool is_in_home_region(const struct shard *core) {
-    const struct cluster_view cluster = core_cluster(core);
-    const struct keyspace *keyspace = keyspace_of_name(cluster.keyspaces, internal_key_mark());
-    struct region home;
-    return !ring_has_regions(cluster.ring) ||
-           !ring_find_home(cluster.ring, view_of_string(keyspace->regions.home), &home) ||
-           home.value == ring_home(cluster.ring).value;
 }
 
 static bool may_have_upkeep(const struct table *table) {
@@ -54,7 +43,7 @@ void sweep_tables(struct tables *tables, struct task *task) {
     const struct shard *core = task->scheduler->core;
     struct buffer after = {0};
     uint64_t backlog = 0;
-    for (bool goes_on = is_in_home_region(core); goes_on; arena_reset(task->arena)) {
+    for (bool goes_on = !catalogue_is_homed_elsewhere(core); goes_on; arena_reset(task->arena)) {
         struct row_page page;
         goes_on = catalogue_list(task, buffer_view(&after), TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE &&
                   page.count > 0 && page.count < page.total;

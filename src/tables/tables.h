@@ -27,12 +27,20 @@ struct tables {
     struct table_counts counts;
 };
 
+struct written_bucket {
+    const struct table *table;
+    uint32_t bucket;
+};
+
 /* Registers the programs and a listener, so it must not move. Release it after shard_stop(). */
 void tables_attach(struct tables *tables, struct shard *core);
 void tables_detach(struct tables *tables);
 
 /* Has the bucket's upkeep run soon, even if it is running now. */
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
+/* Starts the upkeep of buckets that the task has written, and waits for it if that is quick. A client then finds its
+ * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
+void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);
 void tables_start_change(struct tables *tables, struct view name);
 
 /* Brings the table's schema to all its buckets. Writes that begin afterwards follow it, whichever node takes them. */

@@ -194,6 +194,11 @@ bool task_sleep(struct task *task) {
     return !task->scheduler->is_stopping;
 }
 
+void task_wake(struct task *task) {
+    list_remove(&task->link);
+    list_push_back(&task->scheduler->ready, &task->link);
+}
+
 /* An election or a restart usually ends these failures within a moment. */
 static bool is_worth_repeating(const struct submission *submission) {
     const enum outcome outcome = submission->result.outcome;

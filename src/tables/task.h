@@ -67,6 +67,8 @@ void task_start(struct scheduler *scheduler, struct task *task);
 void task_submit(struct task *task, struct submission *submissions, size_t count);
 /* Waits for the next tick. Returns false at once if the task's time is over. */
 bool task_sleep(struct task *task);
+/* Ends another task's task_sleep() early. */
+void task_wake(struct task *task);
 /* Gives the task the usual time again, from now. */
 void task_renew(struct task *task);
 

@@ -157,6 +157,22 @@ def test_every_node_follows_a_change_of_the_table(cluster):
     assert second.items("Scan", TableName="changing", ConsistentRead=True) == [item(other="key")]
 
 
+def test_a_write_waits_briefly_for_its_global_index(cluster):
+    """A write gives up after 50 ms. Each item has its own bucket, so no write meets an earlier one's late delivery."""
+    client = Client(cluster.nodes[0])
+    client.create("prompt", ["id"], {"id": "N", "owner": "N"}, buckets=1024,
+                  GlobalSecondaryIndexes=[index("by_owner", "owner")])
+    condition = {"owner": {"ComparisonOperator": "EQ", "AttributeValueList": [typed(0)]}}
+    for number in range(12):
+        began = time.monotonic()
+        client.PutItem(TableName="prompt", Item=item(id=number, owner=number))
+        may_have_given_up = time.monotonic() - began >= 0.05
+        condition["owner"]["AttributeValueList"] = [typed(number)]
+        found = client.items("Query", TableName="prompt", IndexName="by_owner", KeyConditions=condition,
+                             ProjectionExpression="id")
+        assert found == [item(id=number)] or (may_have_given_up and found == [])
+
+
 def test_expired_items_leave_the_table_its_index_and_its_stream(cluster):
     client = Client(cluster.nodes[1])
     client.create("sessions", ["id"], {"id": "S", "kind": "S"}, StreamSpecification=STREAM,

@@ -182,8 +182,21 @@ static void note_success(struct api_call *call, const struct action *action, uin
     } else {
         call_count_write(call, action->table, action->result.size, action->result.units, halves);
     }
-    if (action->result.has_outbox) {
-        tables_start_upkeep(call->tables, action->table, bucket_of(action));
+}
+
+struct outboxes {
+    struct written_bucket *buckets;
+    size_t count;
+};
+
+/* The program of the group has succeeded. */
+static void note_outboxes(struct api_call *call, const struct group *group, struct outboxes *outboxes) {
+    for (size_t i = 0; i < group->count; i++) {
+        const struct action *action = group->actions[i];
+        if (action->result.has_outbox && action->kind < ACTION_CHECK) {
+            outboxes->buckets = arena_grow(call->arena, outboxes->buckets, outboxes->count, sizeof(*outboxes->buckets));
+            outboxes->buckets[outboxes->count++] = (struct written_bucket){action->table, bucket_of(action)};
+        }
     }
 }
 
@@ -225,6 +238,7 @@ static void refresh_schemas(struct api_call *call) {
 static enum bucket_status run_groups(struct api_call *call, struct group *groups, size_t count, struct view token,
                                      uint32_t halves) {
     struct submission *programs = ARENA_ARRAY(call->arena, struct submission, count);
+    struct outboxes outboxes = {0};
     enum bucket_status status = BUCKET_BROKEN;
     for (uint32_t attempt = 0; attempt < SCHEMA_ATTEMPTS && count > 0; attempt++) {
         if (attempt > 0) {
@@ -238,10 +252,14 @@ static enum bucket_status run_groups(struct api_call *call, struct group *groups
         count = 0;
         for (size_t i = 0; i < submitted; i++) {
             status = take_result(call, &groups[i], &programs[i].result, halves);
+            if (status == BUCKET_DONE) {
+                note_outboxes(call, &groups[i], &outboxes);
+            }
             groups[count] = groups[i];
             count += status == BUCKET_OLD_SCHEMA ? 1 : 0;
         }
     }
+    tables_deliver(call->tables, &call->task, outboxes.buckets, outboxes.count);
     return status;
 }
 
