@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 enum {
-    ELEMENTS_DEFAULT = BUDGET(50) * 1000,
+    ELEMENTS_DEFAULT = BUDGET_STEP == 1 ? 50000 : 13000,
     FILL_BATCH = 1000,
     HINTED = 1000,
     LATER = 10000,

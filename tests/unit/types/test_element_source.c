@@ -299,6 +299,9 @@ static const struct example examples[] = {
     {LIST, 1, "gramme.offer k left"},
     {LIST, 1, "gramme.take k @"},
     {LIST, 1, "gramme.leave k @"},
+    /* The last five rows from 01 to ff, and one row to set (types/rows.h). */
+    {LIST, 5, "gramme.rows k \1\1\1\377\1\5\177"},
+    {LIST, 1, "gramme.putrows k \1a\1b"},
 
     {STREAM, 4, "xadd k * f v"},
     {STREAM, 8, "xadd k maxlen 5 * f v"},
