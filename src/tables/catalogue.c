@@ -250,6 +250,8 @@ struct result catalogue_swap(struct catalogue *catalogue, struct task *task, str
     const struct instant asked = task_moment(task).now;
     struct submission swap = {.operation =
                                   swap_operation(catalogue_key(task->arena), name, expected, encoded, task->arena)};
+    const struct table *table = encoded.size > 0 ? table_decode(encoded, task->arena) : NULL;
+    swap.operation.flags |= table != NULL && table->is_deleting ? OPERATION_ALLOWS_OOM : 0U;
     task_submit(task, &swap, 1);
     const bool is_done = swap.result.outcome == OUTCOME_DONE && program_status(swap.result.object) == BUCKET_DONE;
     keep(catalogue, name, is_done ? encoded : VIEW(""), asked);

@@ -13,7 +13,7 @@ static struct result remove_buckets(struct task *task, const struct table *table
     struct submission *markers = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         markers[bucket].operation = (struct operation){.kind = OPERATION_PUT,
-                                                       .flags = OPERATION_PLAIN,
+                                                       .flags = OPERATION_PLAIN | OPERATION_ALLOWS_OOM,
                                                        .key = bucket_key(table, index, bucket, task->arena),
                                                        .value = VIEW("deleted"),
                                                        .expires_at_ms = task_moment(task).wall.ms + MARKER_MS};

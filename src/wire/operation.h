@@ -68,7 +68,8 @@ enum operation_flag {
     OPERATION_DELEGATED = 1 << 9, /* the key's coordinator has forwarded it (routing/delegation.h) */
     /* PROGRAM, LOCK: the transaction only adds or replaces values, so it goes on if fewer than R copies can be read. */
     OPERATION_MAY_SKIP_READ = 1 << 10,
-    OPERATION_ALLOWS_OOM = 1 << 11, /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes */
+    /* PROGRAM, LOCK: `maxmemory` does not stop the transaction's writes. For an internal key, see load_makes_room(). */
+    OPERATION_ALLOWS_OOM = 1 << 11,
     /* Only the partition's leader may serve it. This flag is never sent: each shard sets it from the key's keyspace. */
     OPERATION_LINEARIZABLE = 1 << 12,
 };

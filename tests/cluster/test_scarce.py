@@ -3,6 +3,7 @@
 
 import sys
 
+from dynamodb_client import ApiError, Client, index, item
 from harness import Cluster, encode, replies, run_tests, wait_until
 from test_disk import FailingDisk
 
@@ -85,6 +86,36 @@ def test_all_owners_are_full():
             return any("disk is full" in refusal(cluster.nodes[number % 3], "SET", f"k{number}", "v") for number in range(30))
 
         wait_until(one_says_so, "a value that only full disks could take is refused in words")
+
+
+def test_a_table_can_be_deleted_from_full_disks():
+    def error_of(operation, **fields):
+        try:
+            getattr(client, operation)(TableName="old", **fields)
+            return ""
+        except ApiError as error:
+            return str(error)
+
+    with Cluster(3, start=False, dynamodb=True) as cluster:
+        disks = full_disks(cluster, 3)
+        client = Client(cluster.nodes[0])
+        client.create("old", ["id"], {"id": "N", "n": "N"}, buckets=8, GlobalSecondaryIndexes=[index("by_n", "n")])
+        client.put_all("old", [item(id=number, n=1) for number in range(5)])
+        for disk in disks:
+            disk.does("full")
+        for node in cluster.nodes:
+            wait_until(lambda node=node: all("disk is full" in refusal(node, "SET", f"k{n}", "v") for n in range(30)),
+                       "every shard knows that its disk is full")
+        assert "disk is full" in error_of("PutItem", Item=item(id=9))
+        client.DeleteTable(TableName="old")
+        assert error_of("DescribeTable").startswith("ResourceNotFoundException")
+        for disk in disks:
+            disk.does("work")
+        for node in cluster.nodes:
+            wait_until(lambda node=node: all(refusal(node, "SET", f"k{n}", "v") == "OK" for n in range(30)),
+                       "every shard has room again")
+        client.create("old", ["id"], {"id": "N"})
+        assert Client(cluster.nodes[1]).items("Scan", TableName="old") == []
 
 
 if __name__ == "__main__":

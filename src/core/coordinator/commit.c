@@ -29,7 +29,8 @@ static bool is_over_budget(const struct shard *shard, const struct request *requ
 }
 
 bool commit_has_room_to_grow(const struct shard *shard, const struct request *request) {
-    return !shard->load.disk_is_full && !is_over_budget(shard, request) && !shard->load.memory_is_short;
+    return (!shard->load.disk_is_full && !is_over_budget(shard, request) && !shard->load.memory_is_short) ||
+           load_makes_room(&request->operation);
 }
 
 struct result commit_growth_refusal(const struct shard *shard, const struct request *request) {

@@ -32,11 +32,16 @@ static bool has_room(const struct shard *shard, const struct operation *operatio
     return working_requests(shard) < shard->options.max_requests && has_bytes;
 }
 
+bool load_makes_room(const struct operation *operation) {
+    return (operation->flags & OPERATION_ALLOWS_OOM) != 0 && key_is_internal(operation->key);
+}
+
 /* A command on a collection, or a script, may take away, and tells by itself if it does not
  * (coordinator/batch.c). */
 static bool brings_values(const struct operation *operation) {
     const bool may_not = (operation->flags & OPERATION_TOMBSTONE) != 0 || operation->kind == OPERATION_UPDATE ||
-                         operation->kind == OPERATION_PROGRAM || operation->kind == OPERATION_LOCK;
+                         operation->kind == OPERATION_PROGRAM || operation->kind == OPERATION_LOCK ||
+                         load_makes_room(operation);
     return operation->kind == OPERATION_RESTORE || (operation->flags & OPERATION_MAY_SKIP_READ) != 0 ||
            (operation_is(operation, TRAIT_WRITES_VALUE) && !may_not);
 }

@@ -86,6 +86,8 @@ bool load_is_crowded(const struct shard *shard);
 bool load_takes_put(struct shard *shard);
 /* False: the operation brings values, and this node's disk has no room for them. */
 bool load_fits_disk(const struct shard *shard, const struct operation *operation);
+/* Whether it is a small write that is a step in deleting much more, so that a full disk must not stop it. */
+bool load_makes_room(const struct operation *operation);
 void load_began(struct shard *shard, size_t bytes);
 void load_ended(struct shard *shard, size_t bytes);
 /* Another node asked something on behalf of a client. */
