@@ -207,6 +207,29 @@ static void forget_range(struct orset *set, struct key_range range) {
     }
 }
 
+/* The window is prefetched, so that a cold tree does not wait for the disk once for each leaf. The step takes all of
+ * it, or large entries would be loaded again by every step. */
+void orset_verify(struct orset *set, struct verify_position *position) {
+    enum { ENTRY_BYTES_MIN = 256 };
+    struct tree *tree = &set->trees[position->tree];
+    struct tree_cursor cursor;
+    uint64_t count = 0;
+    bool has_entry = tree_seek(&cursor, tree, position->from);
+    if (has_entry) {
+        tree_prefetch_ranks(tree, tree_rank(tree, cursor.key), position->window);
+    }
+    for (; has_entry && (count <= position->window || !orset_step_is_full(set)); count++) {
+        has_entry = tree_next(&cursor);
+    }
+    if (orset_status(set) == FOREST_COMPLETE) {
+        const uint64_t fitting = count * set->step_bytes / (forest_loaded_bytes(set->forest) + 1);
+        const uint64_t window_max = set->step_bytes / ENTRY_BYTES_MIN;
+        position->window = has_entry ? (uint32_t)(fitting < window_max ? fitting : window_max) : 0;
+        position->from = has_entry ? cursor.key : (struct view){0};
+        position->tree += has_entry ? 0 : 1;
+    }
+}
+
 void orset_forget_damaged(struct orset *set, const struct orset *damaged) {
     const struct tree *deleted = &damaged->trees[ORSET_DELETED];
     if (damaged->trees[ORSET_ELEMENTS].is_damaged) {

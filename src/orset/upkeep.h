@@ -24,6 +24,16 @@ bool orset_header_is_untidy(const struct orset_header *header, struct hybrid_tim
 /* One step of background work: the sweep, the tree of scores, and deleting unlinked nodes. It reads no clock. */
 void orset_tidy(struct orset *set);
 
+/* Where the search for damage goes on. It starts as zeros, and is over when `tree` is ORSET_TREES. */
+struct verify_position {
+    uint32_t tree;
+    uint32_t window;  /* the entries that a step is expected to hold */
+    struct view from; /* it may borrow from the view of the last step */
+};
+
+/* Reads the nodes of one step. The position advances only if the view is complete afterwards. */
+void orset_verify(struct orset *set, struct verify_position *position);
+
 /* `damaged` is a view of the same header that ended in FOREST_DAMAGED. The replica gives up the damaged range, and no
  * longer claims to have seen anything there, so that a catch-up refills it. Its caller must retire its own writer,
  * whose totals may be gone. */

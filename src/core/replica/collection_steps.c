@@ -6,7 +6,6 @@
 #include "replica/partial_expiry.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
-#include "tree/cursor.h"
 
 enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4 };
 
@@ -43,23 +42,15 @@ static enum forest_status load_from_disk(void *self, uint64_t generation, struct
 }
 
 static enum storage_status verify(struct collection_access *access, struct work_item *item, struct orset *set) {
-    struct tree_cursor cursor;
+    struct verify_position position = {item->tree, item->window, blob_view(&item->from)};
     const struct part_env usual = access->env;
     access->env.load = load_from_disk;
-    bool has_entry = tree_seek(&cursor, &set->trees[item->tree], blob_view(&item->from));
-    if (has_entry) {
-        tree_prefetch_ranks(&set->trees[item->tree], tree_rank(&set->trees[item->tree], cursor.key),
-                            set->step_bytes / 256);
-    }
-    for (bool is_first = true; has_entry && (is_first || !orset_step_is_full(set)); is_first = false) {
-        has_entry = tree_next(&cursor);
-    }
-    if (orset_status(set) == FOREST_COMPLETE) {
-        struct blob from = blob_copy(&access->shard->blobs, has_entry ? cursor.key : (struct view){0});
-        blob_give(&access->shard->blobs, &item->from);
-        item->from = from;
-        item->tree += has_entry ? 0 : 1;
-    }
+    orset_verify(set, &position);
+    const struct blob from = blob_copy(&access->shard->blobs, position.from);
+    blob_give(&access->shard->blobs, &item->from);
+    item->from = from;
+    item->tree = position.tree;
+    item->window = position.window;
     access->env.load = usual.load; /* a recovery must not evict what this view borrows */
     if (!part_is_complete(set, &access->env)) {
         return collections_recover(access);

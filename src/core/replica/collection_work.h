@@ -27,7 +27,8 @@ struct work_item {
     enum work_kind kind;
     struct partition partition;
     struct blob key;
-    uint32_t tree; /* VERIFY: an orset_tree, and the key in it at which to continue */
+    uint32_t tree; /* VERIFY: these three are its position (orset/upkeep.h) */
+    uint32_t window;
     struct blob from;
 };
 

@@ -288,6 +288,29 @@ static void test_a_long_delta_waits_for_the_disk_once_for_each_level(void **stat
     assert_at_most(runs, 3 * PATH_NODES);
 }
 
+static void test_a_scrub_reads_large_elements_once(void **state) {
+    enum { COUNT = 2000 };
+    static const uint8_t value[2 * KIB];
+    struct replica *replica = replica_new(1);
+    struct verify_position position = {0};
+    struct buffer from = {0};
+    struct number_name name;
+    (void)state;
+    for (uint64_t number = 0; number < COUNT; number++) {
+        replica_set(replica, VALUE_FIELD, number_name(&name, number), view_of(value, sizeof(value)));
+    }
+    replica->loads = 0;
+    while (position.tree < ORSET_TREES) {
+        orset_verify(replica_open(replica), &position);
+        buffer_clear(&from);
+        buffer_append_view(&from, position.from);
+        position.from = buffer_view(&from);
+    }
+    assert_true(replica->loads >= COUNT / 4);
+    assert_at_most(replica->loads, 2 * COUNT);
+    buffer_release(&from);
+}
+
 static void test_a_walk_through_a_cold_tree_is_linear(void **state) {
     enum { CHUNK = 100 };
     (void)state;
@@ -322,6 +345,7 @@ int main(void) {
         cmocka_unit_test_teardown(test_a_second_expiry_is_cheap_and_a_late_renewal_takes_bounded_steps, rig_teardown),
         cmocka_unit_test_teardown(test_a_second_deletion_does_not_write_all_resets_of_the_first, rig_teardown),
         cmocka_unit_test_teardown(test_a_long_delta_waits_for_the_disk_once_for_each_level, rig_teardown),
+        cmocka_unit_test_teardown(test_a_scrub_reads_large_elements_once, rig_teardown),
         cmocka_unit_test_teardown(test_a_walk_through_a_cold_tree_is_linear, rig_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
