@@ -7,7 +7,7 @@
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
 
-enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4 };
+enum { ITEMS_PER_STEP = 16, RECLAIMS_PER_STEP = 4, VERIFIES_PER_STEP = 8 };
 
 /* Each returns FOUND if there is more to do, and ABSENT if the work is done. */
 
@@ -37,15 +37,18 @@ static enum forest_status load_from_disk(void *self, uint64_t generation, struct
                                          struct view *ret_node) {
     const struct collection_access *access = self;
     const struct node_owner owner = {access->partition, access->key, generation};
-    tree_nodes_evict(access->shard, owner, id);
-    return tree_nodes_load(access->shard, owner, id, ret_node);
+    return tree_nodes_load_from_disk(access->shard, owner, id, ret_node);
 }
 
 static enum storage_status verify(struct collection_access *access, struct work_item *item, struct orset *set) {
     struct verify_position position = {item->tree, item->window, blob_view(&item->from)};
     const struct part_env usual = access->env;
+    const size_t step_bytes = set->step_bytes;
     access->env.load = load_from_disk;
+    /* A client's command on the key waits for all of its nodes that are being read, so these steps are small. */
+    set->step_bytes = set->step_bytes / VERIFIES_PER_STEP + 1;
     orset_verify(set, &position);
+    set->step_bytes = step_bytes;
     const struct blob from = blob_copy(&access->shard->blobs, position.from);
     blob_give(&access->shard->blobs, &item->from);
     item->from = from;

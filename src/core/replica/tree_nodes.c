@@ -21,6 +21,8 @@ struct pin_owner {
     struct instant held_until; /* see tree_nodes_hold() */
 };
 
+enum pin_cause { PIN_MISSED, PIN_GUESSED, PIN_GUESSED_RIGHT };
+
 struct pin {
     struct map_node node; /* unless the record has changed since */
     struct list_node link;
@@ -28,6 +30,7 @@ struct pin {
     struct tree_node_id id;
     enum forest_status status; /* WAITING: the store is reading it */
     bool is_outdated;          /* a command of this step may still borrow the bytes */
+    enum pin_cause cause;
     uint32_t used_round;
     struct blob bytes;
 };
@@ -227,15 +230,20 @@ size_t tree_nodes_read_ahead(uint32_t rounds, size_t largest_bytes) {
     return count * largest_bytes <= BYTES_MAX ? count : BYTES_MAX / largest_bytes;
 }
 
-/* On a busy key the rounds never end, however small its trees are. Only nodes that exist justify reading more. */
+/* On a busy key the rounds never end, even if each command needs only one path. Nodes that exist therefore justify a
+ * small guess, and only guesses that a command has used justify more. */
 static size_t limit_read_ahead(const struct pin_owner *owner, size_t count) {
-    enum { READS_PER_NODE = 4 };
-    size_t limit = 0;
-    for (struct list_node *link = list_first(&owner->pins); link != NULL && limit < count;
+    enum { READS_PER_NODE = 4, UNPROVEN_MAX = 16 };
+    size_t unproven = 0;
+    size_t proven = 0;
+    for (struct list_node *link = list_first(&owner->pins); link != NULL && proven < count;
          link = list_next(&owner->pins, link)) {
-        limit += CONTAINER_OF(link, struct pin, link)->status == FOREST_COMPLETE ? READS_PER_NODE : 0;
+        const struct pin *pin = CONTAINER_OF(link, struct pin, link);
+        const size_t reads = pin->status == FOREST_COMPLETE ? READS_PER_NODE : 0;
+        unproven += pin->cause == PIN_MISSED && unproven < UNPROVEN_MAX ? reads : 0;
+        proven += pin->cause == PIN_GUESSED_RIGHT ? reads : 0;
     }
-    return limit < count ? limit : count;
+    return unproven + proven < count ? unproven + proven : count;
 }
 
 /* Follows the first miss of a round. A list or a stream gives its leaves ascending ids as it grows. */
@@ -249,13 +257,13 @@ static void read_ahead(struct shard *shard, struct node_owner of, const struct p
         struct view node;
         if (find_pin(shard->tree_nodes, of.generation, id) == NULL &&
             read_record(shard, of.partition, tree_nodes_record_key(of.generation, id, key), &node) == FOREST_WAITING) {
-            (void)add_pin(shard, of, id);
+            add_pin(shard, of, id)->cause = PIN_GUESSED;
         }
     }
 }
 
-enum forest_status tree_nodes_load(struct shard *shard, struct node_owner owner, struct tree_node_id id,
-                                   struct view *ret_node) {
+static enum forest_status load(struct shard *shard, struct node_owner owner, struct tree_node_id id, bool reads_ahead,
+                               struct view *ret_node) {
     struct tree_nodes *nodes = shard->tree_nodes;
     struct pin *pin = find_pin(nodes, owner.generation, id);
     uint8_t key[TREE_NODE_KEY_BYTES_MAX];
@@ -263,24 +271,35 @@ enum forest_status tree_nodes_load(struct shard *shard, struct node_owner owner,
     nodes->reads++;
     if (pin != NULL) {
         pin->used_round = pin->owner->round;
+        pin->cause = pin->cause == PIN_GUESSED && reads_ahead ? PIN_GUESSED_RIGHT : pin->cause;
         *ret_node = blob_view(&pin->bytes);
         return pin->status;
     }
     enum forest_status status =
         read_record(shard, owner.partition, tree_nodes_record_key(owner.generation, id, key), ret_node);
     if (status == FOREST_WAITING) {
-        read_ahead(shard, owner, add_pin(shard, owner, id));
+        const struct pin *missed = add_pin(shard, owner, id);
+        if (reads_ahead) {
+            read_ahead(shard, owner, missed);
+        }
     }
     return status;
 }
 
-void tree_nodes_evict(struct shard *shard, struct node_owner owner, struct tree_node_id id) {
+enum forest_status tree_nodes_load(struct shard *shard, struct node_owner owner, struct tree_node_id id,
+                                   struct view *ret_node) {
+    return load(shard, owner, id, true, ret_node);
+}
+
+enum forest_status tree_nodes_load_from_disk(struct shard *shard, struct node_owner owner, struct tree_node_id id,
+                                             struct view *ret_node) {
     struct storage *storage = &shard->options.storage;
     uint8_t key[TREE_NODE_KEY_BYTES_MAX];
     if (storage->evict != NULL && find_pin(shard->tree_nodes, owner.generation, id) == NULL) {
         storage->evict(storage->self, STORAGE_OBJECTS, storage_nodes_of(owner.partition),
                        tree_nodes_record_key(owner.generation, id, key));
     }
+    return load(shard, owner, id, false, ret_node);
 }
 
 void tree_nodes_on_read(struct shard *shard, struct view key) {

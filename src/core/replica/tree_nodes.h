@@ -57,8 +57,10 @@ bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation);
 /* In the same turn as the header, which must have been accepted. */
 void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct forest_change *changes, uint32_t count,
                       enum durability durability);
-/* Makes the next load of the node read the disk, unless a command has just waited for that. */
-void tree_nodes_evict(struct shard *shard, struct node_owner owner, struct tree_node_id id);
+/* For the scrub. It passes over the store's buffer, unless a command has just waited for the node, and reads nothing
+ * ahead. */
+enum forest_status tree_nodes_load_from_disk(struct shard *shard, struct node_owner owner, struct tree_node_id id,
+                                             struct view *ret_node);
 /* The store has read a record of a partition of nodes. */
 void tree_nodes_on_read(struct shard *shard, struct view record_key);
 
