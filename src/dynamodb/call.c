@@ -166,8 +166,12 @@ struct table *call_table_for(struct api_call *call, enum api_access access, stru
     struct table *table = call->distrusts_cache ? NULL : catalogue_cached(&call->tables->catalogue, &call->task, name);
     attempt->has_used_cache = attempt->has_used_cache || table != NULL;
     if (table == NULL) {
-        const struct result result = (call->operation->access == API_READS ? catalogue_read_for_reads : catalogue_read)(
+        /* The region's own copy is no better than a cache, so an error leads to a second attempt without it. */
+        const bool may_use_copy = call->operation->access == API_READS && !call->distrusts_cache &&
+                                  catalogue_is_homed_elsewhere(call->task.scheduler->core);
+        const struct result result = (may_use_copy ? catalogue_read_or_copy : catalogue_read)(
             &call->tables->catalogue, &call->task, name, &table);
+        attempt->has_used_cache = attempt->has_used_cache || may_use_copy;
         if (!api_check_result(call, &result)) {
             return NULL;
         }

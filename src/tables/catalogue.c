@@ -225,22 +225,20 @@ bool catalogue_is_homed_elsewhere(const struct shard *core) {
            ring_find_home(ring, view_of_string(keyspace->regions.home), &home) && home.value != ring_home(ring).value;
 }
 
-struct result catalogue_read_for_reads(struct catalogue *catalogue, struct task *task, struct view name,
-                                       struct table **ret_table) {
+struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *task, struct view name,
+                                     struct table **ret_table) {
     const struct instant until = task->until;
     struct row_page page;
-    if (catalogue_is_homed_elsewhere(task->scheduler->core)) {
-        task->until = task_moment(task).now; /* the home gets one attempt */
-        const struct result result = catalogue_read(catalogue, task, name, ret_table);
-        task->until = until;
-        if (result.outcome == OUTCOME_DONE) {
-            return result;
-        }
-        task_renew(task);
-        if (read_range(task, row_named(name), false, &page).outcome == OUTCOME_DONE && page.count > 0) {
-            *ret_table = table_decode(row_page_value(page), task->arena);
-            return *ret_table != NULL ? done : malformed;
-        }
+    task->until = task_moment(task).now; /* the home gets one attempt */
+    const struct result result = catalogue_read(catalogue, task, name, ret_table);
+    task->until = until;
+    if (result.outcome == OUTCOME_DONE) {
+        return result;
+    }
+    task_renew(task);
+    if (read_range(task, row_named(name), false, &page).outcome == OUTCOME_DONE && page.count > 0) {
+        *ret_table = table_decode(row_page_value(page), task->arena);
+        return *ret_table != NULL ? done : malformed;
     }
     return catalogue_read(catalogue, task, name, ret_table);
 }

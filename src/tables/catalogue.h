@@ -32,10 +32,10 @@ struct table *catalogue_cached(const struct catalogue *catalogue, struct task *t
 /* Reads the latest definition, or NULL if there is no such table, and updates the cache. */
 struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
                              struct table **ret_table);
-/* The same for a request that cannot write. While the home region is unreachable, it takes this region's copy. That may
- * be of any age, so it is not cached, where a write would find it. */
-struct result catalogue_read_for_reads(struct catalogue *catalogue, struct task *task, struct view name,
-                                       struct table **ret_table);
+/* Reads the definition for a request that cannot write. While the home region is unreachable, it takes this region's
+ * copy. That may be of any age, so it is not cached, where a write would find it. */
+struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *task, struct view name,
+                                     struct table **ret_table);
 /* Replaces the definition, if it is still `expected`. Either may be empty, for none. Returns OUTCOME_UNCHANGED if not.
  */
 struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
