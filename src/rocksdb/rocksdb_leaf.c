@@ -180,13 +180,20 @@ static int count_families(const struct rocksdb_leaf *leaf) {
     return families;
 }
 
+/* A deletion can need a mark, so a mark may use the reserve of a full disk. It must not run out of space, because
+ * RocksDB does not recover from a failed write of its manifest. */
+static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
+    enum { MARK_BYTES_MAX = 1024 * 1024 };
+    return !rocksdb_leaf_is_full(leaf) || room_is_available(leaf->path, MARK_BYTES_MAX);
+}
+
 bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format) {
     const int last = TREES_FAMILY + (int)format - DATA_FORMAT_WITH_TREES;
     char *error = NULL;
     bool is_marked = true;
     pthread_mutex_lock(&leaf->trees_mutex);
     for (int mark = TREES_FAMILY; mark <= last && is_marked; mark++) {
-        if (leaf->families[mark] == NULL && !atomic_load(&leaf->failed) && !rocksdb_leaf_is_full(leaf)) {
+        if (leaf->families[mark] == NULL && !atomic_load(&leaf->failed) && has_room_for_mark(leaf)) {
             rocksdb_column_family_handle_t *family = rocksdb_create_column_family(
                 leaf->database, leaf->family_options[LEAF_METADATA], rocksdb_family_names[mark], &error);
             leaf->families[mark] = error == NULL ? family : NULL;

@@ -54,11 +54,13 @@ def test_a_full_disk_refuses_values_and_takes_them_again():
     with Cluster(1, start=False, settings=ALONE) as cluster:
         node, (disk,) = cluster.nodes[0], full_disks(cluster, 1)
         write(node, range(100), 100)
+        assert refusal(node, "HSET", "hash", "field", "v") == "1"
         disk.does("full")
         wait_until(lambda: is_full(node), "it knows")
         wait_until(lambda: "disk is full" in refusal(node, "SET", "key1", "v"), "it says so")
         with node.connect() as connection:
             assert connection.command("DEL", "key2") == 1, "what gives room is taken"
+            assert connection.command("DEL", "hash") == 1, "the first deleted collection also marks the data format"
             assert len(connection.command("GET", "key3")) == 100
         disk.does("work")
         wait_until(lambda: "OK" in refusal(node, "SET", "key1", "v"), "it takes values again")
