@@ -57,16 +57,9 @@ class Usage(NamedTuple):
         return self.cpu_us / 1e6 / self.seconds
 
 
-def proc_field(pid: int, file: str, name: str) -> int:
-    found = re.search(rf"^{name}:\s*(\d+)", Path(f"/proc/{pid}/{file}").read_text(), re.MULTILINE)
-    if not found:
-        raise RuntimeError(f"server process {pid} has exited")
-    return int(found[1])
-
-
 def usage_of(pids: list[int]) -> Usage:
     return Usage(time.monotonic(), processes.CpuTime(pids).all_us,
-                 *(sum(proc_field(pid, "io", name) for pid in pids) for name in ("rchar", "read_bytes", "write_bytes")))
+                 *(sum(processes.proc_field(pid, "io", name) for pid in pids) for name in ("rchar", "read_bytes", "write_bytes")))
 
 
 def problems_of(report: Report) -> str:
@@ -145,7 +138,7 @@ class Run:
         return usage_of(self.system.pids()).since(before)
 
     def peak_mib(self) -> int:
-        return max(proc_field(pid, "status", "VmHWM") for pid in self.system.pids()) // KIB
+        return max(processes.proc_field(pid, "status", "VmHWM") for pid in self.system.pids()) // KIB
 
     def watch(self, seconds: float) -> Usage:
         before = usage_of(self.system.pids())

@@ -3,6 +3,7 @@
 import contextlib
 import ctypes
 import os
+import re
 import signal
 import subprocess
 import time
@@ -154,3 +155,11 @@ def await_true(condition, seconds, what):
         if time.monotonic() > deadline:
             raise RuntimeError(f"{what}: not within {seconds} s")
         time.sleep(0.02)
+
+
+def proc_field(pid: int, file: str, name: str) -> int:
+    with open(f"/proc/{pid}/{file}", encoding="ascii", errors="replace") as lines:
+        found = re.search(rf"^{name}:\s*(\d+)", lines.read(), re.MULTILINE)
+    if not found:
+        raise RuntimeError(f"server process {pid} has exited")
+    return int(found[1])

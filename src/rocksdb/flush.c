@@ -78,6 +78,7 @@ static char *write_table(struct rocksdb_leaf *leaf, const char *path, const stru
                          bool *ret_has_any) {
     rocksdb_envoptions_t *environment = rocksdb_envoptions_create();
     rocksdb_sstfilewriter_t *writer = rocksdb_sstfilewriter_create(environment, leaf->table_options);
+    struct patch_scratch scratch = {0};
     char *error = NULL;
     *ret_has_any = false;
     rocksdb_sstfilewriter_open(writer, path, &error);
@@ -87,14 +88,15 @@ static char *write_table(struct rocksdb_leaf *leaf, const char *path, const stru
             rocksdb_sstfilewriter_delete(writer, text_of(entry.key), entry.key.size, &error);
             *ret_has_any = true;
         } else if (entry.value.size < LARGE_VALUE_BYTES) {
-            rocksdb_sstfilewriter_put(writer, text_of(entry.key), entry.key.size, text_of(entry.value),
-                                      entry.value.size, &error);
+            const struct view value = patch_chain_value(list->generation, &entry, &scratch);
+            rocksdb_sstfilewriter_put(writer, text_of(entry.key), entry.key.size, text_of(value), value.size, &error);
             *ret_has_any = true;
         }
     }
     if (error == NULL && *ret_has_any) {
         rocksdb_sstfilewriter_finish(writer, &error);
     }
+    patch_scratch_release(&scratch);
     rocksdb_sstfilewriter_destroy(writer);
     rocksdb_envoptions_destroy(environment);
     return error;

@@ -105,6 +105,7 @@ struct rocksdb_port {
     struct work_list spare;          /* used ones, so that a warm port allocates nothing */
     rocksdb_pinnableslice_t *pinned; /* what the last get() lent */
     struct journal_reader reader;    /* or what it found in the journal */
+    struct patch_scratch patched;    /* or rebuilt from it */
     size_t under_way;
     size_t batches_under_way;
 

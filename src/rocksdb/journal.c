@@ -286,13 +286,8 @@ int journal_append_begin(struct journal *journal, size_t bytes, uint32_t records
     return 0;
 }
 
-void journal_append(struct journal *journal, struct view entries) {
-    struct generation *generation = &atomic_load(&journal->newest)->generation;
-    ENSURE(entries.size <= generation->capacity - generation->bytes);
-    if (entries.size > 0) {
-        memcpy(generation->image + generation->bytes, entries.data, entries.size);
-        generation->bytes += entries.size;
-    }
+void journal_append(struct journal *journal, const struct leaf_batch *batch) {
+    patch_chain_append(&atomic_load(&journal->newest)->generation, batch);
 }
 
 static bool volume_lags(const struct journal_volume *volume) {
@@ -494,10 +489,13 @@ void journal_let_go(struct journal_reader *reader) {
 }
 
 bool journal_find(const struct journal *journal, enum leaf_family family, struct view key,
-                  struct leaf_entry *ret_entry) {
+                  struct patch_scratch *scratch, struct leaf_entry *ret_entry) {
     const struct journal_volume *volume = journal_newest(journal);
     while (volume != NULL && !generation_find(&volume->generation, family, key, ret_entry)) {
         volume = journal_older(volume);
+    }
+    if (volume != NULL && ret_entry->is_patch) {
+        ret_entry->value = patch_chain_value(&volume->generation, ret_entry, scratch);
     }
     return volume != NULL;
 }

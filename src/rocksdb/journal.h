@@ -20,6 +20,7 @@
 
 #include "base/buffer.h"
 #include "rocksdb/generation.h"
+#include "rocksdb/patch_chain.h"
 
 #include <pthread.h>
 
@@ -106,7 +107,7 @@ void journal_close(struct journal *journal);
 /* Room for a frame of `bytes` with `records` entries, in a new volume if need be: 0, and the journal is the caller's
  * until journal_append_end(). A caller that must not wait gets EAGAIN instead of waiting. */
 int journal_append_begin(struct journal *journal, size_t bytes, uint32_t records, bool may_wait);
-void journal_append(struct journal *journal, struct view entries);
+void journal_append(struct journal *journal, const struct leaf_batch *batch);
 /* Writes the frame, makes its records visible and gives the journal back. After an error nothing was written; ENOSPC
  * may be tried again. `syncs`: a sync follows, and the frame is to prove that all older volumes were synced before. */
 int journal_append_end(struct journal *journal, bool syncs);
@@ -131,9 +132,9 @@ static inline bool journal_is_looking(const struct journal_reader *reader) {
     return atomic_load_explicit(&reader->epoch, memory_order_relaxed) != 0;
 }
 
-/* The newest entry of the key, a deletion too. The reader looks. */
+/* The newest entry of the key, a deletion too. The reader looks. The value of a patch is rebuilt in `scratch`. */
 bool journal_find(const struct journal *journal, enum leaf_family family, struct view key,
-                  struct leaf_entry *ret_entry);
+                  struct patch_scratch *scratch, struct leaf_entry *ret_entry);
 
 static inline struct journal_volume *journal_newest(const struct journal *journal) {
     return atomic_load(&journal->newest);

@@ -2,7 +2,7 @@
  *
  *      head     32 bytes    "GRAMMEJ" and the format's number, the generation's number, a seed, XXH3-64 of these
  *      frame    32 bytes    XXH3-64 of the body, its length (4), flags (4), synced (8), XXH3-64 of these
- *               the body    a leaf_batch's entries
+ *               the body    a leaf_batch's entries; in format 2 also patches (rocksdb/patch_chain.h)
  *      frame    ...
  *
  * All numbers are little-endian. The seed is random and goes into every checksum of the file, so that nobody can write
@@ -12,7 +12,7 @@
 
 #include "base/view.h"
 
-enum { JOURNAL_FORMAT = 1, JOURNAL_HEAD_BYTES = 32, JOURNAL_FRAME_BYTES = 32 };
+enum { JOURNAL_FORMAT = 2, JOURNAL_HEAD_BYTES = 32, JOURNAL_FRAME_BYTES = 32 };
 
 struct journal_head {
     uint64_t number;

@@ -5,12 +5,12 @@
 
 struct found {
     struct leaf_entry entry;
-    uint64_t volume; /* the greatest counts */
+    const struct journal_volume *volume; /* the newest counts */
 };
 
 struct collection {
     struct buffer found; /* struct found */
-    uint64_t volume;
+    const struct journal_volume *volume;
 };
 
 static void collect(void *self, const struct leaf_entry *entry) {
@@ -28,7 +28,7 @@ struct heap {
 /* Of two entries for one key, the newer comes first. */
 static bool precedes(const struct found *a, const struct found *b) {
     int order = view_compare(a->entry.key, b->entry.key);
-    return order != 0 ? order < 0 : a->volume > b->volume;
+    return order != 0 ? order < 0 : a->volume->number > b->volume->number;
 }
 
 static void sift_down(struct heap *heap, size_t place) {
@@ -48,12 +48,12 @@ static bool starts_with_key(const struct heap *heap, struct view key) {
 }
 
 /* Removes all entries of the smallest key, and returns the newest. */
-static struct leaf_entry take_first(struct heap *heap) {
-    const struct leaf_entry first = heap->entries[0].entry;
+static struct found take_first(struct heap *heap) {
+    const struct found first = heap->entries[0];
     do {
         heap->entries[0] = heap->entries[--heap->count];
         sift_down(heap, 0);
-    } while (starts_with_key(heap, first.key));
+    } while (starts_with_key(heap, first.entry.key));
     return first;
 }
 
@@ -62,7 +62,7 @@ static struct heap collect_journal(const struct rocksdb_leaf *leaf, enum leaf_fa
                                    struct view to, struct collection *collection) {
     for (const struct journal_volume *volume = journal_newest(&leaf->journal); volume != NULL;
          volume = journal_older(volume)) {
-        collection->volume = volume->number;
+        collection->volume = volume;
         generation_each(&volume->generation, family, from, to, collect, collection);
     }
     struct heap heap = {(void *)(uintptr_t)buffer_view(&collection->found).data,
@@ -88,6 +88,7 @@ static void reach(struct reached *reached, struct view key) {
 
 struct merge {
     struct heap journal;
+    struct patch_scratch scratch;
     bool (*visit)(void *self, struct view key, struct view value);
     void *self;
 };
@@ -97,8 +98,9 @@ static bool visit_before(struct merge *merge, const struct view *key) {
     bool goes_on = true;
     while (goes_on && merge->journal.count > 0 &&
            (key == NULL || view_compare(merge->journal.entries[0].entry.key, *key) < 0)) {
-        const struct leaf_entry entry = take_first(&merge->journal);
-        goes_on = entry.is_delete || merge->visit(merge->self, entry.key, entry.value);
+        const struct found first = take_first(&merge->journal);
+        const struct view value = patch_chain_value(&first.volume->generation, &first.entry, &merge->scratch);
+        goes_on = first.entry.is_delete || merge->visit(merge->self, first.entry.key, value);
     }
     return goes_on;
 }
@@ -154,7 +156,7 @@ static enum leaf_status scan_tables(struct rocksdb_leaf *leaf, enum leaf_family 
 enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family family, struct view from, struct view to,
                                    bool (*visit)(void *self, struct view key, struct view value), void *self) {
     struct journal_reader reader = {.epoch = 0};
-    struct collection collection = {.volume = 0};
+    struct collection collection = {.volume = NULL};
     struct merge merge = {.visit = visit, .self = self};
     buffer_init(&collection.found);
     journal_reader_join(&leaf->journal, &reader);
@@ -162,6 +164,7 @@ enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family f
     merge.journal = collect_journal(leaf, family, from, to, &collection);
     enum leaf_status status = scan_tables(leaf, family, from, to, &merge);
     journal_reader_leave(&leaf->journal, &reader);
+    patch_scratch_release(&merge.scratch);
     buffer_release(&collection.found);
     return status;
 }

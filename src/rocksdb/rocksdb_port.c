@@ -42,6 +42,7 @@ static void work_recycle(struct rocksdb_port *port, struct rocksdb_work *work) {
     }
     leaf_batch_clear(&work->batch);
     buffer_shrink(&work->batch.entries, SPARE_BATCH_BYTES_MOST);
+    buffer_shrink(&work->batch.patches, SPARE_BATCH_BYTES_MOST);
     buffer_clear(&work->key);
     buffer_clear(&work->to);
     leaf_run_release(&work->run);
@@ -110,7 +111,7 @@ static bool find_in_journal(struct rocksdb_port *port, enum leaf_family family, 
     if (!journal_is_looking(&port->reader)) {
         journal_look(&port->leaf->journal, &port->reader);
     }
-    return journal_find(&port->leaf->journal, family, key, ret_entry);
+    return journal_find(&port->leaf->journal, family, key, &port->patched, ret_entry);
 }
 
 static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family, struct view key, uint64_t token,
@@ -119,8 +120,9 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
     struct rocksdb_leaf *leaf = self->leaf;
     struct leaf_entry entry;
     unpin(self);
-    port->is_near = find_in_journal(self, family, key, &entry);
-    if (port->is_near) {
+    const bool is_in_journal = find_in_journal(self, family, key, &entry);
+    port->is_near = is_in_journal && !entry.is_patch; /* a rebuilt value must be checked, and is worth caching */
+    if (is_in_journal) {
         atomic_fetch_add_explicit(&leaf->memory_reads, 1, memory_order_relaxed);
         *ret_value = entry.value;
         return entry.is_delete ? LEAF_ABSENT : LEAF_DONE;
@@ -264,7 +266,8 @@ static enum leaf_status port_scan(struct leaf_port *port, enum leaf_family famil
 }
 
 static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family family, struct view from,
-                                       struct view to, uint32_t records_most, size_t bytes_most, uint64_t token) {
+                                       struct view to, uint32_t records_most, size_t bytes_most, struct view pattern,
+                                       uint64_t token) {
     struct rocksdb_port *self = port_of(port);
     struct rocksdb_work *work = work_new(self, token);
     work->kind = LEAF_COMPLETION_SCAN;
@@ -272,6 +275,7 @@ static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family 
     buffer_append_view(&work->key, from);
     buffer_append_view(&work->to, to);
     leaf_run_init(&work->run, family, records_most, bytes_most);
+    leaf_run_filter(&work->run, pattern);
     work_queue_push(&self->leaf->reads, &work->item);
     return LEAF_PENDING;
 }
@@ -315,6 +319,7 @@ static const struct leaf_port_operations operations = {
 struct leaf_port *rocksdb_leaf_open_port(struct rocksdb_leaf *leaf, void (*wake)(void *self), void *self) {
     struct rocksdb_port *port = heap_take_zeroed(sizeof(*port));
     port->port.operations = &operations;
+    port->port.takes_patches = true;
     port->leaf = leaf;
     port->wake = wake;
     port->wake_self = self;
@@ -338,6 +343,7 @@ void rocksdb_leaf_close_port(struct leaf_port *port) {
         work_free(item);
     }
     journal_reader_leave(&self->leaf->journal, &self->reader);
+    patch_scratch_release(&self->patched);
     pthread_cond_destroy(&self->completed);
     pthread_mutex_destroy(&self->mutex);
     heap_give(self);

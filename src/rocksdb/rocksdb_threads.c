@@ -152,7 +152,7 @@ static int write_frame(struct rocksdb_leaf *leaf, const struct group *group) {
     int error = journal_append_begin(&leaf->journal, group->bytes, group->records, true);
     if (error == 0) {
         for (struct work_item *item = group->list.first; item != NULL; item = item->next) {
-            journal_append(&leaf->journal, buffer_view(&work_of(item)->batch.entries));
+            journal_append(&leaf->journal, &work_of(item)->batch);
         }
         error = journal_append_end(&leaf->journal, group->strongest == DURABILITY_SYNC);
     }
@@ -276,7 +276,7 @@ bool rocksdb_leaf_write_inline(struct rocksdb_leaf *leaf, const struct leaf_batc
         journal_append_begin(&leaf->journal, bytes, batch->count, false) != 0) {
         return false;
     }
-    journal_append(&leaf->journal, buffer_view(&batch->entries));
+    journal_append(&leaf->journal, batch);
     if (journal_append_end(&leaf->journal, false) != 0) {
         return false;
     }

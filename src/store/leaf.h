@@ -32,6 +32,7 @@ enum leaf_status {
 struct leaf_batch {
     struct buffer entries;
     uint32_t count;
+    struct buffer patches; /* shorter forms of some entries, which an engine may log instead */
 };
 
 void leaf_batch_init(struct leaf_batch *batch);
@@ -46,6 +47,7 @@ void leaf_batch_delete(struct leaf_batch *batch, enum leaf_family family, struct
 struct leaf_entry {
     enum leaf_family family;
     bool is_delete;
+    bool is_patch; /* only in a WAL segment (rocksdb/patch_chain.h) */
     struct view key;
     struct view value;
 };
@@ -53,6 +55,19 @@ struct leaf_entry {
 bool leaf_entry_read(struct view entries, size_t *position, struct leaf_entry *ret_entry);
 /* Start with position 0; false at the end. */
 bool leaf_batch_next(const struct leaf_batch *batch, size_t *position, struct leaf_entry *ret_entry);
+
+/* Writes the start of a patch entry, and returns where its value goes. */
+uint8_t *leaf_entry_begin_patch(uint8_t *to, enum leaf_family family, struct view key, size_t value_bytes);
+
+struct leaf_patch {
+    size_t entry_offset;
+    struct view base_seal; /* identifies the version that the patch applies to (store/seal.h) */
+    struct view steps;     /* store/patch.h */
+};
+/* Offers a patch for the next entry, which is to be the sealed `record`, unless that differs too much from `base`. */
+void leaf_batch_offer_patch(struct leaf_batch *batch, struct view base, struct view record, uint64_t place);
+/* Start with position 0; false at the end. */
+bool leaf_batch_next_patch(const struct leaf_batch *batch, size_t *position, struct leaf_patch *ret_patch);
 
 /* Records in order, up to a number of them or of bytes, but all that share the first LEAF_PLACE_BYTES of their keys
  * together: what a scan in pieces hands over. */
@@ -62,9 +77,14 @@ struct leaf_run {
     uint32_t records_most;
     size_t bytes_most;
     uint8_t last_place[LEAF_PLACE_BYTES];
-    bool is_full; /* there are more */
+    bool is_full;          /* there are more */
+    struct buffer pattern; /* leaf_run_filter() */
+    uint32_t skipped_records;
+    size_t skipped_bytes;
 };
 void leaf_run_init(struct leaf_run *run, enum leaf_family family, uint32_t records_most, size_t bytes_most);
+/* Leaves out the records whose names do not match, as for `scan` in shared/storage.h. */
+void leaf_run_filter(struct leaf_run *run, struct view pattern);
 void leaf_run_release(struct leaf_run *run);
 /* A visitor: false once the run is full. */
 bool leaf_run_visit(void *run, struct view key, struct view value);
@@ -110,7 +130,7 @@ struct leaf_port_operations {
                              bool (*visit)(void *self, struct view key, struct view value), void *self);
     /* The first records of [from, to): PENDING always, a completion follows. Not for synchronous ports. */
     enum leaf_status (*scan_some)(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
-                                  uint32_t records_most, size_t bytes_most, uint64_t token);
+                                  uint32_t records_most, size_t bytes_most, struct view pattern, uint64_t token);
     /* The bytes of all records. NULL unless they are all in memory. */
     size_t (*memory_bytes)(struct leaf_port *port);
     /* See shared/storage.h. NULL: there is nothing to gain. */
@@ -133,6 +153,7 @@ struct leaf_port {
     bool is_near;
     /* Set by the caller: get() should answer PENDING instead of taking memory for a value. */
     bool defers_reads;
+    bool takes_patches;
 };
 
 #endif

@@ -316,12 +316,14 @@ static enum leaf_status port_scan(struct leaf_port *port, enum leaf_family famil
 }
 
 static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family family, struct view from,
-                                       struct view to, uint32_t records_most, size_t bytes_most, uint64_t token) {
+                                       struct view to, uint32_t records_most, size_t bytes_most, struct view pattern,
+                                       uint64_t token) {
     struct operation *operation = operation_new(port_of(port), LEAF_COMPLETION_SCAN, token);
     operation->family = family;
     buffer_append_view(&operation->key, from);
     buffer_append_view(&operation->value, to);
     leaf_run_init(&operation->run, family, records_most, bytes_most);
+    leaf_run_filter(&operation->run, pattern);
     return LEAF_PENDING;
 }
 

@@ -15,7 +15,13 @@ struct scan {
     size_t bytes_most;
     bool is_disturbed;
     uint64_t disturbed_from; /* the least hash of the keys that have changed */
+    size_t pattern_bytes;
+    uint8_t pattern[];
 };
+
+static struct view pattern_of(const struct scan *scan) {
+    return view_of(scan->pattern, scan->pattern_bytes);
+}
 
 void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects,
                 struct record_cache *cache) {
@@ -54,16 +60,16 @@ static void scan_submit(struct scans *scans, struct scan *scan) {
     uint8_t to[PLACE_BYTES];
     scan->is_disturbed = false;
     scan_bounds(scan, from, to);
-    enum leaf_status status =
-        scans->port->operations->scan_some(scans->port, scan->family, view_of(from, PLACE_BYTES),
-                                           view_of(to, PLACE_BYTES), scan->records_most, scan->bytes_most, scan->id);
+    enum leaf_status status = scans->port->operations->scan_some(scans->port, scan->family, view_of(from, PLACE_BYTES),
+                                                                 view_of(to, PLACE_BYTES), scan->records_most,
+                                                                 scan->bytes_most, pattern_of(scan), scan->id);
     ENSURE(status == LEAF_PENDING);
 }
 
 void scans_begin(struct scans *scans, enum leaf_family family, struct partition partition, uint64_t hash_from,
-                 uint64_t hash_last, uint32_t records_most, size_t bytes_most, uint64_t token) {
+                 uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern, uint64_t token) {
     ENSURE(hash_from <= hash_last && records_most > 0);
-    struct scan *scan = heap_take_zeroed(sizeof(*scan));
+    struct scan *scan = heap_take_zeroed(sizeof(*scan) + pattern.size);
     *scan = (struct scan){
         .id = ++scans->next_id,
         .token = token,
@@ -73,18 +79,24 @@ void scans_begin(struct scans *scans, enum leaf_family family, struct partition 
         .hash_last = hash_last,
         .records_most = records_most,
         .bytes_most = bytes_most,
+        .pattern_bytes = pattern.size,
     };
+    if (pattern.size > 0) {
+        memcpy(scan->pattern, pattern.data, pattern.size);
+    }
     list_push_back(&scans->waiting, &scan->waiting);
     if (!scans->port->synchronous) {
         scan_submit(scans, scan);
     }
 }
 
-void scans_disturb(struct scans *scans, enum leaf_family family, struct partition partition, uint64_t hash) {
+void scans_disturb(struct scans *scans, const struct record_name *name) {
+    const uint64_t hash = name->hash;
     for (struct list_node *node = list_first(&scans->waiting); node != NULL; node = list_next(&scans->waiting, node)) {
         struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
-        bool is_in_range = scan->family == family && scan->partition.value == partition.value &&
-                           hash >= scan->hash_from && hash <= scan->hash_last;
+        bool is_in_range = scan->family == name->family && scan->partition.value == name->partition.value &&
+                           hash >= scan->hash_from && hash <= scan->hash_last &&
+                           storage_scan_selects(pattern_of(scan), name->key);
         if (is_in_range && (!scan->is_disturbed || hash < scan->disturbed_from)) {
             scan->is_disturbed = true;
             scan->disturbed_from = hash;
@@ -164,7 +176,7 @@ static void overlay(struct scans *scans, const struct scan *scan, uint64_t hash_
         ENSURE(is_place);
         bool belongs = entry->state == OBJECT_FOUND && entry->family == scan->family &&
                        partition.value == scan->partition.value && record.hash >= scan->hash_from &&
-                       record.hash <= hash_last;
+                       record.hash <= hash_last && storage_scan_selects(pattern_of(scan), record.key);
         if (belongs) {
             record.record = blob_view(&entry->record);
             insert_record(scans, &record);
@@ -237,6 +249,7 @@ bool scans_direct(struct scans *scans, struct scan_result *ret_result) {
     scan_bounds(scan, from, to);
     leaf_run_release(&scans->direct);
     leaf_run_init(&scans->direct, scan->family, scan->records_most, scan->bytes_most);
+    leaf_run_filter(&scans->direct, pattern_of(scan));
     enum leaf_status status = scans->port->operations->scan(scans->port, scan->family, view_of(from, PLACE_BYTES),
                                                             view_of(to, PLACE_BYTES), visit_direct, scans);
     answer(scans, scan, status, &scans->direct, ret_result);

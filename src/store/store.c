@@ -4,6 +4,7 @@
 #include "store/group_commit.h"
 #include "store/metadata.h"
 #include "store/object_buffer.h"
+#include "store/patch.h"
 #include "store/scan.h"
 #include "store/seal.h"
 #include "store/summary_log.h"
@@ -215,7 +216,7 @@ static struct object_entry *entry_to_change(struct store *store, const struct re
         store->refusals++;
         return NULL;
     }
-    scans_disturb(&store->scans, name->family, name->partition, name->hash);
+    scans_disturb(&store->scans, name);
     struct object_entry *entry = object_buffer_find(&store->objects, name);
     return entry != NULL ? entry : object_buffer_add(&store->objects, name);
 }
@@ -244,6 +245,23 @@ static bool mark_format(struct store *store, enum data_format format) {
     return store->format >= format;
 }
 
+/* Other records are mostly replaced as a whole, so comparing their versions would be wasted. */
+static bool changes_in_place(struct partition partition, struct view bytes) {
+    struct record record;
+    return storage_holds_nodes(partition) || (storage_holds_keys(partition) && record_decode(bytes, &record) &&
+                                              object_bytes_have_collection(record.object_bytes));
+}
+
+/* A record that is written again unchanged replaces a copy that the disk may have lost, so it is logged in full. */
+static void offer_patch(struct store *store, const struct record_name *name, const struct object_entry *entry,
+                        struct view record) {
+    struct view base = blob_view(&entry->record);
+    if (name->family == LEAF_OBJECTS && changes_in_place(name->partition, record) &&
+        (entry->state == OBJECT_FOUND || record_cache_peek(&store->cache, name, &base)) && base.data != record.data) {
+        leaf_batch_offer_patch(&store->group.batch, base, record, name->hash);
+    }
+}
+
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
@@ -255,6 +273,9 @@ static enum storage_status write_record(void *self, enum storage_family of, stru
     struct object_entry *entry = entry_to_change(store, &name);
     if (entry == NULL) {
         return STORAGE_ERROR;
+    }
+    if (record.size >= PATCH_RECORD_BYTES_MIN && store->port->takes_patches) {
+        offer_patch(store, &name, entry, record);
     }
     uint8_t *to = group_commit_put(&store->group, leaf_family_of(of), object_entry_leaf_key(entry),
                                    SEAL_BYTES + record.size, durability);
@@ -323,12 +344,14 @@ static void forget(void *self, enum storage_family of, struct partition partitio
 }
 
 static enum storage_status scan(void *self, enum storage_family of, struct partition partition, uint64_t hash_from,
-                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, uint64_t token) {
+                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern,
+                                uint64_t token) {
     struct store *store = self;
     if (store->group.failed) {
         return STORAGE_ERROR;
     }
-    scans_begin(&store->scans, leaf_family_of(of), partition, hash_from, hash_last, records_most, bytes_most, token);
+    scans_begin(&store->scans, leaf_family_of(of), partition, hash_from, hash_last, records_most, bytes_most, pattern,
+                token);
     return STORAGE_PENDING;
 }
 
@@ -674,7 +697,7 @@ static void disturb_by_settling(struct store *store, uint64_t batch) {
         if (entry->batch > batch) {
             return;
         }
-        scans_disturb(&store->scans, (enum leaf_family)entry->family, partition, hash);
+        scans_disturb(&store->scans, &(struct record_name){(enum leaf_family)entry->family, partition, key, hash});
     }
 }
 

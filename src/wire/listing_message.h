@@ -22,13 +22,15 @@ struct listing_ask {
     bool is_of_cluster;
     uint8_t database;
     struct slot slot;
-    struct view text;
+    struct view text; /* KEYS: empty, or a pattern. The answer may leave out the keys that do not match it */
 };
+
+enum { LISTING_PATTERN_BYTES_MAX = 512 };
 
 struct listing_answer {
     uint64_t cursor; /* where to go on; 0: that was all */
-    uint64_t count;  /* keys that were found */
-    /* So many, as listing_next_key() reads them; of COUNT none; of THREADS the sized answers of all. */
+    uint64_t count;  /* keys that were found; with a pattern also a fraction of those that were left out */
+    /* As listing_next_key() reads them; of COUNT none; of THREADS the sized answers of all. */
     struct view keys;
 };
 

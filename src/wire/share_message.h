@@ -23,7 +23,7 @@ struct share_ask {
     uint16_t first;    /* partition: bit 0 of `asked`, and of the bitmaps that answer */
     uint64_t place;    /* in that one, from where on */
     struct view asked; /* bitmap of partitions */
-    struct view text;
+    struct view text;  /* KEYS: as in struct listing_ask. Release 0.3.0 ignores it */
 };
 
 /* A place among all keys: they are in the order of their partitions, and within one in that of their places. */

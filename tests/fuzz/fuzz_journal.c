@@ -5,6 +5,8 @@
  * cut into bodies, which are sealed as frames, and one byte of it all is changed. */
 #include "rocksdb/generation.h"
 #include "rocksdb/journal_frame.h"
+#include "rocksdb/patch_chain.h"
+#include "store/patch.h"
 
 #include "base/codec.h"
 #include "base/heap.h"
@@ -30,6 +32,7 @@ static void read_all(struct view file) {
         }
         at = body_at + frame.body.size;
     }
+    struct patch_scratch scratch = {0};
     uint64_t *offsets = heap_take((generation.key_count + 1) * sizeof(*offsets));
     for (int family = 0; family < LEAF_FAMILY_COUNT; family++) {
         uint32_t count = generation_sort(&generation, (enum leaf_family)family, &(struct pace){0}, offsets);
@@ -38,10 +41,27 @@ static void read_all(struct view file) {
             struct leaf_entry found;
             ENSURE(generation_find(&generation, entry.family, entry.key, &found));
             ENSURE(view_equal(found.value, entry.value) && found.is_delete == entry.is_delete);
+            const struct view value = patch_chain_value(&generation, &entry, &scratch);
+            ENSURE(value.data == entry.value.data || value.size <= UINT16_MAX);
         }
     }
+    patch_scratch_release(&scratch);
     heap_give(offsets);
     generation_release(&generation);
+}
+
+/* The second half serves as a malformed patch, and as a version that a patch must reproduce. */
+static void patch_halves(struct view bytes, size_t cut) {
+    const struct view base = view_slice(bytes, 0, cut);
+    const struct view rest = view_slice(bytes, cut, bytes.size - cut);
+    struct buffer patch = {0};
+    struct buffer record = {0};
+    (void)patch_apply(&record, base, rest);
+    buffer_clear(&record);
+    ENSURE(!patch_make(&patch, base, rest) ||
+           (patch_apply(&record, base, buffer_view(&patch)) && view_equal(buffer_view(&record), rest)));
+    buffer_release(&patch);
+    buffer_release(&record);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
@@ -49,6 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     }
     struct view rest = view_of(data + 4, size - 4);
+    patch_halves(rest, rest.size / 2);
     if (data[0] == 0) {
         read_all(rest);
         return 0;

@@ -21,7 +21,7 @@ struct census {
     enum share_question question;
     uint8_t database;
     uint32_t most;
-    struct blob text;  /* THREADS */
+    struct blob text;  /* THREADS: the question. KEYS: a pattern, or empty */
     struct ring *ring; /* retained: who owns what goes by one placement */
     bool is_for_other; /* node or module, which gets the answers as they are */
     struct instant deadline;
@@ -454,6 +454,8 @@ static void put_together(struct shard *shard, struct census *census, const struc
         buffer_clear(&shard->listing->question);
         told.count = merge_keys(shard, census, reached, &shard->listing->question);
         told.keys = buffer_view(&shard->listing->question);
+        /* The window was chosen to have that many keys, and the shares name only those that match. */
+        told.count = census->text.size > 0 && told.count < census->most ? census->most : told.count;
     }
     answer(shard, census, &told);
 }
@@ -618,6 +620,7 @@ static void begin_for_other(struct shard *shard, const struct operation *operati
 static uint32_t window_of(const struct shard *shard, const struct census *census) {
     struct position from = census->from;
     uint32_t partitions = ring_partition_count(shard->ring);
+    const uint64_t wanted = (uint64_t)census->most * (census->text.size > 0 ? STORAGE_SKIPS_PER_RECORD : 1);
     uint64_t known = 0;
     uint64_t keys = 0;
     for (uint32_t index = from.partition; index < partitions; index++) {
@@ -625,7 +628,7 @@ static uint32_t window_of(const struct shard *shard, const struct census *census
         known += trees_count_keys(shard, (struct partition){(uint16_t)index}, census->database, &of_partition) ? 1 : 0;
         keys += of_partition;
         uint32_t window = index + 1 - from.partition;
-        if (known > 0 && keys * window / known >= census->most) {
+        if (known > 0 && keys * window / known >= wanted) {
             return window;
         }
     }
@@ -691,6 +694,7 @@ static void begin(struct shard *shard, const struct operation *operation, const 
         ask_all_threads(shard, census, ring_home(shard->ring));
         return;
     }
+    census->text = blob_copy(&shard->blobs, ask->text);
     census->from = position_of_cursor(shard, ask->cursor);
     if (ask->question == LISTING_RANDOM) {
         census->from.partition = (uint32_t)(ask->cursor % ring_partition_count(shard->ring));

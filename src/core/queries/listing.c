@@ -27,6 +27,8 @@ struct listing_request {
     uint64_t place;
     uint64_t last_place; /* of the scan that is under way */
     uint64_t count;
+    struct blob pattern; /* of stored keys; empty for all */
+    uint64_t skipped;    /* an estimate of the keys that the pattern has rejected */
     uint32_t most;
     uint32_t scans_left;
     struct buffer keys; /* of a share: its entries */
@@ -111,14 +113,20 @@ static void forget(struct shard *shard, struct listing_request *request) {
     list_remove(&request->link);
     timers_cancel(&shard->timers, &request->late.timer);
     buffer_release(&request->keys);
+    blob_give(&shard->blobs, &request->pattern);
     blob_give(&shard->blobs, &request->asked);
     blob_give(&shard->blobs, &request->told);
     blob_give(&shard->blobs, &request->unsure);
     pool_give(&shard->listing->request_pool, request);
 }
 
+static uint64_t keys_examined(const struct listing_request *request) {
+    return request->count + request->skipped / STORAGE_SKIPS_PER_RECORD;
+}
+
 static void answer(struct shard *shard, struct listing_request *request, uint64_t cursor) {
-    struct listing_answer told = {.cursor = cursor, .count = request->count, .keys = buffer_view(&request->keys)};
+    struct listing_answer told = {
+        .cursor = cursor, .count = keys_examined(request), .keys = buffer_view(&request->keys)};
     buffer_clear(&shard->encoded);
     listing_answer_encode(&shard->encoded, &told);
     struct result result = {.outcome = OUTCOME_DONE, .object = buffer_view(&shard->encoded)};
@@ -245,7 +253,7 @@ static bool is_enough(const struct listing_request *request) {
         return false;
     }
     return request->scans_left == 0 || buffer_size(&request->keys) >= LISTING_BYTES_MOST ||
-           (request->question != LISTING_COUNT && request->count >= request->most);
+           (request->question != LISTING_COUNT && keys_examined(request) >= request->most);
 }
 
 /* A scan that was cut short ends behind its last record. A cursor would go on a little before that, where the upper
@@ -254,19 +262,22 @@ static bool is_between_cursors(const struct shard *shard, const struct listing_r
     return request->question != LISTING_RANDOM && (request->place & lower_bits(shard)) != 0;
 }
 
+static uint32_t records_per_scan(const struct listing_request *request) {
+    return request->most < LISTING_SCAN_RECORDS        ? LISTING_SCAN_RECORDS
+           : request->most < LISTING_SCAN_RECORDS_MOST ? request->most
+                                                       : LISTING_SCAN_RECORDS_MOST;
+}
+
 static void scan(struct shard *shard, struct listing_request *request, struct partition partition) {
-    uint32_t records = request->most < LISTING_SCAN_RECORDS        ? LISTING_SCAN_RECORDS
-                       : request->most < LISTING_SCAN_RECORDS_MOST ? request->most
-                                                                   : LISTING_SCAN_RECORDS_MOST;
     if (request->is_share && !is_whole(shard, partition)) { /* the replica may catch up before the disk answers */
         bitmap_add(request->unsure.data, partition.value - request->first);
     }
     /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
     request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
     request->scans_left -= request->scans_left > 0 ? 1 : 0;
-    const struct scan_range range = {STORAGE_OBJECTS,     partition, request->place,
-                                     request->last_place, records,   LISTING_SCAN_BYTES};
-    if (!scan_begin(shard, &range, on_scanned, request->id)) {
+    const struct scan_range range = {STORAGE_OBJECTS,           partition,         request->place, request->last_place,
+                                     records_per_scan(request), LISTING_SCAN_BYTES};
+    if (!scan_begin_matching(shard, &range, blob_view(&request->pattern), on_scanned, request->id)) {
         refuse(shard, request, STORE_FAILED_DETAIL);
     }
 }
@@ -367,6 +378,19 @@ static void take_part(struct shard *shard, struct listing_request *request, stru
     }
 }
 
+/* Keys are spread evenly over the places of their partition. Without a tree, the page is taken to be full. */
+static uint64_t estimate_skipped(const struct shard *shard, const struct listing_request *request,
+                                 const struct scan_page *page) {
+    enum { FRACTION_BITS = 24 };
+    const uint64_t last = page->is_end ? request->last_place : page->next_hash - 1;
+    uint64_t keys;
+    if (!trees_count_keys(shard, (struct partition){(uint16_t)request->partition}, request->database, &keys)) {
+        return page->is_end ? 0 : (uint64_t)records_per_scan(request) * STORAGE_SKIPS_PER_RECORD;
+    }
+    keys = keys * (((last - request->place) >> (64 - FRACTION_BITS)) + 1) >> FRACTION_BITS;
+    return keys > page->count ? keys - page->count : 0;
+}
+
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct listing_request *request = find(shard, page->id);
     ENSURE(request != NULL);
@@ -390,6 +414,7 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
     if (request->is_share && request->question == LISTING_COUNT && is_partition_end) {
         request->count = 0;
     }
+    request->skipped += request->pattern.size > 0 ? estimate_skipped(shard, request, page) : 0;
     request->has_scanned = true;
     request->partition += is_partition_end ? 1 : 0;
     request->place = is_partition_end ? 0 : page->is_end ? request->last_place + 1 : page->next_hash;
@@ -434,6 +459,25 @@ static struct listing_request *request_new(struct shard *shard, const struct ori
     return request;
 }
 
+/* The asker matches the keys again, so a pattern that is too long for the storage can be ignored. */
+static struct blob stored_pattern(struct shard *shard, uint8_t database, struct view pattern) {
+    uint8_t mark[DATABASE_MARK_BYTES];
+    uint8_t stored[2 * DATABASE_MARK_BYTES + LISTING_PATTERN_BYTES_MAX];
+    size_t size = 0;
+    if (pattern.size == 0 || pattern.size > LISTING_PATTERN_BYTES_MAX) {
+        return (struct blob){0};
+    }
+    if (database != 0) {
+        database_mark(database, mark);
+        for (size_t i = 0; i < sizeof(mark); i++) {
+            stored[size++] = '\\';
+            stored[size++] = mark[i];
+        }
+    }
+    memcpy(stored + size, pattern.data, pattern.size);
+    return blob_copy(&shard->blobs, view_of(stored, size + pattern.size));
+}
+
 void listing_begin(struct shard *shard, const struct listing_ask *ask, const struct origin *origin) {
     struct place_of_shard at = position_of(shard, ask->cursor);
     bool is_random = ask->question == LISTING_RANDOM;
@@ -449,6 +493,7 @@ void listing_begin(struct shard *shard, const struct listing_ask *ask, const str
     request->partition = at.partition;
     request->place = at.place;
     request->most = is_random ? 1 : ask->most;
+    request->pattern = stored_pattern(shard, ask->database, ask->text);
     walk(shard, request);
 }
 
@@ -469,6 +514,7 @@ void listing_begin_share(struct shard *shard, const struct share_ask *ask, const
     request->partition = ask->first;
     request->place = ask->place;
     request->most = ask->most;
+    request->pattern = stored_pattern(shard, ask->database, request->question == LISTING_KEYS ? ask->text : VIEW(""));
     request->asked = blob_copy(&shard->blobs, ask->asked);
     request->told = empty_bitmap(shard, ask->asked.size);
     request->unsure = empty_bitmap(shard, ask->asked.size);

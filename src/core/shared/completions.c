@@ -30,10 +30,15 @@ uint64_t write_token(struct shard *shard, write_handler *on_written, uint64_t id
 }
 
 bool scan_begin(struct shard *shard, const struct scan_range *range, scan_handler *on_scanned, uint64_t id) {
+    return scan_begin_matching(shard, range, (struct view){0}, on_scanned, id);
+}
+
+bool scan_begin_matching(struct shard *shard, const struct scan_range *range, struct view pattern,
+                         scan_handler *on_scanned, uint64_t id) {
     const struct storage *storage = &shard->options.storage;
     const uint64_t token = token_of(&shard->completions, (void (*)(void))on_scanned, id);
     return storage->scan(storage->self, range->family, range->partition, range->from, range->last, range->records_max,
-                         range->bytes_max, token) == STORAGE_PENDING;
+                         range->bytes_max, pattern, token) == STORAGE_PENDING;
 }
 
 void write_complete(struct shard *shard, uint64_t token, bool is_durable) {

@@ -42,6 +42,9 @@ struct completions {
 uint64_t write_token(struct shard *shard, write_handler *on_written, uint64_t id);
 /* Returns false if the store has failed. The handler is then not called. */
 bool scan_begin(struct shard *shard, const struct scan_range *range, scan_handler *on_scanned, uint64_t id);
+/* Its pages have only the keys that match the pattern, unless that is empty. */
+bool scan_begin_matching(struct shard *shard, const struct scan_range *range, struct view pattern,
+                         scan_handler *on_scanned, uint64_t id);
 
 static inline bool token_has_handler(uint64_t token) {
     return token >> COMPLETION_ID_BITS != 0;

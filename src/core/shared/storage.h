@@ -6,6 +6,7 @@
 
 #include "base/identity.h"
 #include "base/limits.h"
+#include "base/pattern.h"
 #include "ring/keyspace.h"
 #include "version/floors.h"
 #include "wire/table_id.h"
@@ -84,6 +85,13 @@ struct storage_scanned {
     bool is_bad_on_disk; /* FOUND, as memory has it; what rests on the disk is damaged */
 };
 
+/* A record that a scan's pattern rejects is neither copied nor checked. That many of them count as one record. */
+enum { STORAGE_SKIPS_PER_RECORD = 16 };
+
+static inline bool storage_scan_selects(struct view pattern, struct view key) {
+    return pattern.size == 0 || pattern_matches(pattern, key, CASE_COUNTS);
+}
+
 struct storage {
     void *self;
 
@@ -134,9 +142,11 @@ struct storage {
 
     /* Asks for the records of a partition whose keys' places lie in [hash_from, hash_last], in that order, until about
      * so many records or bytes, all keys of one place together. PENDING: shard_storage_scanned() with the token
-     * follows, and shows what is there in that step, written or not yet durable; or ERROR. */
+     * follows, and shows what is there in that step, written or not yet durable; or ERROR. Unless `pattern` is empty,
+     * only the keys that match it are shown. */
     enum storage_status (*scan)(void *self, enum storage_family family, struct partition partition, uint64_t hash_from,
-                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, uint64_t token);
+                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern,
+                                uint64_t token);
 
     /* As a write of nothing: answers when everything written before is as durable as asked. Later writes do not wait
      * for its sync, and may be answered before it. */

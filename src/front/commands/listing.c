@@ -56,12 +56,18 @@ static struct view pattern_of(const struct pending *pending, const struct chain 
     return view_of(pending->extra.data + sizeof(*chain), chain->pattern_bytes);
 }
 
-static struct operation ask(struct front *front, const struct chain *chain) {
+/* Passing a pattern on spares the replicas from reading the values of the keys that it rejects. */
+static bool is_worth_passing_on(struct view pattern) {
+    return pattern.size <= LISTING_PATTERN_BYTES_MAX && !view_equal(pattern, VIEW("*"));
+}
+
+static struct operation ask(struct front *front, const struct chain *chain, struct view pattern) {
     struct listing_ask ask = {.question = chain->question,
                               .cursor = chain->cursor,
                               .is_of_cluster = chain->is_of_cluster,
                               .database = chain->database,
-                              .slot = chain->slot};
+                              .slot = chain->slot,
+                              .text = is_worth_passing_on(pattern) ? pattern : VIEW("")};
     uint64_t left = chain->most - chain->count;
     uint32_t at_once = chain->is_of_cluster ? KEYS_AT_ONCE_OF_CLUSTER : KEYS_AT_ONCE;
     ask.most = left < at_once ? (uint32_t)left : at_once;
@@ -89,7 +95,7 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     if (chain->awaits_barrier) {
         threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
     } else {
-        const struct operation operation = ask(front, chain);
+        const struct operation operation = ask(front, chain, pattern);
         pending_submit(front, pending, 0, &operation);
     }
 }
@@ -168,7 +174,7 @@ static bool next(struct answer *answer, struct operation *ret_operation) {
     }
     chain.awaits_barrier = false;
     memcpy(answer->pending->extra.data, &chain, sizeof(chain));
-    *ret_operation = ask(answer->front, &chain);
+    *ret_operation = ask(answer->front, &chain, pattern_of(answer->pending, &chain));
     return true;
 }
 

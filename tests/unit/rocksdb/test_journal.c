@@ -60,7 +60,7 @@ static int append(struct journal *journal, uint32_t number, size_t value_bytes, 
     leaf_batch_put(&batch, LEAF_OBJECTS, key_of(number, key), view_of(value, value_bytes));
     int error = journal_append_begin(journal, buffer_size(&batch.entries), batch.count, true);
     if (error == 0) {
-        journal_append(journal, buffer_view(&batch.entries));
+        journal_append(journal, &batch);
         error = journal_append_end(journal, syncs);
     }
     error = error == 0 && syncs ? journal_sync(journal) : error;
@@ -125,7 +125,7 @@ static void overwrite(const char *path, size_t at, size_t bytes, int with) {
 static bool has_frame(const struct journal *journal, uint32_t number) {
     struct leaf_entry entry;
     char key[16];
-    return journal_find(journal, LEAF_OBJECTS, key_of(number, key), &entry) && entry.value.size == VALUE_BYTES;
+    return journal_find(journal, LEAF_OBJECTS, key_of(number, key), NULL, &entry) && entry.value.size == VALUE_BYTES;
 }
 
 /* Reads the journal and gives it back as it was: frames up to `last` are there, except those in [lost, lost + count).
@@ -342,7 +342,7 @@ static void what_is_held_stays(void **state) {
     journal_reader_join(&journal, &reader);
     assert_int_equal(append(&journal, 1, VALUE_BYTES, false), 0);
     journal_look(&journal, &reader);
-    assert_true(journal_find(&journal, LEAF_OBJECTS, key_of(1, key), &entry));
+    assert_true(journal_find(&journal, LEAF_OBJECTS, key_of(1, key), NULL, &entry));
     uint64_t sum = hash64(entry.value, 0);
     journal_end_volume(&journal);
     assert_int_equal(journal_retire(&journal, journal_oldest_full(&journal), &(struct pace){0}), 0);
@@ -538,7 +538,7 @@ static struct journal_volume *fill_unusual_volume(struct journal *journal) {
     leaf_batch_init(&batch);
     leaf_batch_put(&batch, LEAF_OBJECTS, key_of(1, key), view_of(value, UNUSUAL_BYTES));
     assert_int_equal(journal_append_begin(journal, buffer_size(&batch.entries), batch.count, true), 0);
-    journal_append(journal, buffer_view(&batch.entries));
+    journal_append(journal, &batch);
     assert_int_equal(journal_append_end(journal, false), 0);
     leaf_batch_release(&batch);
     free(value);

@@ -60,7 +60,7 @@ static uint64_t write_one(struct machine *machine, bool syncs) {
     leaf_batch_put(&batch, LEAF_OBJECTS, view_of(&number, sizeof(number)),
                    view_of(value, rng_below(&machine->rng, rng_below(&machine->rng, 8) == 0 ? sizeof(value) : 300)));
     assert_int_equal(journal_append_begin(&machine->journal, buffer_size(&batch.entries), 1, true), 0);
-    journal_append(&machine->journal, buffer_view(&batch.entries));
+    journal_append(&machine->journal, &batch);
     assert_int_equal(journal_append_end(&machine->journal, syncs), 0);
     leaf_batch_release(&batch);
     return number;
@@ -85,7 +85,7 @@ static void write_some(struct machine *machine) {
 
 static bool has(const struct machine *machine, uint64_t number) {
     struct leaf_entry entry;
-    return journal_find(&machine->journal, LEAF_OBJECTS, view_of(&number, sizeof(number)), &entry);
+    return journal_find(&machine->journal, LEAF_OBJECTS, view_of(&number, sizeof(number)), NULL, &entry);
 }
 
 /* The oldest volume goes into tables, which are durable. */

@@ -144,8 +144,9 @@ static void scan_some_of_both(struct pair *pair) {
         return;
     }
     for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(ports[i]->operations->scan_some(ports[i], family, from, to, most, bytes_most, ++pair->token),
-                         LEAF_PENDING);
+        assert_int_equal(
+            ports[i]->operations->scan_some(ports[i], family, from, to, most, bytes_most, VIEW(""), ++pair->token),
+            LEAF_PENDING);
         completions[i] = leaf_await(ports[i]);
         assert_int_equal(completions[i].kind, LEAF_COMPLETION_SCAN);
         assert_int_equal(completions[i].status, LEAF_DONE);

@@ -351,7 +351,7 @@ static void a_large_value_costs_its_neighbours_nothing(void **state) {
     unsigned long long before = bytes_read();
     for (int i = 0; i < SCANS; i++) {
         enum leaf_status status = port->operations->scan_some(port, LEAF_OBJECTS, VIEW("neighbour:40"),
-                                                              VIEW("neighbour:50"), 256, SIZE_MAX, 0);
+                                                              VIEW("neighbour:50"), 256, SIZE_MAX, VIEW(""), 0);
         assert_int_equal(status, LEAF_PENDING);
         struct leaf_completion completion = leaf_await(port);
         assert_int_equal(completion.status, LEAF_DONE);

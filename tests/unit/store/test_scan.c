@@ -116,13 +116,15 @@ static void count_record(struct model *model, enum storage_family family, struct
 static void scan_all(struct model *model) {
     enum storage_family family = (enum storage_family)rng_below(&model->rng, 2);
     struct partition partition = {(uint16_t)rng_below(&model->rng, PARTITIONS)};
+    const struct view pattern = rng_chance(&model->rng, 300000) ? VIEW("*[1-3]") : VIEW("");
     uint64_t from = 0;
     for (bool is_end = false; !is_end;) {
         bool seen[KEYS] = {false};
         struct store_event event = {0};
         uint32_t most = 1 + (uint32_t)rng_below(&model->rng, 9);
-        assert_int_equal(model->storage.scan(model->storage.self, family, partition, from, UINT64_MAX, most, 1000, 7),
-                         STORAGE_PENDING);
+        assert_int_equal(
+            model->storage.scan(model->storage.self, family, partition, from, UINT64_MAX, most, 1000, pattern, 7),
+            STORAGE_PENDING);
         for (uint32_t changes = (uint32_t)rng_below(&model->rng, 4); changes > 0; changes--) {
             change(model);
             store_end_turn(model->store);
@@ -143,7 +145,8 @@ static void scan_all(struct model *model) {
         for (uint32_t key = 0; key < KEYS; key++) {
             char text[16];
             uint64_t hash = hash64(key_name(key, text), HASH_SEED);
-            bool belongs = partition_of(key).value == partition.value && hash >= from && hash <= to;
+            bool belongs = partition_of(key).value == partition.value && hash >= from && hash <= to &&
+                           (pattern.size == 0 || (key % 10 >= 1 && key % 10 <= 3));
             assert_true(seen[key] == (belongs && model->values[family][key] != 0));
             model->checked += seen[key] ? 1 : 0;
         }
@@ -222,7 +225,7 @@ static void test_a_damaged_record_is_told_of(void **state) {
     store_end_turn(store);
     memory_leaf_each(leaf, LEAF_OBJECTS, take_key, &key);
     memory_leaf_corrupt(leaf, LEAF_OBJECTS, buffer_view(&key), 80);
-    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, 9);
+    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, VIEW(""), 9);
     memory_leaf_complete_all(leaf);
     assert_true(store_next_event(store, &event));
     assert_int_equal(event.kind, STORE_EVENT_SCANNED);
@@ -256,13 +259,15 @@ static enum leaf_status early_submit(struct leaf_port *port, struct leaf_batch *
 }
 
 static enum leaf_status early_scan_some(struct leaf_port *port, enum leaf_family family, struct view from,
-                                        struct view to, uint32_t records_most, size_t bytes_most, uint64_t token) {
+                                        struct view to, uint32_t records_most, size_t bytes_most, struct view pattern,
+                                        uint64_t token) {
     struct early_leaf *leaf = (struct early_leaf *)port;
     (void)family;
     (void)from;
     (void)to;
     (void)records_most;
     (void)bytes_most;
+    (void)pattern;
     leaf->scan = token;
     leaf->scans++;
     return LEAF_PENDING;
@@ -297,7 +302,7 @@ static void test_a_write_that_settles_under_a_scan_is_not_missed(void **state) {
     struct store_event event;
     storage.write(storage.self, STORAGE_OBJECTS, (struct partition){1}, VIEW("k"), VIEW("value"), DURABILITY_SYNC, 0);
     store_end_turn(store);
-    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, 9);
+    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, VIEW(""), 9);
     leaf.has_batch = true;
     assert_false(store_next_event(store, &event));
     leaf.has_scan = true; /* it looked before the batch was there */
