@@ -33,7 +33,7 @@ static struct result adopt_everywhere(struct task *task, const struct table *tab
     struct submission *steps = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         steps[bucket].operation =
-            upkeep_operation(table, bucket, &(struct upkeep_request){.only_adopts = true}, task->arena);
+            upkeep_operation(table, bucket, &(struct upkeep_request){.scope = UPKEEP_ADOPTS}, task->arena);
     }
     task_renew(task);
     task_submit(task, steps, table->bucket_count);
@@ -57,6 +57,17 @@ struct result tables_publish_schema(struct task *task, const struct table *table
     return result.outcome == OUTCOME_UNCHANGED ? done : result;
 }
 
+/* A round asks every bucket, so rounds get rarer during a long backfill. */
+static bool pause_after(struct task *task, uint32_t round) {
+    enum { ROUNDS_PER_SLEEP = 4, SLEEPS_MAX = 20 };
+    bool goes_on = true;
+    for (uint32_t sleeps = 0; goes_on && sleeps <= round / ROUNDS_PER_SLEEP && sleeps < SLEEPS_MAX; sleeps++) {
+        task_renew(task);
+        goes_on = task_sleep(task);
+    }
+    return goes_on;
+}
+
 /* An outbox under load is never empty. It is enough that it has delivered what it had when its bucket was built. */
 static struct result await_rows(struct tables *tables, struct task *task, const struct table *table) {
     struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
@@ -65,7 +76,8 @@ static struct result await_rows(struct tables *tables, struct task *task, const 
     struct arena *lasting = task->arena;
     struct arena of_round = {0};
     struct result result = done;
-    for (bool waits = true; waits && result.outcome == OUTCOME_DONE;) {
+    bool waits = true;
+    for (uint32_t round = 0; waits && result.outcome == OUTCOME_DONE; round++) {
         arena_reset(&of_round);
         task->arena = &of_round;
         result = adopt_everywhere(task, table, states);
@@ -77,12 +89,11 @@ static struct result await_rows(struct tables *tables, struct task *task, const 
                     table->rebuilt_in > table->finished_version ? states[bucket].outbox_tail.sequence : 0;
             }
             if (states[bucket].outbox_head.sequence < built_at[bucket]) {
-                tables_start_upkeep(tables, table, bucket);
+                tables_start_bulk_upkeep(tables, table, bucket);
                 waits = true;
             }
         }
-        task_renew(task);
-        result = !waits || task_sleep(task) ? result : (struct result){.outcome = OUTCOME_BUSY};
+        result = !waits || pause_after(task, round) ? result : (struct result){.outcome = OUTCOME_BUSY};
     }
     result.detail = arena_copy(lasting, result.detail);
     arena_release(&of_round);

@@ -58,10 +58,10 @@ static bool deliver(struct task *task, const struct table *table, uint32_t sourc
     return true;
 }
 
-enum job_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
-                              struct outbox_mark *delivered) {
-    struct submission step = {
-        .operation = upkeep_operation(table, bucket, &(struct upkeep_request){.delivered = *delivered}, task->arena)};
+struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
+                                   struct upkeep_request *request) {
+    const struct upkeep_progress failure = {.has_failed = true};
+    struct submission step = {.operation = upkeep_operation(table, bucket, request, task->arena)};
     struct upkeep_reply reply;
     task_submit(task, &step, 1);
     const enum bucket_status status =
@@ -69,20 +69,22 @@ enum job_progress upkeep_step(struct tables *tables, struct task *task, const st
     if (status == BUCKET_OLD_SCHEMA) {
         struct table *latest;
         const bool has_read = catalogue_read(&tables->catalogue, task, table->name, &latest).outcome == OUTCOME_DONE;
-        return has_read && latest != NULL && latest->version > table->version ? JOB_HAS_MORE : JOB_HAS_FAILED;
+        return has_read && latest != NULL && latest->version > table->version
+                   ? (struct upkeep_progress){.needs_step = true}
+                   : failure;
     }
     if (status != BUCKET_DONE || !upkeep_take_reply(step.result.object, task->arena, &reply)) {
-        return JOB_HAS_FAILED;
+        return failure;
     }
     tables->counts.expired += reply.expired;
     if (reply.outbox.count == 0) {
-        return reply.has_more ? JOB_HAS_MORE : JOB_IS_DONE;
+        return (struct upkeep_progress){.has_bulk_work = reply.has_more};
     }
     if (!deliver(task, table, bucket, reply.outbox)) {
-        return JOB_HAS_FAILED;
+        return failure;
     }
     const struct row last = reply.outbox.rows[reply.outbox.count - 1];
-    *delivered = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
+    request->delivered = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
     tables->counts.delivered += reply.outbox.count;
-    return JOB_HAS_MORE;
+    return (struct upkeep_progress){.needs_step = true, .has_bulk_work = reply.has_more};
 }

@@ -5,11 +5,15 @@
 #include "tables/programs.h"
 #include "tables/tables.h"
 
-enum job_progress { JOB_IS_DONE, JOB_HAS_MORE, JOB_HAS_FAILED };
+struct upkeep_progress {
+    bool has_failed;
+    bool needs_step;    /* to remove what was delivered, or because the schema has changed */
+    bool has_bulk_work; /* rows to build, or expired items or stream records to delete */
+};
 
-/* One step of a bucket's upkeep, and the delivery that follows from it. `delivered` is kept for the next step. */
-enum job_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
-                              struct outbox_mark *delivered);
+/* One step of a bucket's upkeep, and the delivery that follows from it. It advances the request for the next step. */
+struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
+                                   struct upkeep_request *request);
 void sweep_tables(struct tables *tables, struct task *task);
 
 #endif

@@ -58,9 +58,16 @@ void actions_run(const struct program_call *call);
 
 /* ---- upkeep: one step of a bucket's background work (upkeep.c) ---- */
 
+/* The values are sent. */
+enum upkeep_scope {
+    UPKEEP_ALL,
+    UPKEEP_ADOPTS,   /* the bucket takes the schema's version, and does nothing else */
+    UPKEEP_DELIVERS, /* it neither builds rows nor deletes expired items */
+};
+
 struct upkeep_request {
     struct outbox_mark delivered; /* the entries before it are removed */
-    bool only_adopts;             /* the bucket takes the schema's version, and does nothing else */
+    enum upkeep_scope scope;
 };
 
 struct upkeep_reply {

@@ -3,11 +3,18 @@
 #include "base/heap.h"
 #include "tables/jobs.h"
 
-enum { SWEEP_MS = 5000, UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, NAME_BYTES_MAX = 255 };
+enum {
+    SWEEP_MS = 5000,
+    UPKEEPS_MAX = 32,
+    STEPS_PER_TURN = 16,
+    BULK_UPKEEPS_MAX = 1,
+    BULK_STEPS_PER_TURN = 4,
+    NAME_BYTES_MAX = 255
+};
 /* A client's write does not wait for a slower delivery. It notices that at the next tick. */
 enum { DELIVERY_WAIT_MS = 50 };
 
-enum job_kind { JOB_UPKEEP, JOB_CHANGE, JOB_SWEEP };
+enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP };
 
 /* Two jobs are the same if these are equal. */
 struct job_name {
@@ -25,7 +32,7 @@ struct job {
     bool is_wanted;      /* its work was asked for after its last step began */
     struct list waiters; /* for its next step */
     struct instant step_began;
-    struct outbox_mark delivered;
+    struct upkeep_request request;
     size_t table_bytes;
     uint8_t table[NAME_BYTES_MAX];
 };
@@ -49,38 +56,75 @@ static void release_waiters(struct list *waiters) {
 
 /* ---- what the jobs run ---- */
 
-static enum job_progress run_upkeep_step(struct job *job, struct view name) {
-    struct tables *tables = job->tables;
-    struct table *table = catalogue_cached(&tables->catalogue, &job->task, name);
-    if (table == NULL || table_primary(table)->id != job->name.table_id) {
-        table = NULL;
-        (void)catalogue_read(&tables->catalogue, &job->task, name, &table);
-    }
-    return table != NULL && table_primary(table)->id == job->name.table_id
-               ? upkeep_step(tables, &job->task, table, job->name.bucket, &job->delivered)
-               : JOB_HAS_FAILED;
+static struct job *want_job(struct tables *tables, struct job_name name, struct view table);
+
+static struct view table_of(const struct job *job) {
+    return view_of(job->table, job->table_bytes);
 }
 
-/* A job that has failed is left to the next sweep. A long one goes to the end of the queue now and then. */
-static void run_job(struct task *task) {
-    struct job *job = CONTAINER_OF(task, struct job, task);
-    const struct view name = view_of(job->table, job->table_bytes);
-    if (job->name.kind == JOB_SWEEP) {
-        sweep_tables(job->tables, task);
-    } else if (job->name.kind == JOB_CHANGE) {
-        (void)tables_finish_change(job->tables, task, name);
+static void want_for_same_bucket(const struct job *job, enum job_kind kind) {
+    (void)want_job(job->tables, (struct job_name){job->name.table_id, job->name.bucket, kind}, table_of(job));
+}
+
+static struct upkeep_progress run_upkeep_step(struct job *job, enum upkeep_scope scope) {
+    struct tables *tables = job->tables;
+    arena_reset(job->task.arena);
+    task_renew(&job->task);
+    struct table *table = catalogue_cached(&tables->catalogue, &job->task, table_of(job));
+    if (table == NULL || table_primary(table)->id != job->name.table_id) {
+        table = NULL;
+        (void)catalogue_read(&tables->catalogue, &job->task, table_of(job), &table);
     }
-    for (uint32_t step = 0; job->name.kind == JOB_UPKEEP && job->is_wanted && step < STEPS_PER_TURN; step++) {
+    job->request.scope = scope;
+    return table != NULL && table_primary(table)->id == job->name.table_id
+               ? upkeep_step(tables, &job->task, table, job->name.bucket, &job->request)
+               : (struct upkeep_progress){.has_failed = true};
+}
+
+static void run_upkeep(struct job *job) {
+    for (uint32_t step = 0; job->is_wanted && step < STEPS_PER_TURN; step++) {
         struct list served;
         list_init(&served);
         list_append(&served, &job->waiters);
         job->is_wanted = false;
-        job->step_began = task_moment(task).now;
-        task_renew(task);
-        const enum job_progress progress = run_upkeep_step(job, name);
+        job->step_began = task_moment(&job->task).now;
+        const struct upkeep_progress progress = run_upkeep_step(job, UPKEEP_DELIVERS);
         release_waiters(&served);
-        job->is_wanted = progress == JOB_HAS_MORE || (progress == JOB_IS_DONE && job->is_wanted);
-        arena_reset(task->arena);
+        job->is_wanted = !progress.has_failed && (progress.needs_step || job->is_wanted);
+        if (progress.has_bulk_work) {
+            want_for_same_bucket(job, JOB_BULK_UPKEEP);
+        }
+    }
+}
+
+/* The last step of a turn adds nothing to the outbox, or other jobs would deliver that again while this one waits. */
+static void run_bulk_upkeep(struct job *job) {
+    struct upkeep_progress progress = {.has_bulk_work = true};
+    for (uint32_t step = 0; (progress.has_bulk_work || progress.needs_step) && step <= BULK_STEPS_PER_TURN; step++) {
+        progress = run_upkeep_step(job, step < BULK_STEPS_PER_TURN ? UPKEEP_ALL : UPKEEP_DELIVERS);
+    }
+    job->is_wanted = progress.has_bulk_work;
+    if (progress.needs_step && !progress.has_bulk_work) {
+        want_for_same_bucket(job, JOB_UPKEEP);
+    }
+}
+
+/* A job that has failed is left to the next sweep. A long one goes to the end of its queue now and then. */
+static void run_job(struct task *task) {
+    struct job *job = CONTAINER_OF(task, struct job, task);
+    switch (job->name.kind) {
+    case JOB_UPKEEP:
+        run_upkeep(job);
+        break;
+    case JOB_BULK_UPKEEP:
+        run_bulk_upkeep(job);
+        break;
+    case JOB_CHANGE:
+        (void)tables_finish_change(job->tables, task, table_of(job));
+        break;
+    case JOB_SWEEP:
+        sweep_tables(job->tables, task);
+        break;
     }
 }
 
@@ -93,26 +137,33 @@ static void start(struct job *job) {
     task_start(&job->tables->scheduler, &job->task);
 }
 
-static void start_queued(struct tables *tables) {
+/* NULL for the kinds that start at once. */
+static struct job_queue *queue_of(struct tables *tables, enum job_kind kind) {
+    return kind == JOB_UPKEEP ? &tables->upkeeps : kind == JOB_BULK_UPKEEP ? &tables->bulk_upkeeps : NULL;
+}
+
+static void start_queued(struct job_queue *queue) {
     struct list_node *node;
-    while (tables->upkeeps < UPKEEPS_MAX && (node = list_take_first(&tables->queued)) != NULL) {
-        tables->upkeeps++;
+    while (queue->running < queue->running_max && (node = list_take_first(&queue->waiting)) != NULL) {
+        queue->running++;
         start(CONTAINER_OF(node, struct job, queued));
     }
 }
 
 static void finish_job(struct task *task) {
     struct job *job = CONTAINER_OF(task, struct job, task);
-    struct tables *tables = job->tables;
-    tables->upkeeps -= job->name.kind == JOB_UPKEEP ? 1 : 0;
-    if (job->name.kind == JOB_UPKEEP && job->is_wanted) {
-        list_push_back(&tables->queued, &job->queued);
+    struct job_queue *queue = queue_of(job->tables, job->name.kind);
+    if (queue != NULL && job->is_wanted) {
+        list_push_back(&queue->waiting, &job->queued);
     } else {
         release_waiters(&job->waiters);
-        map_remove(&tables->jobs, &job->node);
+        map_remove(&job->tables->jobs, &job->node);
         heap_give(job);
     }
-    start_queued(tables);
+    if (queue != NULL) {
+        queue->running--;
+        start_queued(queue);
+    }
 }
 
 /* Within a task, the job that this returns does not run before that task waits. Otherwise it may be gone already. */
@@ -137,9 +188,10 @@ static struct job *want_job(struct tables *tables, struct job_name name, struct 
     list_init(&job->waiters);
     memcpy(job->table, table.data, table.size);
     map_insert(&tables->jobs, &job->node, hash);
-    if (name.kind == JOB_UPKEEP) {
-        list_push_back(&tables->queued, &job->queued);
-        start_queued(tables);
+    struct job_queue *queue = queue_of(tables, name.kind);
+    if (queue != NULL) {
+        list_push_back(&queue->waiting, &job->queued);
+        start_queued(queue);
     } else {
         start(job);
     }
@@ -154,6 +206,10 @@ void tables_start_upkeep(struct tables *tables, const struct table *table, uint3
     (void)want_upkeep(tables, table, bucket);
 }
 
+void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket) {
+    (void)want_job(tables, (struct job_name){table_primary(table)->id, bucket, JOB_BULK_UPKEEP}, table->name);
+}
+
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count) {
     const struct instant now = task_moment(task).now;
     struct job **jobs = ARENA_ARRAY(task->arena, struct job *, count);
@@ -162,7 +218,7 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
         jobs[i] = want_upkeep(tables, buckets[i].table, buckets[i].bucket);
         is_quick = is_quick && jobs[i] != NULL && now.ns < instant_after_ms(jobs[i]->step_began, DELIVERY_WAIT_MS).ns;
     }
-    if (!is_quick || !list_empty(&tables->queued)) {
+    if (!is_quick || !list_empty(&tables->upkeeps.waiting)) {
         return;
     }
     struct waiter *waiters = ARENA_ARRAY(task->arena, struct waiter, count);
@@ -201,11 +257,12 @@ static void on_tick(void *self) {
 }
 
 void tables_attach(struct tables *tables, struct shard *core) {
-    *tables = (struct tables){0};
+    *tables = (struct tables){.upkeeps.running_max = UPKEEPS_MAX, .bulk_upkeeps.running_max = BULK_UPKEEPS_MAX};
     scheduler_init(&tables->scheduler, core);
     catalogue_init(&tables->catalogue, core_moment(core).wall.ms);
     map_init(&tables->jobs, 0);
-    list_init(&tables->queued);
+    list_init(&tables->upkeeps.waiting);
+    list_init(&tables->bulk_upkeeps.waiting);
     core_add_program(core, &table_programs);
     core_add_listener(core, &(struct core_listener){.self = tables, .on_tick = on_tick});
 }

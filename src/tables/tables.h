@@ -1,11 +1,13 @@
 /* One shard's part in the tables of the DynamoDB API: its tasks, its cache of the catalogue, and its background work.
  *
- * Three kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
+ * Four kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
  * the same job, and any shard can take over from one that has failed.
  *
- *     upkeep   of a bucket: delivers its outbox, builds new rows, deletes expired items and trims its stream
+ *     upkeep   of a bucket: delivers its outbox and trims its stream
+ *     bulk     upkeep that also builds new rows and deletes expired items. Only a few run at a time, because no client
+ *              paces that work, and one step can write to every bucket of an index
  *     change   of a table: brings a new schema or the deletion to all buckets, and then records that in the catalogue
- *     sweep    every few seconds: starts the other two for the buckets and the catalogue that this shard coordinates */
+ *     sweep    every few seconds: starts the others for the buckets and the catalogue that this shard coordinates */
 #ifndef GRAMME_TABLES_TABLES_H
 #define GRAMME_TABLES_TABLES_H
 
@@ -17,12 +19,18 @@ struct table_counts {
     uint64_t backlog;   /* the outbox entries that the last sweep has seen */
 };
 
+struct job_queue {
+    struct list waiting;
+    uint32_t running;
+    uint32_t running_max;
+};
+
 struct tables {
     struct scheduler scheduler;
     struct catalogue catalogue;
-    struct map jobs;    /* running or queued */
-    struct list queued; /* of upkeep */
-    uint32_t upkeeps;   /* running */
+    struct map jobs; /* running or queued */
+    struct job_queue upkeeps;
+    struct job_queue bulk_upkeeps;
     struct instant next_sweep;
     struct table_counts counts;
 };
@@ -38,6 +46,7 @@ void tables_detach(struct tables *tables);
 
 /* Has the bucket's upkeep run soon, even if it is running now. */
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
+void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
 /* Starts the upkeep of buckets that the task has written, and waits for it if that is quick. A client then finds its
  * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);

@@ -1,7 +1,7 @@
 /* The program that does one step of a bucket's background work. Every step is idempotent, so two nodes may run it for
  * one bucket. It has at most one kind of work on items, because its reads do not see its own changes.
  *
- *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 only adopts
+ *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
@@ -22,7 +22,7 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
     write_sized(&text, table_encode_schema(table, arena));
     write_varint(&text, request->delivered.sequence);
     write_varint(&text, request->delivered.offset);
-    write_u8(&text, request->only_adopts ? 1 : 0);
+    write_u8(&text, (uint8_t)request->scope);
     return program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
 }
 
@@ -183,7 +183,7 @@ void upkeep_run(const struct program_call *call) {
     struct upkeep_request request;
     request.delivered.sequence = read_varint(&reader);
     request.delivered.offset = read_varint(&reader);
-    request.only_adopts = read_u8(&reader) != 0;
+    request.scope = (enum upkeep_scope)read_u8(&reader);
     if (table == NULL || !reader_finished(&reader)) {
         program_refuse_malformed(call);
         return;
@@ -194,11 +194,12 @@ void upkeep_run(const struct program_call *call) {
     struct bucket bucket;
     struct upkeep_reply reply = {0};
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
-    const bool works = status == BUCKET_DONE && !request.only_adopts;
+    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS;
     if (works) {
         const bool trims_all = MUTANT(OUTBOX_TRIMMED_EARLY) && request.delivered.sequence > 0;
         const uint64_t trimmed = trim_outbox(&bucket, trims_all ? bucket.state.outbox_tail : request.delivered);
-        reply = work(&bucket, outbox_room(&bucket.state, trimmed), pages[0], pages[1]);
+        reply =
+            work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
     }
     bucket_close(&bucket, status == BUCKET_DONE);
     write_u8(call->reply, (uint8_t)status);
