@@ -100,9 +100,10 @@ struct rocksdb_port {
     void *wake_self;
 
     /* The shard's alone. */
-    struct work_list taken;          /* completions that take() hands out one by one */
-    struct rocksdb_work *lent;       /* whose views the last take() lent */
-    struct work_list spare;          /* used ones, so that a warm port allocates nothing */
+    struct work_list taken;    /* completions that take() hands out one by one */
+    struct rocksdb_work *lent; /* whose views the last take() lent */
+    struct work_list spare;    /* used ones, so that a warm port allocates nothing */
+    struct work_list spare_batches;
     rocksdb_pinnableslice_t *pinned; /* what the last get() lent */
     struct journal_reader reader;    /* or what it found in the journal */
     struct patch_scratch patched;    /* or rebuilt from it */

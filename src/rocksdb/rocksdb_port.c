@@ -14,10 +14,16 @@ static struct rocksdb_work *work_of(struct work_item *item) {
     return (struct rocksdb_work *)(void *)item;
 }
 
-static struct rocksdb_work *work_new(struct rocksdb_port *port, uint64_t token) {
-    struct work_item *item = work_list_take(&port->spare);
+/* A burst of reads leaves hundreds of spares. If those served batches too, each would end up with a large buffer. */
+static struct work_list *spares_of(struct rocksdb_port *port, enum leaf_completion_kind kind) {
+    return kind == LEAF_COMPLETION_BATCH ? &port->spare_batches : &port->spare;
+}
+
+static struct rocksdb_work *work_new(struct rocksdb_port *port, enum leaf_completion_kind kind, uint64_t token) {
+    struct work_item *item = work_list_take(spares_of(port, kind));
     struct rocksdb_work *work = item != NULL ? work_of(item) : heap_take_zeroed(sizeof(*work));
     work->port = port;
+    work->kind = kind;
     work->token = token;
     port->under_way++;
     return work;
@@ -30,6 +36,12 @@ static void work_free(struct work_item *item) {
     buffer_release(&work->to);
     leaf_run_release(&work->run);
     heap_give(work);
+}
+
+static void free_spares(struct work_list *spares) {
+    for (struct work_item *item; (item = work_list_take(spares)) != NULL;) {
+        work_free(item);
+    }
 }
 
 static void work_recycle(struct rocksdb_port *port, struct rocksdb_work *work) {
@@ -46,7 +58,7 @@ static void work_recycle(struct rocksdb_port *port, struct rocksdb_work *work) {
     buffer_clear(&work->key);
     buffer_clear(&work->to);
     leaf_run_release(&work->run);
-    work_list_push(&port->spare, &work->item);
+    work_list_push(spares_of(port, work->kind), &work->item);
 }
 
 static void unpin(struct rocksdb_port *port) {
@@ -136,8 +148,7 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
         return status;
     }
     atomic_fetch_add_explicit(&leaf->disk_reads, 1, memory_order_relaxed);
-    struct rocksdb_work *work = work_new(self, token);
-    work->kind = LEAF_COMPLETION_GET;
+    struct rocksdb_work *work = work_new(self, LEAF_COMPLETION_GET, token);
     work->family = family;
     buffer_append_view(&work->key, key);
     work_queue_push(&leaf->reads, &work->item);
@@ -153,8 +164,7 @@ static enum leaf_status port_submit(struct leaf_port *port, struct leaf_batch *b
         leaf_batch_clear(batch);
         return LEAF_DONE;
     }
-    struct rocksdb_work *work = work_new(self, token);
-    work->kind = LEAF_COMPLETION_BATCH;
+    struct rocksdb_work *work = work_new(self, LEAF_COMPLETION_BATCH, token);
     work->durability = durability;
     struct leaf_batch empty = work->batch;
     work->batch = *batch;
@@ -166,8 +176,7 @@ static enum leaf_status port_submit(struct leaf_port *port, struct leaf_batch *b
 
 static void port_sync(struct leaf_port *port) {
     struct rocksdb_port *self = port_of(port);
-    struct rocksdb_work *work = work_new(self, 0);
-    work->kind = LEAF_COMPLETION_SYNC;
+    struct rocksdb_work *work = work_new(self, LEAF_COMPLETION_SYNC, 0);
     rocksdb_leaf_ask_syncer(self->leaf, work);
 }
 
@@ -269,8 +278,7 @@ static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family 
                                        struct view to, uint32_t records_most, size_t bytes_most, struct view pattern,
                                        uint64_t token) {
     struct rocksdb_port *self = port_of(port);
-    struct rocksdb_work *work = work_new(self, token);
-    work->kind = LEAF_COMPLETION_SCAN;
+    struct rocksdb_work *work = work_new(self, LEAF_COMPLETION_SCAN, token);
     work->family = family;
     buffer_append_view(&work->key, from);
     buffer_append_view(&work->to, to);
@@ -339,9 +347,8 @@ void rocksdb_leaf_close_port(struct leaf_port *port) {
         port_take(port, &completion);
     }
     port_take(port, &completion); /* ends what the last one lent */
-    for (struct work_item *item = work_list_take(&self->spare); item != NULL; item = work_list_take(&self->spare)) {
-        work_free(item);
-    }
+    free_spares(&self->spare);
+    free_spares(&self->spare_batches);
     journal_reader_leave(&self->leaf->journal, &self->reader);
     patch_scratch_release(&self->patched);
     pthread_cond_destroy(&self->completed);

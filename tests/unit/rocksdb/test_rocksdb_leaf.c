@@ -365,6 +365,40 @@ static void a_large_value_costs_its_neighbours_nothing(void **state) {
     folder_remove(&folder);
 }
 
+static size_t bytes_of_spares(const struct work_list *spares) {
+    size_t bytes = 0;
+    for (const struct work_item *item = spares->first; item != NULL; item = item->next) {
+        bytes += ((const struct rocksdb_work *)(const void *)item)->batch.entries.capacity;
+    }
+    return bytes;
+}
+
+static void a_burst_of_reads_leaves_no_buffers_for_later_writes(void **state) {
+    (void)state;
+    enum { BURST = 50, VALUE_BYTES = 50000 };
+    static const uint8_t value[VALUE_BYTES];
+    struct folder folder;
+    folder_make_in_memory(&folder);
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
+    for (int i = 0; i < BURST; i++) {
+        assert_int_equal(port->operations->scan_some(port, LEAF_OBJECTS, VIEW("a"), VIEW("b"), 1, 1, VIEW(""), 0),
+                         LEAF_PENDING);
+    }
+    for (int i = 0; i < BURST; i++) {
+        assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    }
+    for (int i = 0; i < BURST; i++) {
+        leaf_put(port, VIEW("key"), view_of(value, sizeof(value)), DURABILITY_SYNC, 0);
+        assert_int_equal(leaf_await(port).status, LEAF_DONE);
+    }
+    const struct rocksdb_port *inner = CONTAINER_OF(port, struct rocksdb_port, port);
+    assert_true(bytes_of_spares(&inner->spare) + bytes_of_spares(&inner->spare_batches) < 6 * VALUE_BYTES);
+    rocksdb_leaf_close_port(port);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
 static void a_clean_stop_is_known_after_a_restart(void **state) {
     (void)state;
     struct folder folder;
@@ -458,6 +492,7 @@ int main(void) {
         cmocka_unit_test(a_checkpoint_opens_as_a_database),
         cmocka_unit_test(an_older_version_waits_for_a_clean_stop),
         cmocka_unit_test(a_large_value_costs_its_neighbours_nothing),
+        cmocka_unit_test(a_burst_of_reads_leaves_no_buffers_for_later_writes),
         cmocka_unit_test(a_clean_stop_is_known_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
