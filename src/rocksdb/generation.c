@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-enum { BYTES_PER_KEY = 171, SLOTS_LEAST = 1024, OFFSET_BITS = 40, PREFIX_BYTES = 8, LINE_BYTES = 64 };
+enum { BYTES_PER_KEY = 171, SLOTS_LEAST = 1024, OFFSET_BITS = 40, PREFIX_BYTES = 8, LINE_BYTES = 64, CHAIN_STEP = 32 };
 
 static const uint64_t offset_mask = (UINT64_C(1) << OFFSET_BITS) - 1;
 
@@ -172,21 +172,37 @@ void generation_expect(const struct generation *generation, enum leaf_family fam
 
 /* ---- ranges ---- */
 
+/* Entries lie all over the image, so several are prefetched before the first is read. Returns how many it has taken. */
+static uint32_t take_from_chain(const struct generation *generation, uint32_t *next, uint64_t ret_offsets[CHAIN_STEP]) {
+    uint32_t count = 0;
+    for (; *next != 0 && count < CHAIN_STEP; count++) {
+        ret_offsets[count] = atomic_load_explicit(&generation->slots[*next - 1], memory_order_acquire) & offset_mask;
+        __builtin_prefetch(generation->image + ret_offsets[count]);
+        *next = generation->chains[*next - 1];
+    }
+    return count;
+}
+
 void generation_each(const struct generation *generation, enum leaf_family family, struct view from, struct view to,
                      void (*visit)(void *self, const struct leaf_entry *entry), void *self) {
     uint32_t first = first_two(from);
     uint32_t last = to.size == 0 ? UINT16_MAX : first_two(to);
     uint32_t buckets = last - first < GENERATION_BUCKETS ? last - first + 1 : GENERATION_BUCKETS;
-    for (uint32_t i = 0; i < buckets; i++) {
+    /* The scan of one partition ends at the first place of the next, below which that has no key. */
+    static const uint8_t zeros[LEAF_PLACE_BYTES];
+    const bool excludes_last = family != LEAF_METADATA && last > first && to.size == LEAF_PLACE_BYTES &&
+                               memcmp(to.data + 2, zeros, to.size - 2) == 0;
+    for (uint32_t i = 0; i < buckets - (excludes_last && buckets < GENERATION_BUCKETS ? 1 : 0); i++) {
         uint32_t next =
             atomic_load_explicit(&generation->buckets[(first + i) % GENERATION_BUCKETS], memory_order_acquire);
-        while (next != 0) {
-            uint64_t slot = atomic_load_explicit(&generation->slots[next - 1], memory_order_acquire);
-            struct leaf_entry entry = generation_entry(generation, slot & offset_mask);
-            next = generation->chains[next - 1];
-            if (entry.family == family && view_compare(entry.key, from) >= 0 &&
-                (to.size == 0 || view_compare(entry.key, to) < 0)) {
-                visit(self, &entry);
+        uint64_t offsets[CHAIN_STEP];
+        for (uint32_t count; (count = take_from_chain(generation, &next, offsets)) > 0;) {
+            for (uint32_t nth = 0; nth < count; nth++) {
+                struct leaf_entry entry = generation_entry(generation, offsets[nth]);
+                if (entry.family == family && view_compare(entry.key, from) >= 0 &&
+                    (to.size == 0 || view_compare(entry.key, to) < 0)) {
+                    visit(self, &entry);
+                }
             }
         }
     }

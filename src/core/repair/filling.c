@@ -264,7 +264,6 @@ static void on_parcel(struct shard *shard, const struct source *source, struct v
     struct instant begun = shard_clock(shard);
     take(shard, source, &parcel);
     pull->work_ns = shard_clock(shard).ns - begun.ns;
-    pull->came = shard_now(shard);
     pull->place = parcel.place_next;
     pull->is_end = parcel.is_end;
     store(shard, pull, parcel.list.size);
@@ -275,9 +274,8 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     (void)is_durable;
     struct pull *pull = pull_find(shard, id);
     if (pull != NULL && pull->is_storing) {
-        uint64_t took_ns = shard_now(shard).ns - pull->came.ns;
         pull->is_storing = false;
-        rest(shard, pull, took_ns > pull->work_ns ? took_ns : pull->work_ns);
+        rest(shard, pull, pull->work_ns);
     }
 }
 

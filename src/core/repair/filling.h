@@ -36,7 +36,7 @@ enum {
     FILLING_PULLS = 8,          /* partitions that are filled at the same time */
     FILLING_PATIENCE_MS = 3000, /* for a parcel; then the partition is left to exchange */
     FILLING_SCAN_BYTES = 64 * 1024,
-    FILLING_SCAN_RECORDS = 64,       /* of small ones, about: what is merged in one turn delays what comes after */
+    FILLING_SCAN_RECORDS = 128,      /* of small ones, about: what is merged in one turn delays what comes after */
     FILLING_SYNC_BYTES = 256 * 1024, /* that came since one waited for the disk: the next does */
     FILLING_REQUESTS_MOST = 256,     /* that wait here to be served */
     FILLING_JUDGED_MS = 2000, /* after a start nobody is served: time for those who remember to say that this store was
@@ -55,9 +55,8 @@ struct pull {
     bool is_end;
     bool is_storing; /* a parcel's objects are on their way to the disk */
     struct instant asked;
-    struct instant came; /* the parcel, */
-    uint64_t work_ns;    /* and what merging it took */
-    struct alarm rest;   /* before the next parcel is asked for */
+    uint64_t work_ns;  /* what merging the last parcel took */
+    struct alarm rest; /* before the next parcel is asked for */
 };
 
 struct filling {

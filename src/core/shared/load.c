@@ -161,7 +161,8 @@ uint64_t load_rest_ns(struct shard *shard, enum load_steps steps, uint64_t took_
     if (took_ns > most_ns) {
         return most_ns;
     }
-    uint64_t rest_ns = took_ns * parts * LOAD_SHARE_WHOLE / load->share - took_ns;
+    uint64_t share = load->share > LOAD_MOVING_SHARE_MIN ? load->share : LOAD_MOVING_SHARE_MIN;
+    uint64_t rest_ns = took_ns * parts * LOAD_SHARE_WHOLE / share - took_ns;
     return rest_ns < most_ns ? rest_ns : most_ns;
 }
 
