@@ -1,6 +1,7 @@
 /* The RocksDB leaf: what is acknowledged is there after it is opened again, what is on disk alone is read by another
  * thread, and an error is the last. */
 #include "folder.h"
+#include "base/list.h"
 #include "rocksdb/internal.h"
 
 #include "store/store.h"
