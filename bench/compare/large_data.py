@@ -59,7 +59,8 @@ class Usage(NamedTuple):
 
 def usage_of(pids: list[int]) -> Usage:
     return Usage(time.monotonic(), processes.CpuTime(pids).all_us,
-                 *(sum(processes.proc_field(pid, "io", name) for pid in pids) for name in ("rchar", "read_bytes", "write_bytes")))
+                 *(sum(processes.proc_field(pid, "io", name) for pid in pids)
+                   for name in ("rchar", "read_bytes", "write_bytes")))
 
 
 def problems_of(report: Report) -> str:
@@ -138,7 +139,7 @@ class Run:
         return usage_of(self.system.pids()).since(before)
 
     def peak_mib(self) -> int:
-        return max(processes.proc_field(pid, "status", "VmHWM") for pid in self.system.pids()) // KIB
+        return int(max(processes.proc_field(pid, "status", "VmHWM") for pid in self.system.pids()) // KIB)
 
     def watch(self, seconds: float) -> Usage:
         before = usage_of(self.system.pids())

@@ -39,6 +39,7 @@ foreach(source ${sources})
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/pace.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/patch_chain.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/work_queue.c)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)

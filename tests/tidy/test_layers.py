@@ -138,6 +138,7 @@ EXTRA_SYMBOLS = {
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
     "base/pattern.c": {"memmem"},  # searches in linear time
     "items/condition.c": {"memmem"},
+    "store/patch.c": {"memmem"},
     "dynamodb/json_value.c": {f"yajl_{name}" for name in ("alloc", "config", "parse", "complete_parse", "free")},
     "dynamodb/reply.c": {"crc32_z"},
     # llhttp parses the bytes that it is given, in its caller's memory.
