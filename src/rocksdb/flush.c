@@ -3,6 +3,8 @@
 #include "base/heap.h"
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/room.h"
+#include "store/patch.h"
+#include "store/seal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -20,6 +22,8 @@ enum {
     PROBE_MS = 1000,
     RESUME_WAIT_MS = 6000, /* after ENOSPC, RocksDB looks for space itself every five seconds */
 };
+
+_Static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX < LARGE_VALUE_BYTES, "a patched record is never a large value");
 
 /* The entries of one family. */
 struct sorted_list {

@@ -183,16 +183,20 @@ static uint32_t take_from_chain(const struct generation *generation, uint32_t *n
     return count;
 }
 
+/* A scan of one partition ends at the first hash of the next, whose bucket then has no key in the range. */
+static bool is_start_of_partition(enum leaf_family family, struct view key) {
+    static const uint8_t first_hash[sizeof(uint64_t)];
+    return family != LEAF_METADATA && key.size == LEAF_PLACE_BYTES &&
+           memcmp(key.data + LEAF_PLACE_BYTES - sizeof(first_hash), first_hash, sizeof(first_hash)) == 0;
+}
+
 void generation_each(const struct generation *generation, enum leaf_family family, struct view from, struct view to,
                      void (*visit)(void *self, const struct leaf_entry *entry), void *self) {
     uint32_t first = first_two(from);
     uint32_t last = to.size == 0 ? UINT16_MAX : first_two(to);
+    last -= last > first && is_start_of_partition(family, to) ? 1 : 0;
     uint32_t buckets = last - first < GENERATION_BUCKETS ? last - first + 1 : GENERATION_BUCKETS;
-    /* The scan of one partition ends at the first place of the next, below which that has no key. */
-    static const uint8_t zeros[LEAF_PLACE_BYTES];
-    const bool excludes_last = family != LEAF_METADATA && last > first && to.size == LEAF_PLACE_BYTES &&
-                               memcmp(to.data + 2, zeros, to.size - 2) == 0;
-    for (uint32_t i = 0; i < buckets - (excludes_last && buckets < GENERATION_BUCKETS ? 1 : 0); i++) {
+    for (uint32_t i = 0; i < buckets; i++) {
         uint32_t next =
             atomic_load_explicit(&generation->buckets[(first + i) % GENERATION_BUCKETS], memory_order_acquire);
         uint64_t offsets[CHAIN_STEP];

@@ -2,7 +2,8 @@
  *
  *      torn       the machine stopped before it was synced, and nobody was told that it is safe. All that was written
  *                 behind it goes too, or a write would outlive what was written before it.
- *      damaged    it had been synced, as a later frame tells. It alone is lost, and that is reported.
+ *      damaged    it had been synced, as a later frame tells. It is lost, and that is reported. Of later frames,
+ *                 only the patches that build on it are lost too (rocksdb/patch_chain.h).
  *
  * A power failure may also take the end of a volume without a trace, or all of it. So a volume counts after one if it,
  * or a newer one, says that all before it had been synced; the others were never synced themselves (journal_prove()).

@@ -181,7 +181,7 @@ static int count_families(const struct rocksdb_leaf *leaf) {
 }
 
 /* A deletion can need a mark, so a mark may use the reserve of a full disk. It must not run out of space, because
- * RocksDB does not recover from a failed write of its manifest. */
+ * an error while it is written fails the store. */
 static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
     enum { MARK_BYTES_MAX = 1024 * 1024 };
     return !rocksdb_leaf_is_full(leaf) || room_is_available(leaf->path, MARK_BYTES_MAX);

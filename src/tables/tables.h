@@ -4,7 +4,7 @@
  * the same job, and any shard can take over from one that has failed.
  *
  *     upkeep   of a bucket: delivers its outbox and trims its stream
- *     bulk     upkeep that also builds new rows and deletes expired items. Only a few run at a time, because no client
+ *     bulk     upkeep that also builds new rows and deletes expired items. Only one runs at a time, because no client
  *              paces that work, and one step can write to every bucket of an index
  *     change   of a table: brings a new schema or the deletion to all buckets, and then records that in the catalogue
  *     sweep    every few seconds: starts the others for the buckets and the catalogue that this shard coordinates */

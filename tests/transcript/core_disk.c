@@ -183,7 +183,7 @@ static enum storage_status disk_scan(void *self, enum storage_family family, str
                                      uint64_t hash_from, uint64_t hash_last, uint32_t records_most, size_t bytes_most,
                                      struct view pattern, uint64_t token) {
     struct disk *disk = self;
-    (void)pattern;      /* whoever lists keys matches them again */
+    (void)pattern;      /* the front end matches the keys again */
     (void)records_most; /* a scan finds all that there is, at once */
     (void)bytes_most;
     ENSURE(disk->scan_count < DISK_SCANS);

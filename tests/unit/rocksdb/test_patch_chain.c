@@ -1,6 +1,7 @@
 /* Records that change a little at a time are logged as patches, and read back whole: from the memtable, after a crash,
  * from the tables, and never wrongly after damage. */
 #include "folder.h"
+#include "rocksdb/internal.h"
 #include "rocksdb/journal.h"
 #include "rocksdb/journal_frame.h"
 
@@ -201,6 +202,8 @@ static void a_broken_chain_gives_no_wrong_record(void **state) {
 
 /* ---- through the store ---- */
 
+enum { STORE_WRITES = 20000 };
+
 struct node {
     struct rocksdb_leaf *leaf;
     struct leaf_port *port;
@@ -275,7 +278,7 @@ static void the_store_reads_scans_and_flushes_patched_nodes(void **state) {
     rng_init(&rng, 3);
     folder_make_in_memory(&folder);
     struct node node = open_node(&folder);
-    for (size_t step = 0; step < 20000; step++) {
+    for (size_t step = 0; step < STORE_WRITES; step++) {
         const uint8_t number = (uint8_t)(step < KEYS ? step : rng_below(&rng, KEYS));
         (step < KEYS ? draw : edit)(&rng, &versions[number]);
         assert_int_equal(node.storage.write(node.storage.self, STORAGE_OBJECTS, storage_nodes_of((struct partition){1}),
@@ -288,6 +291,8 @@ static void the_store_reads_scans_and_flushes_patched_nodes(void **state) {
             settle(&node);
         }
     }
+    const struct journal *journal = &node.leaf->journal;
+    assert_in_range(journal->last_number * journal->options.volume_bytes, 1, STORE_WRITES * USUAL_BYTES / 4);
     close_node(&node);
     node = open_node(&folder);
     expect_versions(&node, versions);
