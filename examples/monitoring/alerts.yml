@@ -46,9 +46,12 @@ groups:
           summary: "Every replica of some partitions has lost its data"
           description: "Restore a backup or accept the loss, then run 'gramme cluster acknowledge-loss'."
 
-      # max_over_time keeps a finding that comes and goes from restarting the wait.
+      # max_over_time keeps a finding that comes and goes from restarting the wait. Here and in GrammeTrouble, `unless`
+      # leaves a finding to alerts-0.2.0.yml, if that file is loaded and has a rule for it.
       - alert: GrammeClientsAffected
-        expr: max by (job, name, member, peer) (max_over_time(gramme_finding{severity="critical",name!="data-lost"}[2m]))
+        expr: >
+          max by (job, name, member, peer) (max_over_time(gramme_finding{severity="critical",name!="data-lost"}[2m]))
+          unless on (job, name) ALERTS{naming="0.2.0"}
         for: 3m
         labels: {severity: page}
         annotations:
@@ -64,7 +67,9 @@ groups:
           description: "Its clients read old data, and recent writes exist in one region only. See 'gramme cluster status'."
 
       - alert: GrammeTrouble
-        expr: max by (job, name, member, peer) (max_over_time(gramme_finding{severity="warning",name!~"region-(behind|unreachable)"}[2m]))
+        expr: >
+          max by (job, name, member, peer) (max_over_time(gramme_finding{severity="warning",name!~"region-(behind|unreachable)"}[2m]))
+          unless on (job, name) ALERTS{naming="0.2.0"}
         for: 10m
         labels: {severity: ticket}
         annotations:
