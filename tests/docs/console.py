@@ -7,9 +7,9 @@
 - A command that shows no output must exit with status 0.
 - The output of a command that ends in `&` belongs under the next `wait`. A `gramme server` that is started this way is
   the exception: its log is not compared, and the next command runs once the node is ready.
-- The cluster keeps its data in ./data and listens on free ports. Ports 7001 to 7003, and the HTTP, cluster-client and
-  peer ports that go with them, are translated in both commands and output.
-- `pkill` and `pgrep` see only the processes of the session (session.sh).
+- The cluster keeps its data in ./data and listens on free ports. Ports 7001 to 7003, and the HTTP, DynamoDB,
+  cluster-client and peer ports that go with them, are translated in both commands and output.
+- `kill` takes the id of one process of the session. `pkill` and `killall` are refused (session.sh).
 """
 
 import contextlib
@@ -150,7 +150,8 @@ class Session:
         self.foreground = Terminal()
         self.background = Terminal()
         environment = {"PATH": f"{programs}:{os.environ['PATH']}", "HOME": self.folder, "LANG": "C.UTF-8",
-                       "TERM": "dumb", "GRAMME_EXTRA_SILENCE_MS": str(DETECTING.extra_silence_ms)}
+                       "TERM": "dumb", "GRAMME_EXTRA_SILENCE_MS": str(DETECTING.extra_silence_ms),
+                       "AWS_EC2_METADATA_DISABLED": "true", "AWS_PAGER": ""}
         self.shell = subprocess.Popen(["bash"], stdin=subprocess.PIPE, stdout=self.foreground.writer,
                                       stderr=self.foreground.writer, cwd=self.folder, env=environment, text=True,
                                       start_new_session=True)

@@ -1,11 +1,12 @@
 #!/usr/bin/python3
 """The runner of console examples accepts true examples, reports false ones, and leaves other processes alone."""
 
+import pathlib
 import subprocess
 import sys
 
-from console import check_page, matches
-from harness import run_tests
+from console import check_page, matches, parse_page
+from harness import ROOT, run_tests
 
 TRUE_PAGE = r"""
 ```console
@@ -34,7 +35,7 @@ $ this is not run
    $ wait
    1) "jobs"
    2) "one"
-   $ pkill -9 -f data/node3          # a comment
+   $ kill -9 "$(redis-cli -p 7003 info server | grep -oP 'process_id:\K\d+')"          # a comment
    $ redis-cli -p 7003 ping
    Could not connect to Redis at 127.0.0.1:7003: Connection refused
    $ build/release/gramme server --config data/node3/gramme.conf &    # a comment
@@ -51,25 +52,33 @@ OK
 $ redis-cli -p 7002 get greeting
 "goodbye"
 $ redis-cli -p 7002 get greeting
-$ pkill -9 -f data/node9
+$ kill -9 BYSTANDER
 $ redis-cli ping
 PONG
+$ pkill -0 -f data/node3
 ```
 """
 
 
-def test_true_examples_pass_and_kill_only_their_own_node():
-    with subprocess.Popen([sys.executable, "-c", "input()", "data/node3"], stdin=subprocess.PIPE) as bystander:
-        problems = check_page("page", TRUE_PAGE)
-        bystander.communicate(b"\n")
+def test_true_examples_pass():
+    problems = check_page("page", TRUE_PAGE)
     assert not problems, "\n".join(problems)
+
+
+def test_false_examples_are_reported_by_line_and_kill_no_other_process():
+    with subprocess.Popen([sys.executable, "-c", "input()"], stdin=subprocess.PIPE) as bystander:
+        problems = check_page("page", FALSE_PAGE.replace("BYSTANDER", str(bystander.pid)))
+        bystander.communicate(b"\n")
     assert bystander.returncode == 0
-
-
-def test_false_examples_are_reported_by_line():
-    problems = check_page("page", FALSE_PAGE)
-    assert [problem.split(": ")[0] for problem in problems] == ["page:4", "page:6", "page:7", "page:8"], problems
+    assert [problem.split(": ")[0] for problem in problems] == [f"page:{line}" for line in (4, 6, 7, 8, 10)], problems
     assert '"goodbye"' in problems[0] and '"hello"' in problems[0]
+
+
+def test_the_readme_and_the_guides_have_examples_for_both_apis():
+    for pattern in "README.md", "docs/guide/*.md":
+        pages = [path.read_text("utf-8") for path in pathlib.Path(ROOT).glob(pattern)]
+        programs = {example.command.split()[0] for page in pages for example in parse_page(page)}
+        assert {"redis-cli", "aws"} <= programs, pattern
 
 
 def test_malformed_blocks_are_reported():
