@@ -70,7 +70,7 @@ bench-regions: dependencies
 	@bench/regions $(OPTIONS)
 
 figures: dependencies
-	@scripts/build bench gramme gramme-load
+	@scripts/build bench gramme gramme-load scale-bench
 	@bench/figures $(OPTIONS)
 
 flamegraph: dependencies
@@ -168,7 +168,7 @@ help:
 	@echo "  make check            run the quick tests: unit tests, 20 simulator seeds, three real nodes, the docs"
 	@echo "  make test             run every test suite, or those in SUITES='NAME ...'"
 	@echo "  make lint             run the linters and type checkers (part of 'make test')"
-	@echo "  make models           model-check the membership protocols (part of 'make test')"
+	@echo "  make models           model-check the protocols (part of 'make test')"
 	@echo "  make format           format the C files"
 	@echo "  make docs             regenerate the command and configuration references in docs/reference/"
 	@echo "  make screenshots      take new screenshots of the status page for the manual"
@@ -187,7 +187,7 @@ help:
 	@echo
 	@echo "Measure:"
 	@echo "  make bench            compare Gramme with redis-server; OPTIONS=--help lists the options"
-	@echo "  make figures          measure everything in docs/performance.md and rewrite its tables (twenty minutes)"
+	@echo "  make figures          measure everything in docs/performance.md and rewrite its tables (forty minutes)"
 	@echo "  make bench-large      compare with Redis and Kvrocks at up to ten million keys (hours); see OPTIONS=--help"
 	@echo "  make bench-cache      compare the hit ratio of a cache with that of Redis, also with a node down"
 	@echo "  make bench-regions    measure what a second region costs: local latency, lag and idle traffic"

@@ -38,3 +38,7 @@ if(TARGET gossip-bench)
     target_include_directories(gossip-bench PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/core)
     target_link_libraries(gossip-bench PRIVATE gramme_core)
 endif()
+
+if(TARGET scale-bench)
+    target_link_libraries(scale-bench PRIVATE gramme_node gramme_store)
+endif()

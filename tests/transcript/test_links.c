@@ -407,14 +407,19 @@ static void a_silent_peer_is_out_of_reach_until_it_is_heard(void **state) {
     rig_free(rig);
 }
 
-static void an_idle_link_is_kept_alive_with_pings(void **state) {
+static void only_the_first_link_is_pinged_while_all_are_idle(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 2});
+    struct rig *rig = rig_new((struct rig_options){.members = 2, .peer_shard_count = 4});
     pass_ms(rig, 1000);
+    peer_answers_pings(rig, 'B');
+    pass_ms(rig, 1000);
+    peer_answers_pings(rig, 'B');
     rig->is_silent[1] = true; /* pongs would keep it alive too */
     rig->pings[1] = 0;
-    pass_ms(rig, 450);
-    assert_in_range(rig->pings[1], 7, 8); /* each of two links, each 100 ms; once gossip may have said something */
+    pass_ms(rig, 200);
+    assert_in_range(rig->pings[1], 1, 2); /* each 100 ms; once gossip may have said something */
+    pass_ms(rig, 200);
+    assert_true(rig->pings[1] >= 2 + 8); /* the peer is missed, so all eight links are watched */
     rig_free(rig);
 }
 
@@ -639,7 +644,7 @@ int main(void) {
         cmocka_unit_test(a_newer_link_replaces_the_old_one),
         cmocka_unit_test(requests_of_a_replaced_link_are_not_answered_on_the_new_one),
         cmocka_unit_test(a_silent_peer_is_out_of_reach_until_it_is_heard),
-        cmocka_unit_test(an_idle_link_is_kept_alive_with_pings),
+        cmocka_unit_test(only_the_first_link_is_pinged_while_all_are_idle),
         cmocka_unit_test(after_a_pause_of_our_own_nobody_is_silent),
         cmocka_unit_test(requests_under_way_give_a_silent_peer_up),
         cmocka_unit_test(a_peer_that_stays_silent_is_dialed_again),

@@ -1,5 +1,6 @@
 #include "links/detection.h"
 
+#include "links/keepalive.h"
 #include "shared/shard_state.h"
 
 static void mail_verdicts(struct shard *shard) {
@@ -15,10 +16,21 @@ static void mail_verdicts(struct shard *shard) {
             write_u64(output, verdict.since.ns);
             write_u64(output, verdict.heard.ns);
             write_varint(output, verdict.incarnation);
+            write_u8(output, shard->detection->is_missed[index] ? 1 : 0);
         }
         frame_end(output, frame);
     }
     shard->detection->mailed = shard_now(shard);
+}
+
+/* Returns whether that is a change. */
+static bool set_missed(struct shard *shard, struct member_index member, bool is_missed) {
+    const bool was_missed = shard->detection->is_missed[member.value];
+    if (is_missed && !was_missed) {
+        keepalive_on_missed(shard, member);
+    }
+    shard->detection->is_missed[member.value] = is_missed;
+    return is_missed != was_missed;
 }
 
 static void verdicts_receive(struct shard *shard, struct view body) {
@@ -32,6 +44,7 @@ static void verdicts_receive(struct shard *shard, struct view body) {
         shown->since.ns = read_u64(&reader);
         shown->heard.ns = read_u64(&reader);
         shown->incarnation = read_varint(&reader);
+        (void)set_missed(shard, (struct member_index){(uint16_t)index}, read_u8(&reader) != 0);
     }
     ENSURE(reader_finished(&reader)); /* it never left this process */
 }
@@ -75,6 +88,8 @@ void detection_init(struct shard *shard) {
     size_t members = ring_member_count(shard->ring);
     size_t capacity = shard_member_capacity(shard);
     struct detection *detection = shard->detection;
+    detection->is_missed = ARENA_ARRAY(&shard->permanent, bool, capacity);
+    memset(detection->is_missed, 0, sizeof(bool) * capacity);
     if (shard_is_first(shard)) {
         struct detector_port port = {.self = shard, .send = port_send, .changed = port_changed};
         struct detector_peer *peers = ARENA_ARRAY(&shard->permanent, struct detector_peer, capacity);
@@ -102,7 +117,11 @@ void detection_beat(struct shard *shard) {
         return;
     }
     detector_tick(&shard->detection->detector, shard_now(shard));
-    if (shard_now(shard).ns >= shard->detection->mailed.ns + DETECTOR_PERIOD_MS * NS_PER_MS) {
+    bool has_news = false;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        has_news |= set_missed(shard, member, keepalive_misses(shard, member));
+    }
+    if (has_news || shard_now(shard).ns >= shard->detection->mailed.ns + DETECTOR_PERIOD_MS * NS_PER_MS) {
         mail_verdicts(shard);
     }
 }
@@ -160,6 +179,10 @@ struct member_verdict detection_verdict(const struct shard *shard, struct member
     }
     const struct detector_peer *peer = &shard->detection->detector.peers[member.value];
     return (struct member_verdict){peer->verdict, peer->verdict_since, peer->heard, peer->incarnation};
+}
+
+bool detection_misses(const struct shard *shard, struct member_index member) {
+    return shard->detection->is_missed[member.value];
 }
 
 uint32_t detection_health(const struct shard *shard) {

@@ -4,11 +4,13 @@
 #include "base/mutant.h"
 #include "links/addresses.h"
 #include "links/detection.h"
-#include "links/long_link.h"
+#include "links/keepalive.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
 #include "wire/vote_message.h"
+
+#include <stdlib.h>
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
@@ -700,7 +702,7 @@ static void link_check(struct shard *shard, struct link *link) {
     }
     link_watch_output(shard, link);
     bool is_local = ring_is_local(shard->ring, link->lane->peer->member);
-    uint64_t silence_ns = is_local ? now - link->last_heard.ns : long_link_silence_ns(shard, link);
+    uint64_t silence_ns = keepalive_tick(shard, link);
     uint64_t patience_ms = is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS;
     if (!link->silent && silence_ns > (patience_ms + shard->options.extra_silence_ms) * NS_PER_MS) {
         link->silent = true;
@@ -711,10 +713,7 @@ static void link_check(struct shard *shard, struct link *link) {
         link_abandon(shard, link, "the peer was silent for too long");
         return;
     }
-    bool quiet = now - link->last_sent.ns >= HEARTBEAT_MS * NS_PER_MS;
-    bool probes = link->pings_open == 0 && now >= link->probe_at.ns;
-    if ((is_local ? quiet || probes : long_link_needs_ping(shard, link)) &&
-        buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+    if (keepalive_needs_ping(shard, link) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_ping(shard, link);
     }
     if (!link->silent && !link->lane->is_bulk && progress_is_news(shard)) {
@@ -723,9 +722,17 @@ static void link_check(struct shard *shard, struct link *link) {
     }
 }
 
+/* Since the last tick, the wall clock has moved by over a second against the monotonic clock. */
+static bool clock_has_jumped(struct shard *shard) {
+    const int64_t before_ms = shard->detection->wall_lead_ms;
+    shard->detection->wall_lead_ms = (int64_t)shard_wall(shard).ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
+    return llabs(shard->detection->wall_lead_ms - before_ms) > 1000;
+}
+
 void lanes_heartbeat(struct shard *shard) {
     uint64_t now = shard_now(shard).ns;
     bool was_paused = now - shard->last_heartbeat.ns > 2 * HEARTBEAT_MS * NS_PER_MS;
+    const bool has_clock_jumped = clock_has_jumped(shard);
     shard->last_heartbeat = shard_now(shard);
     shard->progress->back = was_paused ? shard_now(shard) : shard->progress->back;
     struct list_node *next;
@@ -735,6 +742,9 @@ void lanes_heartbeat(struct shard *shard) {
         if (was_paused) {
             /* It was we who were away: what the peers sent in the meantime is still to be read. */
             link->last_heard = shard_now(shard);
+        }
+        if (was_paused || has_clock_jumped) {
+            link->used_at = shard_now(shard); /* so that pings compare the clocks again */
         }
         link_check(shard, link);
     }

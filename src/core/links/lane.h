@@ -17,10 +17,10 @@
  * an old log and has never heard of who knocks, it answers with HELLO, and is told the log. A knock never takes a lane,
  * so it may cross anything.
  *
- * What holds: a lane has at most one link; an UP link has a lane, and the lane has it; a link heard nothing from for as
- * long as peer_patience_ms() says is silent: it stays open, nothing but pings and answers is sent on it, and its peer
- * does not count as reachable. After ABANDON_MS it is closed and dialed again, because TCP retries a dead path ever
- * more rarely, up to minutes apart (RFC 6298), and the waiting output is worthless by then. */
+ * What holds: a lane has at most one link; an UP link has a lane, and the lane has it; a watched link heard nothing
+ * from for as long as peer_patience_ms() says is silent: it stays open, nothing but pings and answers is sent on it,
+ * and its peer does not count as reachable. After ABANDON_MS it is closed and dialed again, because TCP retries a dead
+ * path ever more rarely, up to minutes apart (RFC 6298), and the waiting output is worthless by then. */
 #ifndef GRAMME_CORE_LINKS_LANE_H
 #define GRAMME_CORE_LINKS_LANE_H
 
@@ -35,7 +35,7 @@
 #include "wire/message.h"
 
 enum {
-    HEARTBEAT_MS = 100, /* a ping when nothing else was sent for so long */
+    HEARTBEAT_MS = 100, /* a watched link (keepalive.h) is pinged when it was quiet for so long */
     PROBE_MS = 1000,    /* and whatever was sent, so that the peer's clock is known */
     SILENCE_MS = 500,   /* nothing heard for so long: out of reach */
     SILENCE_MOST_MS = 1500,
@@ -138,7 +138,7 @@ struct link {
     struct instant since;
     struct instant last_heard;
     struct instant last_sent;
-    struct instant used_at; /* for more than pings, in either direction (long_link.h) */
+    struct instant used_at; /* for more than pings, in either direction (keepalive.h) */
     struct frame_reader reader;
     struct buffer output;
     size_t output_begin; /* at the last heartbeat: it moves when bytes of what is left there have gone */

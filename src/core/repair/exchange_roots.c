@@ -226,6 +226,24 @@ static void note_progress(struct exchange *exchange) {
     exchange->trees_differing = 0;
 }
 
+/* One for each of the peer's shards that shares a partition with this shard. */
+static void send_summaries(struct shard *shard, struct member_index peer) {
+    const uint32_t partitions = ring_partition_count(shard->ring);
+    uint64_t done = 0;
+    for (struct partition partition = {0}; partition.value < partitions; partition.value++) {
+        if (!both_own(shard, peer, partition)) {
+            continue;
+        }
+        const uint32_t peer_shard = peer_shard_of(shard, peer, partition);
+        struct buffer *output = (done >> peer_shard & 1) == 0 ? lane_output(shard, peer, partition, 0) : NULL;
+        done |= UINT64_C(1) << peer_shard;
+        if (output != NULL) {
+            struct digest roots = shared_roots(shard, peer, peer_shard);
+            send_summary(shard, peer, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
+        }
+    }
+}
+
 void exchange_begin_round(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     shard->informed->rounds++;
@@ -237,15 +255,7 @@ void exchange_begin_round(struct shard *shard) {
             !(begins_with(shard, peer) || has_to_fill(shard) || has_to_meet(shard, peer))) {
             continue;
         }
-        for (uint32_t peer_shard = 0; peer_shard < peer_shard_count(shard, peer); peer_shard++) {
-            struct partition first;
-            bool is_any = next_shared(shard, peer, peer_shard, 0, &first);
-            struct buffer *output = is_any ? lane_output(shard, peer, first, 0) : NULL;
-            if (output != NULL) {
-                struct digest roots = shared_roots(shard, peer, peer_shard);
-                send_summary(shard, peer, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
-            }
-        }
+        send_summaries(shard, peer);
     }
 }
 

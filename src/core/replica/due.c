@@ -306,9 +306,13 @@ static void retry_purges(struct shard *shard, struct partition partition) {
 
 void due_tick(struct shard *shard) {
     struct due *due = shard->due;
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        if (is_reached(due->partitions[index].retry_ms, now_ms(shard))) {
-            retry_purges(shard, (struct partition){(uint16_t)index});
+    if (is_reached(due->retry_ms, now_ms(shard))) {
+        due->retry_ms = 0;
+        for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+            if (is_reached(due->partitions[index].retry_ms, now_ms(shard))) {
+                retry_purges(shard, (struct partition){(uint16_t)index});
+            }
+            due->retry_ms = sooner_ms(due->retry_ms, due->partitions[index].retry_ms);
         }
     }
     bool has_upgraded = due->awaits_upgrade && collections_use_trees(shard);
@@ -457,6 +461,7 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
     if (pass->purges && object_is_key(object) && due_is_reapable(shard, object)) {
         state->segments[hash_tree_segment(place)].purging++;
         state->retry_ms = sooner_ms(state->retry_ms, now_ms(shard) + DUE_EXPIRED_MS);
+        shard->due->retry_ms = sooner_ms(shard->due->retry_ms, state->retry_ms);
         time.at_ms = time.prunes ? time.at_ms : 0;
     }
     time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);

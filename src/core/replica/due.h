@@ -64,6 +64,7 @@ struct due {
     uint64_t *runs;          /* a bit for the tag of each member's current incarnation */
     uint64_t expired;        /* INFO's expired_keys */
     uint64_t counted_ms_max; /* of all partitions */
+    uint64_t retry_ms;       /* the soonest of all partitions */
     bool awaits_upgrade;     /* some data cannot be converted yet */
 };
 
