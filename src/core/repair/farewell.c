@@ -23,6 +23,7 @@ static scan_handler on_scanned;
 
 void farewell_init(struct shard *shard) {
     shard->farewell->rest.ring = on_rested;
+    shard->farewell->handoffs = ARENA_ARRAY(&shard->permanent, struct handoff, ring_partition_count(shard->ring));
     shard->farewell->under_way = ARENA_ARRAY(&shard->permanent, struct farewell_object, FAREWELL_OBJECTS_MOST);
     farewell_adopt(shard);
 }
@@ -34,6 +35,7 @@ void farewell_adopt(struct shard *shard) {
         trees_hold(shard, farewell->partition);
     }
     farewell->state = FAREWELL_IDLE;
+    memset(farewell->handoffs, 0, sizeof(*farewell->handoffs) * ring_partition_count(shard->ring));
     shard->replica->former_is_closed = false;
     farewell->until = shard_now(shard);
     timers_cancel(&shard->timers, &farewell->rest.timer);
@@ -60,19 +62,6 @@ static bool awaits_sync(struct shard *shard, struct partition partition) {
                               ring_region_of(shard->ring, ring_preference(shard->ring, partition)[0]));
 }
 
-static bool next_former(struct shard *shard, struct partition *ret_partition) {
-    uint32_t partitions = ring_partition_count(shard->ring);
-    for (uint32_t step = 1; step <= partitions; step++) {
-        struct partition partition = {(uint16_t)((shard->farewell->partition.value + step) % partitions)};
-        if (replica_role(shard, partition) == ROLE_FORMER && trees_known(shard, partition) != NULL &&
-            !awaits_sync(shard, partition)) {
-            *ret_partition = partition;
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool tree_is_empty(const struct hash_tree *tree) {
     static const struct hash_tree empty;
     return memcmp(tree, &empty, sizeof(empty)) == 0;
@@ -84,7 +73,7 @@ static void scan(struct shard *shard) {
     if (farewell->is_scanning) {
         return; /* one of before an adoption; its answer comes first */
     }
-    uint32_t most = FAREWELL_OBJECTS_MOST / LIMIT_REPLICAS;
+    uint32_t most = farewell->state == FAREWELL_DELETING ? UINT32_MAX : FAREWELL_OBJECTS_MOST / LIMIT_REPLICAS;
     uint32_t records = shard->options.scan_records < most ? shard->options.scan_records : most;
     const struct scan_range range = {STORAGE_OBJECTS, farewell->partition, farewell->next_hash, UINT64_MAX,
                                      records,         FAREWELL_SCAN_BYTES};
@@ -135,6 +124,7 @@ static void begin_deleting(struct shard *shard) {
     if (goes_to_another_region(shard, farewell->partition)) {
         horizons_clear(shard, farewell->partition); /* another sync would take the deleted keys for evicted ones */
     }
+    farewell->handoffs[farewell->partition.value].state = HANDOFF_UNPROVEN; /* in case the deletion fails */
     farewell->state = FAREWELL_DELETING;
     farewell->next_hash = 0;
     trees_let_go(shard, farewell->partition); /* before the data goes that it stands for */
@@ -165,47 +155,91 @@ static void delete_scanned(struct shard *shard, const struct storage_scanned *re
 
 /* ---- syncing ---- */
 
+static bool is_ready(const struct shard *shard, struct partition partition) {
+    return replica_role(shard, partition) == ROLE_FORMER && trees_known(shard, partition) != NULL;
+}
+
+/* A bit for each replica that needs a sync; 0 if the handoff needs no syncs or cannot use them. */
+static uint32_t sync_targets(struct shard *shard, struct partition partition) {
+    const struct member_index *list = ring_preference(shard->ring, partition);
+    uint32_t targets = 0;
+    if (tree_is_empty(trees_known(shard, partition)) || goes_to_another_region(shard, partition) ||
+        MUTANT(FAREWELL_UNPROVEN)) {
+        return 0;
+    }
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        if (ring_is_awaited(shard->ring, list[place]) && peer_of(shard, list[place])->version < PROTOCOL_WITH_SYNCS) {
+            return 0;
+        }
+        targets |= ring_is_awaited(shard->ring, list[place]) ? 1U << place : 0;
+    }
+    return targets;
+}
+
+/* A replica that restarts may have lost its disk, and with it what a sync has proved. */
+static uint64_t premises_of(struct shard *shard, struct partition partition) {
+    const struct member_index *list = ring_preference(shard->ring, partition);
+    uint64_t hash = trees_known(shard, partition)->sum.low;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        hash = hash64(view_of(&peer_of(shard, list[place])->run, sizeof(uint64_t)), hash);
+    }
+    return hash;
+}
+
 static void on_sync_ended(struct shard *shard, const struct sync_order *order, enum sync_outcome outcome) {
-    struct farewell *farewell = shard->farewell;
-    ENSURE(farewell->state == FAREWELL_SYNCING && order->id == farewell->attempt);
-    farewell->has_failed = farewell->has_failed || (outcome < SYNC_FOUND_EQUAL && !MUTANT(HANDOFF_IGNORES_FAILURE));
-    if (--farewell->missing == 0) {
-        (farewell->has_failed ? begin_anew : begin_deleting)(shard);
+    struct handoff *handoff = &shard->farewell->handoffs[order->partition.value];
+    ENSURE(handoff->syncs > 0);
+    if (outcome < SYNC_FOUND_EQUAL && !MUTANT(HANDOFF_IGNORES_FAILURE)) {
+        handoff->state = HANDOFF_FAILING;
+        handoff->retry_at = instant_after_ms(shard_now(shard), FAREWELL_PAUSE_MS);
+    }
+    if (--handoff->syncs == 0) {
+        handoff->state = handoff->state == HANDOFF_SYNCING ? HANDOFF_PROVEN : HANDOFF_UNPROVEN;
     }
 }
 
-/* Returns false if the handoff cannot use syncs. */
-static bool begin_syncs(struct shard *shard) {
-    struct farewell *farewell = shard->farewell;
-    const struct member_index *list = ring_preference(shard->ring, farewell->partition);
-    uint8_t targets = 0;
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (!ring_is_awaited(shard->ring, list[place])) {
-            continue;
-        }
-        if (peer_of(shard, list[place])->version < PROTOCOL_WITH_SYNCS) {
-            return false;
-        }
-        targets |= (uint8_t)(1U << place);
-        farewell->runs[place] = peer_of(shard, list[place])->run;
+static void begin_syncs(struct shard *shard, struct partition partition) {
+    struct handoff *handoff = &shard->farewell->handoffs[partition.value];
+    if (handoff->state == HANDOFF_PROVEN && handoff->premises != premises_of(shard, partition)) {
+        handoff->state = HANDOFF_UNPROVEN;
     }
+    const bool is_due = handoff->state == HANDOFF_UNPROVEN && shard_now(shard).ns >= handoff->retry_at.ns;
+    const uint32_t targets = is_due ? sync_targets(shard, partition) : 0;
     if (targets == 0) {
-        return false;
+        return;
     }
-    farewell->state = FAREWELL_SYNCING;
-    farewell->answered = targets;
-    farewell->missing = (uint32_t)__builtin_popcount(targets);
+    *handoff = (struct handoff){.state = HANDOFF_SYNCING,
+                                .syncs = (uint32_t)__builtin_popcount(targets),
+                                .premises = premises_of(shard, partition)};
     for (uint32_t place = 0; targets >> place != 0; place++) {
         if ((targets >> place & 1) != 0) {
-            sync_source_start(shard, &(struct sync_order){.partition = farewell->partition,
-                                                          .target = list[place],
+            sync_source_start(shard, &(struct sync_order){.partition = partition,
+                                                          .target = ring_preference(shard->ring, partition)[place],
                                                           .is_handoff = true,
-                                                          .counts = &farewell->synced,
+                                                          .counts = &shard->farewell->synced,
                                                           .on_end = on_sync_ended,
-                                                          .id = farewell->attempt});
+                                                          .id = shard->next_request++});
         }
     }
-    return true;
+}
+
+static bool is_proven(struct shard *shard, struct partition partition) {
+    const struct handoff *handoff = &shard->farewell->handoffs[partition.value];
+    return handoff->state == HANDOFF_PROVEN && handoff->premises == premises_of(shard, partition);
+}
+
+/* The next partition that can be deleted, or must be proved without syncs. */
+static bool next_former(struct shard *shard, struct partition *ret_partition) {
+    uint32_t partitions = ring_partition_count(shard->ring);
+    for (uint32_t step = 1; step <= partitions; step++) {
+        struct partition partition = {(uint16_t)((shard->farewell->partition.value + step) % partitions)};
+        if (is_ready(shard, partition) && shard->farewell->handoffs[partition.value].syncs == 0 &&
+            (is_proven(shard, partition) || sync_targets(shard, partition) == 0) && !awaits_sync(shard, partition)) {
+            *ret_partition = partition;
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- asking ---- */
@@ -223,11 +257,9 @@ static void ask(struct shard *shard, struct partition partition) {
     farewell->answered = 0;
     farewell->has_failed = false;
     memset(farewell->lacks, 0, sizeof(farewell->lacks));
-    if (tree_is_empty(tree) || goes_to_another_region(shard, partition) || MUTANT(FAREWELL_UNPROVEN)) {
+    if (is_proven(shard, partition) || tree_is_empty(tree) || goes_to_another_region(shard, partition) ||
+        MUTANT(FAREWELL_UNPROVEN)) {
         begin_deleting(shard);
-        return;
-    }
-    if (begin_syncs(shard)) {
         return;
     }
     farewell->root = hash_tree_hashed(tree);
@@ -419,9 +451,9 @@ void farewell_on_answer(struct shard *shard, struct member_index from, uint64_t 
 static void go_on(struct shard *shard) {
     struct farewell *farewell = shard->farewell;
     struct partition partition;
-    while (shard->replica->former_is_closed && farewell->state == FAREWELL_IDLE && !farewell->is_scanning &&
-           !timer_is_scheduled(&farewell->rest.timer) && shard_now(shard).ns >= farewell->until.ns &&
-           farewell->asks_left > 0 && next_former(shard, &partition)) {
+    while (shard->replica->former_is_closed && shard->replica->former > 0 && farewell->state == FAREWELL_IDLE &&
+           !farewell->is_scanning && !timer_is_scheduled(&farewell->rest.timer) &&
+           shard_now(shard).ns >= farewell->until.ns && farewell->asks_left > 0 && next_former(shard, &partition)) {
         farewell->asks_left--;
         ask(shard, partition);
     }
@@ -462,8 +494,13 @@ void farewell_beat(struct shard *shard) {
     bool is_settling = ring_phase(shard->ring) == RING_SETTLING && advance_all_have_drained(shard);
     shard->replica->former_is_closed = is_settling || is_late;
     farewell->asks_left = load_share(shard, FAREWELL_ASKS_A_BEAT);
-    const bool can_time_out = farewell->state != FAREWELL_IDLE && farewell->state != FAREWELL_SYNCING;
-    if (can_time_out && !farewell->is_scanning && !timer_is_scheduled(&farewell->rest.timer) &&
+    const bool hands_off = shard->replica->former_is_closed && shard->replica->former > 0;
+    for (struct partition at = {0}; hands_off && at.value < ring_partition_count(shard->ring); at.value++) {
+        if (is_ready(shard, at)) {
+            begin_syncs(shard, at);
+        }
+    }
+    if (farewell->state != FAREWELL_IDLE && !farewell->is_scanning && !timer_is_scheduled(&farewell->rest.timer) &&
         shard_now(shard).ns >= farewell->until.ns) {
         begin_anew(shard);
     }

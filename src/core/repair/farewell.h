@@ -1,10 +1,13 @@
 /* Partition handoff: how a former replica gives up a partition. It begins once every member has drained the end of the
- * move, so that nothing is written here any more. It takes one partition at a time:
+ * move, so that nothing is written here any more. Each partition goes through these states:
  *
- *      IDLE --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> DELETING --> IDLE
+ *      UNPROVEN --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> PROVEN
  *
- * After any failure it starts again, with less to send. Release 0.3.0 has no such syncs, so if a replica runs it, the
- * states ASKING and BRINGING take the place of SYNCING:
+ * All syncs begin at once, because the replicas go on taking writes: the later a tree is compared, the more of its
+ * segments differ and must be read. The shard then deletes one PROVEN partition at a time.
+ *
+ * After any failure a partition starts again, with less to send. Release 0.3.0 has no such syncs, so if a replica runs
+ * it, the shard proves one partition at a time, in the states ASKING and BRINGING:
  *
  *      former replica                                      each replica
  *      FAREWELL: the tree's root                     --->
@@ -37,7 +40,16 @@ enum {
     FAREWELL_OBJECTS_MOST = 512, /* brought at once; more than fit, which may lie in memory, begin anew */
 };
 
-enum farewell_state { FAREWELL_IDLE, FAREWELL_ASKING, FAREWELL_BRINGING, FAREWELL_DELETING, FAREWELL_SYNCING };
+enum farewell_state { FAREWELL_IDLE, FAREWELL_ASKING, FAREWELL_BRINGING, FAREWELL_DELETING };
+
+enum handoff_state { HANDOFF_UNPROVEN, HANDOFF_SYNCING, HANDOFF_FAILING, HANDOFF_PROVEN };
+
+struct handoff {
+    enum handoff_state state; /* FAILING: one sync has failed, and others are still running */
+    uint32_t syncs;           /* that are running */
+    uint64_t premises;        /* a hash of this copy and of the replicas' incarnations, when the syncs began */
+    struct instant retry_at;
+};
 
 /* An object on its way to an owner. */
 struct farewell_object {
@@ -47,6 +59,7 @@ struct farewell_object {
 };
 
 struct farewell {
+    struct handoff *handoffs; /* by partition */
     enum farewell_state state;
     struct partition partition;
     uint64_t attempt;
