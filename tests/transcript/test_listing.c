@@ -4,6 +4,7 @@
 #include "replica/trees.h"
 #include "queries/listing.h"
 #include "shared/shard_state.h"
+#include "wire/question_message.h"
 
 #include <stdio.h>
 
@@ -170,15 +171,40 @@ static void a_key_at_which_a_scan_was_cut_is_told_once(void **state) {
     rig_free(rig);
 }
 
+static void flushed_keys_are_not_read(void **state) {
+    (void)state;
+    static const enum question steps[] = {QUESTION_FLUSH_ASK, QUESTION_FLUSH_HOLD, QUESTION_FLUSH_DO};
+    struct rig *rig = with_known_trees((struct rig_options){0});
+    set(rig, "SET k v");
+    rig->holds_scans = true; /* so that neither the sweep nor a listing can read anything */
+    client(rig, "FLUSHALL");
+    for (size_t i = 0; i < sizeof(steps) / sizeof(*steps); i++) {
+        peer_responds(rig, 'B', steps[i], 0);
+        peer_responds(rig, 'C', steps[i], 0);
+    }
+    rig_forget(rig);
+    client(rig, "KEYS *");
+    says(rig, "client: []");
+    client(rig, "DBSIZE");
+    says(rig, "client: :0");
+    set(rig, "SET k w");
+    client(rig, "KEYS *");
+    says_nothing(rig);
+    rig->holds_scans = false;
+    pass_ms(rig, 300);
+    assert_true(list_empty(&rig->shard->listing->requests));
+    rig_forget(rig);
+    list(rig, "KEYS *");
+    says_with_k(rig, "client: [%.*s]");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_count_follows_every_write),
-        cmocka_unit_test(what_no_tree_tells_is_counted),
-        cmocka_unit_test(a_slow_disk_is_not_waited_for),
-        cmocka_unit_test(what_is_deleted_or_expired_is_not_listed),
-        cmocka_unit_test(one_node_shows_a_key),
-        cmocka_unit_test(who_may_lack_data_says_so),
-        cmocka_unit_test(a_key_at_which_a_scan_was_cut_is_told_once),
+        cmocka_unit_test(a_count_follows_every_write),   cmocka_unit_test(what_no_tree_tells_is_counted),
+        cmocka_unit_test(a_slow_disk_is_not_waited_for), cmocka_unit_test(what_is_deleted_or_expired_is_not_listed),
+        cmocka_unit_test(flushed_keys_are_not_read),     cmocka_unit_test(one_node_shows_a_key),
+        cmocka_unit_test(who_may_lack_data_says_so),     cmocka_unit_test(a_key_at_which_a_scan_was_cut_is_told_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -223,8 +223,7 @@ static void add_count(const struct shard *shard, struct listing_request *request
 }
 
 static bool is_empty(const struct hash_tree *tree) {
-    static const struct digest none[HASH_TREE_SEGMENTS];
-    return memcmp(tree->segments, none, sizeof(none)) == 0;
+    return digest_equal(tree->sum, (struct digest){0});
 }
 
 /* False: a scan has to tell. */
@@ -234,17 +233,22 @@ static bool tell_by_tree(struct shard *shard, struct listing_request *request, s
         return false;
     }
     uint64_t keys;
+    const bool is_flushed = trees_is_flushed(shard, partition, request->database);
+    if (request->question == LISTING_COUNT && is_flushed) {
+        add_count(shard, request, partition, 0, 0);
+        return true;
+    }
     bool may_have_flushed = floor_is_mixed(&shard->floor) && cleanup_is_pending(shard, partition);
     if (request->question == LISTING_COUNT && !may_have_flushed &&
         trees_count_keys(shard, partition, request->database, &keys)) {
         add_count(shard, request, partition, keys, trees_expired_keys(shard, partition, request->database).keys);
         return true;
     }
-    if (request->question != LISTING_COUNT && request->is_share && is_empty(tree)) {
+    if (request->question != LISTING_COUNT && request->is_share && (is_flushed || is_empty(tree))) {
         note_told(shard, request, partition);
         return true;
     }
-    return false;
+    return is_flushed;
 }
 
 /* Partitions are counted as a whole: two owners' counts of a part could not be compared. */

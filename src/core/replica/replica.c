@@ -418,6 +418,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         hint_count_stored(shard, partition, &owners, is_new);
     }
     if (family == STORAGE_OBJECTS) {
+        trees_stored(shard, partition, object_greatest_time(object));
         due_stored(shard, partition, trees_place(shard, key), key, object);
     }
     bool forgets = MUTANT(TREE_FORGETS_MERGES) && (waiting == NULL || !waiting->is_own);

@@ -70,6 +70,8 @@ void trees_init(struct shard *shard) {
     trees->states = ARENA_ARRAY(&shard->permanent, enum tree_state, partitions);
     trees->changed = ARENA_ARRAY(&shard->permanent, struct instant, partitions);
     memset(trees->changed, 0, sizeof(*trees->changed) * partitions);
+    trees->newest = ARENA_ARRAY(&shard->permanent, struct hybrid_time, partitions);
+    memset(trees->newest, 0, sizeof(*trees->newest) * partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;
@@ -89,6 +91,20 @@ void trees_init(struct shard *shard) {
 
 uint64_t trees_place(const struct shard *shard, struct view key) {
     return hash64(key, shard->options.place_seed);
+}
+
+void trees_stored(struct shard *shard, struct partition partition, struct hybrid_time time) {
+    struct hybrid_time *newest = &shard->trees->newest[partition.value];
+    *newest = time.value > newest->value ? time : *newest;
+}
+
+/* What an earlier incarnation stored is older than a flush that only this one has heard of, because a flush needs every
+ * member. It may have a later timestamp if its writer's clock was far ahead; it is then listed again after the sweep.
+ */
+bool trees_is_flushed(const struct shard *shard, struct partition partition, uint8_t database) {
+    const uint64_t flushed = shard->floor.of.of[database].value;
+    return floor_is_mixed(&shard->floor) && flushed > shard->options.flush_floor.of[database].value &&
+           flushed > shard->options.clock_floor.value && flushed >= shard->trees->newest[partition.value].value;
 }
 
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition) {

@@ -34,6 +34,7 @@ struct trees {
     struct hash_tree **room;     /* by partition: for when it does; NULL: not needed yet */
     enum tree_state *states;     /* by partition */
     struct instant *changed;     /* by partition: when it was last written */
+    struct hybrid_time *newest;  /* by partition: the greatest timestamp that this process has stored */
     uint32_t owned;              /* trees that there are */
     uint32_t count[TREE_STATES]; /* of those owned */
     uint32_t turns;              /* how often one became known, or unknown */
@@ -60,6 +61,10 @@ struct digest trees_entry(const struct shard *shard, struct view key, struct vie
 void trees_expect(const struct shard *shard, struct partition partition, struct view key);
 /* The replica has written one over the other. */
 void trees_changed(struct shard *shard, struct partition partition, struct view key, const struct tree_change *change);
+/* The replica is storing an object with that greatest timestamp. */
+void trees_stored(struct shard *shard, struct partition partition, struct hybrid_time time);
+/* Whether a flush has removed all that the partition has of that database, though the sweep may not have got there. */
+bool trees_is_flushed(const struct shard *shard, struct partition partition, uint8_t database);
 /* NULL: in doubt, or not this shard's. */
 const struct hash_tree *trees_known(const struct shard *shard, struct partition partition);
 /* The stored keys of that database that are known to have expired (replica/due.h). The tree must be known. */
