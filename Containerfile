@@ -1,4 +1,4 @@
-# podman build -t gramme:0.3.0 .      or      docker build -f Containerfile -t gramme:0.3.0 .
+# podman build -t gramme:0.4.0 .      or      docker build -f Containerfile -t gramme:0.4.0 .
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS build

@@ -67,7 +67,7 @@ def upgrade(cluster, order):
         node.start()
         cluster.wait_ready(30, [node])
         shopper.advance()
-        with shopper.pause:  # wait-healthy needs a moment without writes to the cart (docs/limitations.md)
+        with shopper.pause:  # wait-healthy needs a moment without writes to the cart (docs/operations/upgrade.md)
             wait_healthy(node)
         for other in cluster.nodes:
             check_commands(other, f"key {node.index} {other.index}")
