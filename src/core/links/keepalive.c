@@ -3,8 +3,6 @@
 #include "links/detection.h"
 #include "shared/shard_state.h"
 
-#include <stdlib.h>
-
 enum {
     REMOTE_PING_MS = 600,     /* with the margin, below the failure detector's period */
     ACCEPTOR_MARGIN_MS = 250, /* the accepting end waits longer, so that usually only one end pings */
@@ -34,7 +32,9 @@ static bool is_watched(const struct shard *shard, const struct link *link) {
         !has_passed(shard, link->used_at, PINGS_AFTER_USE * ping_period_ms(shard, link))) {
         return true;
     }
-    return detection_misses(shard, lane->peer->member) || llabs(lane->peer->wall_offset_ms) > CLOCK_SKEW_LIMIT_MS;
+    const int64_t offset_ms = lane->peer->wall_offset_ms;
+    return detection_misses(shard, lane->peer->member) || offset_ms > CLOCK_SKEW_LIMIT_MS ||
+           offset_ms < -CLOCK_SKEW_LIMIT_MS;
 }
 
 uint64_t keepalive_tick(const struct shard *shard, struct link *link) {

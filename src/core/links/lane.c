@@ -10,8 +10,6 @@
 #include "wire/moving_message.h"
 #include "wire/vote_message.h"
 
-#include <stdlib.h>
-
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
 
@@ -726,7 +724,8 @@ static void link_check(struct shard *shard, struct link *link) {
 static bool clock_has_jumped(struct shard *shard) {
     const int64_t before_ms = shard->detection->wall_lead_ms;
     shard->detection->wall_lead_ms = (int64_t)shard_wall(shard).ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
-    return llabs(shard->detection->wall_lead_ms - before_ms) > 1000;
+    const int64_t jump_ms = shard->detection->wall_lead_ms - before_ms;
+    return jump_ms > 1000 || jump_ms < -1000;
 }
 
 void lanes_heartbeat(struct shard *shard) {
