@@ -72,6 +72,7 @@ bench-regions: dependencies
 figures: dependencies
 	@scripts/build bench gramme gramme-load scale-bench
 	@bench/figures $(OPTIONS)
+	@bench/chart >docs/performance.svg
 
 flamegraph: dependencies
 	@scripts/build release
@@ -138,6 +139,7 @@ models-large: dependencies
 docs: build
 	@build/release/gramme commands >docs/reference/commands.md
 	@build/release/gramme settings >docs/reference/configuration.md
+	@bench/chart >docs/performance.svg
 
 screenshots: dependencies build
 	@/usr/bin/python3 tests/page/screenshots.py
@@ -170,7 +172,7 @@ help:
 	@echo "  make lint             run the linters and type checkers (part of 'make test')"
 	@echo "  make models           model-check the protocols (part of 'make test')"
 	@echo "  make format           format the C files"
-	@echo "  make docs             regenerate the command and configuration references in docs/reference/"
+	@echo "  make docs             regenerate the references in docs/reference/, and the chart of docs/performance.md"
 	@echo "  make screenshots      take new screenshots of the status page for the manual"
 	@echo
 	@echo "Longer tests:"

@@ -25,6 +25,8 @@ LINE_MAX = 120
 CELL_MAX = 120
 # Each generated page, the gramme command that prints it, and how many entries it must have at least.
 GENERATED = [("docs/reference/commands.md", "commands", 80), ("docs/reference/configuration.md", "settings", 30)]
+CHART = "docs/performance.svg"
+WORDS_MAX = 90_000
 GLOSSARY_PAGE = "docs/concepts.md"
 
 # Terms that the source code still uses, and what the manual says instead. Terms that also have an everyday meaning
@@ -186,6 +188,18 @@ def stale_reference(binary, page, command, entries_min):
         yield f"{page} has fewer than {entries_min} entries"
 
 
+def stale_chart():
+    printed = subprocess.run(["bench/chart"], capture_output=True, encoding="utf-8", check=False)
+    if printed.returncode != 0 or printed.stdout != read_text(CHART):
+        yield printed.stderr.strip() or f"{CHART} differs from the tables of its page; run 'make docs'"
+
+
+def excess_words():
+    words = sum(len(read_text(name).split()) for name in project_files() if name.endswith(".md"))
+    if words > WORDS_MAX:
+        yield f"the Markdown files have {words:,} words; shorten some other page to make room"
+
+
 def check_pages(report, chosen=()):
     files = project_files()
     pages = chosen or [name for name in files if name.endswith(".md")]
@@ -213,6 +227,9 @@ def main():
     check_pages(report, chosen)
     for page, command, entries_min in [] if chosen else GENERATED:
         report.check(f"{page} is current", stale_reference(binary, page, command, entries_min))
+    if not chosen:
+        report.check(f"{CHART} is current", stale_chart())
+        report.check(f"the pages have at most {WORDS_MAX:,} words", excess_words())
     return report.finish()
 
 
