@@ -76,8 +76,13 @@ def check_everywhere(cluster, workloads, nodes=None):
                     assert reply == value, f"node {node.index}: {key} is {reply}, not {value}"
 
 
+def quorums_for(nodes):
+    """Beyond three nodes there are fallback nodes, and only strict quorums promise that no read is stale (G7)."""
+    return {"primary-read-quorum": 2, "primary-write-quorum": 2} if nodes > 3 else {}
+
+
 def one_killed(nodes):
-    with Cluster(nodes) as cluster:
+    with Cluster(nodes, settings=quorums_for(nodes)) as cluster:
         victim = cluster.nodes[-1]
         workloads = start_workloads(cluster.nodes[:-1])
         let_pass(workloads, 40)
@@ -101,7 +106,7 @@ def test_one_of_five_killed_and_back():
 
 
 def one_paused(nodes):
-    with Cluster(nodes, timeouts=DETECTING) as cluster:
+    with Cluster(nodes, settings=quorums_for(nodes), timeouts=DETECTING) as cluster:
         victim = cluster.nodes[0]
         workloads = start_workloads(cluster.nodes[1:])
         let_pass(workloads, 40)
