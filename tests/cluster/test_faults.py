@@ -106,7 +106,7 @@ def test_one_of_five_killed_and_back():
 
 
 def one_paused(nodes):
-    with Cluster(nodes, settings=quorums_for(nodes), timeouts=DETECTING) as cluster:
+    with Cluster(nodes, timeouts=DETECTING) as cluster:
         victim = cluster.nodes[0]
         workloads = start_workloads(cluster.nodes[1:])
         let_pass(workloads, 40)
