@@ -2,6 +2,8 @@
  * move, so that nothing is written here any more. Each partition goes through these states:
  *
  *      UNPROVEN --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> PROVEN
+ *         ^             | one fails
+ *         +-------- FAILING, until the others have ended
  *
  * All syncs begin at once, because the replicas go on taking writes: the later a tree is compared, the more of its
  * segments differ and must be read. The shard then deletes one PROVEN partition at a time.

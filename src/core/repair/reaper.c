@@ -462,8 +462,7 @@ static bool choose_partition(struct shard *shard) {
     for (uint32_t step = 1; step <= partitions; step++) {
         struct partition partition = {(uint16_t)((shard->due->passes[DUE_REAPER].partition.value + step) % partitions)};
         bool purges = may_purge && reaper->under_way[partition.value] == 0;
-        if (shard->trees->of[partition.value] != NULL && due_is_due(shard, partition, purges) &&
-            trees_known(shard, partition) != NULL) {
+        if (trees_known(shard, partition) != NULL && due_is_due(shard, partition, purges)) {
             due_begin_pass(shard, DUE_REAPER, partition);
             due_narrow_pass(shard, purges, trees_segments_per_scan(shard, partition));
             reaper->is_midway = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
