@@ -70,6 +70,14 @@ static struct survey survey_reads(struct front *front, struct session *session, 
     return survey;
 }
 
+/* A client caches the second reply, so its version must be watched too. */
+static bool has_tracked_read(const struct pending *read) {
+    while (read != NULL && (read->arguments.data == NULL || read->tracking != PENDING_TRACKS_READS)) {
+        read = read->next;
+    }
+    return read != NULL;
+}
+
 void rereads_begin(struct front *front, struct session *session, const struct turn *turn) {
     struct pending *first = session->head;
     if (first->read != READ_OF_SEVERAL_KEYS) {
@@ -79,6 +87,7 @@ void rereads_begin(struct front *front, struct session *session, const struct tu
     if (survey.command_count > 0) {
         struct pending *pending = pending_begin_ahead(front, session, &rereads_kind);
         pending->protocol = first->protocol;
+        pending->tracking = has_tracked_read(first) ? PENDING_TRACKS_READS : PENDING_UNTRACKED;
         front->statistics.rereads += survey.command_count;
         run_submit(front, pending, &survey, turn);
     }
