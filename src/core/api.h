@@ -222,6 +222,10 @@ struct cache_listener {
     void *self;
     /* Ends the watch. Returns false if the front end had cancelled it already. */
     bool (*key_changed)(void *self, uint64_t key_hash, uint64_t watch);
+    /* The stream's watches are lost, so their keys must be invalidated. */
+    void (*stream_failed)(void *self, uint64_t stream);
+    /* Invalidates up to `count` of those keys, and returns whether more are left. */
+    bool (*invalidate_lost)(void *self, uint32_t count);
     /* A key with a subscribed prefix has changed. `writer` is the only client that changed it, or 0. */
     void (*broadcast)(void *self, struct view key, uint64_t writer);
     /* The clients in these scopes must empty their caches. */

@@ -236,18 +236,23 @@ def test_a_write_in_another_region(_):
 
 
 def open_dependent_clients(cluster):
-    reader, subscriber = Client(cluster.nodes[0]), Client(cluster.nodes[0], "BCAST")
-    reader.command("MGET", *new_keys(20))
+    subscriber = Client(cluster.nodes[0], "BCAST")
     target, source = cluster.nodes[3].connect(), cluster.nodes[0].connect()
     source.command("CLIENT", "TRACKING", "ON", "REDIRECT", target.command("CLIENT", "ID"))
     far_target = Client(cluster.nodes[0], tracks=False)
     far_source = Client(cluster.nodes[3], "REDIRECT", far_target.command("CLIENT", "ID"))
-    return (reader, subscriber, far_target), (source, target, far_source)
+    return (subscriber, far_target), (source, target, far_source)
 
 
-def test_the_loss_of_a_node_flushes_or_closes(cluster):
+def test_the_loss_of_a_node_invalidates_its_keys_and_flushes_only_subscribers(cluster):
     flushed, closed = open_dependent_clients(cluster)
+    keys = new_keys(200)
+    coordinated = [key for key, copies in zip(keys, cluster.nodes[0].explain(keys))
+                   if copies[0]["node"].decode() == cluster.nodes[3].id]
+    reader = Client(cluster.nodes[0])
+    reader.command("MGET", *keys)
     cluster.nodes[3].kill()
+    assert coordinated and len(reader.expect(*coordinated)) < len(keys) // 2
     for client in flushed:
         client.expect_flush()
     for client in closed:

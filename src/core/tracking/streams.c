@@ -7,8 +7,9 @@
 #include "tracking/changes.h"
 #include "tracking/transport.h"
 
-/* A stream's id ends in its destination: an address, and this bit for redirections. */
-enum { FOR_REDIRECTS = 1 << 16, DESTINATION_BITS = 17 };
+/* A stream's id ends in its destination: an address, and one of these bits unless it is for watches. A replica resets
+ * subscriptions more often than watches, so they do not share a stream. */
+enum { FOR_REDIRECTS = 1 << 16, FOR_PREFIXES = 1 << 17, DESTINATION_BITS = 18 };
 
 enum subscription_state {
     UNSUBSCRIBED,
@@ -115,9 +116,11 @@ static void fail(struct shard *shard, struct stream *stream) {
     close_stream(shard, stream, true);
     if ((failed.id & FOR_REDIRECTS) != 0) {
         shard->listeners.cache->redirect_lost(shard->listeners.cache->self, address_of(&failed), 0);
-    } else {
-        caches_flush(shard, (failed.watches > 0 ? FLUSH_READERS : 0U) |
-                                (failed.subscription == SUBSCRIBED ? FLUSH_SUBSCRIBERS : 0U));
+    } else if (failed.subscription == SUBSCRIBED) {
+        caches_flush(shard, FLUSH_SUBSCRIBERS);
+    } else if (failed.watches > 0) {
+        shard->listeners.cache->stream_failed(shard->listeners.cache->self, failed.id);
+        tracking_note_lost_watches(shard);
     }
 }
 
@@ -201,7 +204,7 @@ static void subscribe_where_missing(struct shard *shard, uint32_t regions, enum 
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         const uint32_t shards = is_in_regions(shard, member, regions) ? peer_shard_count(shard, member) : 0;
         for (uint32_t index = 0; index < shards; index++) {
-            struct stream *stream = open_stream(shard, transport_address(shard, member, index).value);
+            struct stream *stream = open_stream(shard, transport_address(shard, member, index).value | FOR_PREFIXES);
             if (stream != NULL && stream->subscription == UNSUBSCRIBED) {
                 stream->subscription = state;
                 send_all_prefixes(shard, stream);

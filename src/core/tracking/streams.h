@@ -1,8 +1,8 @@
 /* The tracker's end of its streams. A *tracker* is a shard with tracking clients. It has one stream to each shard that
- * watches keys or prefixes for it, and another to each shard that its clients redirect to.
+ * watches keys for it, one to each that watches prefixes, and one to each shard that its clients redirect to.
  *
  *     absent --first message--> open --nothing depends on it--> closed
- *                                 +----gap, silence or RESET--> failed: the caches that depend on it are flushed
+ *                                 +----gap, silence or RESET--> failed: what depends on it is invalidated
  *
  * A stream never recovers; the next one has a new id.
  *

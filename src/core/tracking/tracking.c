@@ -145,6 +145,20 @@ static void complete_syncs(struct shard *shard) {
     }
 }
 
+/* The pauses let the invalidations leave, or a client's queue would overflow and turn into a flush. */
+static void end_lost_watches(struct shard *shard) {
+    enum { BATCH_KEYS = 1024, BATCH_PAUSE_MS = 1 };
+    struct instant *next = &shard->tracking->next_batch_at;
+    if (next->ns != 0 && next->ns <= shard_now(shard).ns) {
+        const bool has_ending = watchers_fire_ending(shard, BATCH_KEYS);
+        const bool has_lost = shard->listeners.cache->invalidate_lost(shard->listeners.cache->self, BATCH_KEYS);
+        *next = has_ending || has_lost ? instant_after_ms(shard_now(shard), BATCH_PAUSE_MS) : (struct instant){0};
+    }
+    if (next->ns != 0) {
+        transport_wake_at(shard, *next);
+    }
+}
+
 void tracking_settle(struct shard *shard) {
     struct tracking *tracking = shard->tracking;
     if (tracking->flushes_seen != shard->floor.rises) {
@@ -154,6 +168,7 @@ void tracking_settle(struct shard *shard) {
     }
     timers_cancel(&shard->timers, &tracking->alarm.timer);
     watchers_report_expiries(shard);
+    end_lost_watches(shard);
     do {
         deliver_loopback(shard);
         tracking_changes_send_due(shard);

@@ -5,7 +5,7 @@
  *       +--- changes.h <--+  BCAST only
  *
  * Invariant: a value that a tracking client has read is still current at a replica that watches it, or an invalidation
- * is on its way, or the stream to that replica is about to fail and flush the client's cache. */
+ * is on its way, or the stream to that replica is about to fail, which invalidates the value. */
 #ifndef GRAMME_CORE_TRACKING_TRACKING_H
 #define GRAMME_CORE_TRACKING_TRACKING_H
 

@@ -21,6 +21,8 @@ struct tracking_watchers {
     struct map by_stream;
     struct list closed; /* whose watches are freed a little at a time */
     struct map watches; /* by the hash of their key */
+    struct list *by_partition;
+    struct list ending; /* watches that fire a batch at a time, although their keys may not have changed */
     struct prefix_table prefixes;
     struct pool pool;
     struct pool watch_pool;
@@ -49,11 +51,12 @@ struct tracking_expiries {
 
 struct tracking {
     struct alarm alarm;
-    struct partition path;  /* chooses the connection to each peer */
-    struct buffer loopback; /* messages from this shard to itself */
-    struct buffer syncs;    /* oldest first */
-    size_t new_syncs;       /* the last ones, which have no ticket yet */
-    uint64_t last_ticket;   /* orders syncs, and the requests and changes that they wait for */
+    struct partition path;        /* chooses the connection to each peer */
+    struct buffer loopback;       /* messages from this shard to itself */
+    struct buffer syncs;          /* oldest first */
+    size_t new_syncs;             /* the last ones, which have no ticket yet */
+    uint64_t last_ticket;         /* orders syncs, and the requests and changes that they wait for */
+    struct instant next_batch_at; /* of lost and ending watches; 0: there are none */
     uint32_t flushes_seen;
     bool is_stopped;
     struct tracking_streams streams;

@@ -35,4 +35,10 @@ void transport_send(struct shard *shard, const struct message_tracking *message)
 /* Makes sure that tracking_settle() runs by then. */
 void transport_wake_at(struct shard *shard, struct instant due);
 
+/* Has tracking_settle() begin on the watches that are lost or ending. */
+static inline void tracking_note_lost_watches(struct shard *shard) {
+    shard->tracking->next_batch_at = shard_now(shard);
+    transport_wake_at(shard, shard_now(shard));
+}
+
 #endif

@@ -27,6 +27,7 @@ struct watcher {
 struct watch {
     struct map_node node;
     struct list_node link;
+    struct list_node of_partition; /* or in the list of ending watches */
     struct watcher *watcher;
     uint64_t id;
     uint64_t version;
@@ -68,6 +69,11 @@ void watchers_init(struct shard *shard) {
     map_init(&watchers->by_stream, 0);
     map_init(&watchers->watches, 0);
     list_init(&watchers->closed);
+    list_init(&watchers->ending);
+    watchers->by_partition = ARENA_ARRAY(&shard->permanent, struct list, ring_partition_count(shard->ring));
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        list_init(&watchers->by_partition[i]);
+    }
     prefix_table_init(&watchers->prefixes);
     tracking_expiries_init(&shard->tracking->expiries);
     pool_init(&watchers->pool, sizeof(struct watcher), 16);
@@ -102,6 +108,7 @@ static void send_to(struct shard *shard, struct watcher *watcher, struct message
 static void free_watch(struct shard *shard, struct watch *watch) {
     map_remove(&watchers_of(shard)->watches, &watch->node);
     list_remove(&watch->link);
+    list_remove(&watch->of_partition);
     pool_give(&watchers_of(shard)->watch_pool, watch);
 }
 
@@ -154,6 +161,8 @@ static void add_watch(struct shard *shard, struct watcher *watcher, const struct
     struct watch *watch = pool_take(&watchers->watch_pool);
     *watch = (struct watch){.watcher = watcher, .id = message->id, .version = message->value};
     list_push_back(&watcher->watches, &watch->link);
+    list_push_back(&watchers->by_partition[ring_partition_of_key(shard->ring, message->bytes).value],
+                   &watch->of_partition);
     map_insert(&watchers->watches, &watch->node, tracked_key_hash(message->bytes));
     if (is_cut_off(shard, watcher, message->bytes)) {
         fire(shard, watch);
@@ -174,6 +183,20 @@ static void cancel_watch(struct shard *shard, const struct watcher *watcher, con
             return;
         }
     }
+}
+
+static void end_watches(struct shard *shard, struct partition partition) {
+    struct tracking_watchers *watchers = watchers_of(shard);
+    list_append(&watchers->ending, &watchers->by_partition[partition.value]);
+    tracking_note_lost_watches(shard);
+}
+
+bool watchers_fire_ending(struct shard *shard, uint32_t count) {
+    const struct list *ending = &watchers_of(shard)->ending;
+    for (; count > 0 && !list_empty(ending); count--) {
+        fire(shard, CONTAINER_OF(list_first(ending), struct watch, of_partition));
+    }
+    return !list_empty(ending);
 }
 
 /* ---- prefixes ---- */
@@ -278,19 +301,71 @@ static void reset(struct shard *shard, struct watcher *watcher) {
 void watchers_reset(struct shard *shard) {
     struct map_cursor cursor = {0};
     struct watcher *watcher;
-    while (shard->has_watchers && (watcher = each_watcher(shard, &cursor)) != NULL) {
+    while ((watcher = each_watcher(shard, &cursor)) != NULL) {
         if (!list_empty(&watcher->watches) || !list_empty(&watcher->prefixes)) {
             reset(shard, watcher);
         }
     }
 }
 
-/* This replica may miss the writes that the peer coordinates. */
-void watchers_on_peer_lost(struct shard *shard, struct member_index member) {
-    if (shard->tracking != NULL && ring_is_local(shard->ring, member)) {
-        watchers_reset(shard);
-        survey_members(shard);
+static void reset_subscriptions(struct shard *shard) {
+    struct map_cursor cursor = {0};
+    struct watcher *watcher;
+    while ((watcher = each_watcher(shard, &cursor)) != NULL) {
+        if (!list_empty(&watcher->prefixes)) {
+            reset(shard, watcher);
+        }
     }
+}
+
+/* This replica may miss writes if the peer has been their coordinator, or if it reaches no other replica now. */
+static bool depends_on_peer(const struct shard *shard, struct partition partition, struct member_index peer) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    bool is_replica = false;
+    uint32_t reachable = 0;
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        if (!member_index_equal(replicas[i], peer)) {
+            reachable += peer_is_alive(shard, replicas[i]) ? 1 : 0;
+        } else if (reachable == 0) {
+            return true;
+        } else {
+            is_replica = true;
+        }
+    }
+    return is_replica && reachable < 2;
+}
+
+void watchers_on_peer_lost(struct shard *shard, struct member_index member) {
+    if (shard->tracking == NULL || !ring_is_local(shard->ring, member)) {
+        return;
+    }
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct partition partition = {(uint16_t)i};
+        if (!list_empty(&watchers_of(shard)->by_partition[i]) && depends_on_peer(shard, partition, member)) {
+            end_watches(shard, partition);
+        }
+    }
+    reset_subscriptions(shard);
+    survey_members(shard);
+}
+
+void watchers_on_partition_lost(struct shard *shard, struct partition partition) {
+    if (shard->tracking != NULL) {
+        end_watches(shard, partition);
+        reset_subscriptions(shard);
+    }
+}
+
+void watchers_on_new_ring(struct shard *shard) {
+    if (shard->tracking == NULL) {
+        return;
+    }
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        if (!serves_reads(shard, (struct partition){(uint16_t)i})) {
+            end_watches(shard, (struct partition){(uint16_t)i});
+        }
+    }
+    reset_subscriptions(shard);
 }
 
 /* An unknown stream gets a new watcher, which is reset at once unless this is the stream's first message. */

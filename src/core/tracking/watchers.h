@@ -2,7 +2,7 @@
  * this replica watches for it.
  *
  * Invariant: while a watch exists, this replica's copy has the watched version or is being loaded to check that. If the
- * replica cannot keep this up key by key, it resets the stream. */
+ * replica cannot keep this up, it ends the watches of the partition, or resets the stream. */
 #ifndef GRAMME_CORE_TRACKING_WATCHERS_H
 #define GRAMME_CORE_TRACKING_WATCHERS_H
 
@@ -22,8 +22,16 @@ void watchers_report_expiries(struct shard *shard);
 /* Compares the key's watches with its copy. */
 void watchers_check_key(struct shard *shard, struct view key);
 
-/* Any key may have changed, or may change unnoticed. These two accept a shard that has never tracked anything. */
+/* Fires up to `count` of the watches that the functions below have ended, and returns whether more are left. */
+bool watchers_fire_ending(struct shard *shard, uint32_t count);
+
+/* Any key may have changed. */
 void watchers_reset(struct shard *shard);
+
+/* These end the watches of the partitions that may change unnoticed, and reset all subscriptions, whose trackers cannot
+ * tell which keys are cached. They accept a shard that has never tracked anything. */
 void watchers_on_peer_lost(struct shard *shard, struct member_index member);
+void watchers_on_partition_lost(struct shard *shard, struct partition partition);
+void watchers_on_new_ring(struct shard *shard);
 
 #endif

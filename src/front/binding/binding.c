@@ -118,6 +118,14 @@ static bool key_changed(void *self, uint64_t key_hash, uint64_t watch) {
     return front_key_changed(front_of(self), key_hash, watch);
 }
 
+static void stream_failed(void *self, uint64_t stream) {
+    front_stream_failed(front_of(self), stream);
+}
+
+static bool invalidate_lost(void *self, uint32_t count) {
+    return front_invalidate_lost(front_of(self), count);
+}
+
 static void broadcast(void *self, struct view key, uint64_t writer) {
     front_broadcast(front_of(self), key, writer);
 }
@@ -163,6 +171,8 @@ static void send_invalidations(void *self) {
 static void add_listeners(struct binding *binding) {
     binding->caches = (struct cache_listener){.self = binding,
                                               .key_changed = key_changed,
+                                              .stream_failed = stream_failed,
+                                              .invalidate_lost = invalidate_lost,
                                               .broadcast = broadcast,
                                               .flush = flush_caches,
                                               .accept_redirect = accept_redirect,

@@ -123,9 +123,6 @@ void cache_client_free(struct front *front, struct session *session) {
 void front_flush_caches(struct front *front, unsigned scopes) {
     struct map_cursor cursor = {0};
     struct cache_client *client;
-    if (front->caches != NULL && (scopes & (FLUSH_READERS | FLUSH_ALL_TRACKING)) != 0) {
-        front->caches->table.lost_until = front->caches->table.last_id;
-    }
     while ((client = cache_clients_each(front, &cursor)) != NULL) {
         if (((scopes & FLUSH_READERS) != 0 && key_table_has_client(client)) ||
             ((scopes & FLUSH_SUBSCRIBERS) != 0 && client->mode == TRACK_BCAST) ||

@@ -2,17 +2,23 @@
 
 #include "front/tracking/invalidations.h"
 
-enum { PER_SLAB = 256, FREED_AT_ONCE = 256, FREED_PER_TICK = 16384 };
+enum { PER_SLAB = 256, STREAMS_PER_SLAB = 16, FREED_AT_ONCE = 256, FREED_PER_TICK = 16384 };
 
 struct tracked_key {
     struct map_node node;
     struct list_node age;
+    struct list_node of_stream; /* or in the table's list of lost keys */
     struct list interests;
     struct timer expiry;
     struct blob name;
     uint64_t version;
     uint64_t watch;
-    uint64_t stream; /* 0: the replica has ended the watch */
+    uint64_t stream;
+};
+
+struct stream_keys {
+    struct map_node node; /* by the stream's id */
+    struct list keys;
 };
 
 struct key_set {
@@ -33,21 +39,26 @@ struct interest {
 void key_table_init(struct key_table *table) {
     map_init(&table->keys, 0);
     map_init(&table->interests, 0);
+    map_init(&table->streams, 0);
     list_init(&table->oldest_first);
+    list_init(&table->lost);
     list_init(&table->abandoned);
     timers_init(&table->expiries);
     pool_init(&table->key_pool, sizeof(struct tracked_key), PER_SLAB);
     pool_init(&table->interest_pool, sizeof(struct interest), PER_SLAB);
     pool_init(&table->set_pool, sizeof(struct key_set), PER_SLAB);
+    pool_init(&table->stream_pool, sizeof(struct stream_keys), STREAMS_PER_SLAB);
 }
 
 void key_table_release(struct key_table *table) {
     map_release(&table->keys);
     map_release(&table->interests);
+    map_release(&table->streams);
     timers_release(&table->expiries);
     pool_release(&table->key_pool);
     pool_release(&table->interest_pool);
     pool_release(&table->set_pool);
+    pool_release(&table->stream_pool);
 }
 
 static struct tracked_key *key_of(struct map_node *node) {
@@ -62,6 +73,45 @@ static struct tracked_key *find_key(const struct key_table *table, struct view n
     return node != NULL ? key_of(node) : NULL;
 }
 
+/* ---- streams ---- */
+
+/* NULL if the stream has failed, or watches no key. */
+static struct stream_keys *find_stream(const struct key_table *table, uint64_t id) {
+    struct map_node *node = map_first(&table->streams, id);
+    return node != NULL ? CONTAINER_OF(node, struct stream_keys, node) : NULL;
+}
+
+static void free_stream(struct key_table *table, struct stream_keys *stream) {
+    map_remove(&table->streams, &stream->node);
+    pool_give(&table->stream_pool, stream);
+}
+
+static void join_stream(struct key_table *table, struct tracked_key *key) {
+    struct stream_keys *stream = find_stream(table, key->stream);
+    if (stream == NULL) {
+        stream = pool_take(&table->stream_pool);
+        list_init(&stream->keys);
+        map_insert(&table->streams, &stream->node, key->stream);
+    }
+    list_push_back(&stream->keys, &key->of_stream);
+}
+
+static void leave_stream(struct key_table *table, struct tracked_key *key) {
+    struct stream_keys *stream = find_stream(table, key->stream);
+    list_remove(&key->of_stream);
+    if (stream != NULL && list_empty(&stream->keys)) {
+        free_stream(table, stream);
+    }
+}
+
+void front_stream_failed(struct front *front, uint64_t stream) {
+    struct stream_keys *failed = front->caches != NULL ? find_stream(&front->caches->table, stream) : NULL;
+    if (failed != NULL) {
+        list_append(&front->caches->table.lost, &failed->keys);
+        free_stream(&front->caches->table, failed);
+    }
+}
+
 /* ---- removing ---- */
 
 static void free_interest(struct key_table *table, struct interest *interest) {
@@ -71,7 +121,7 @@ static void free_interest(struct key_table *table, struct interest *interest) {
     pool_give(&table->interest_pool, interest);
 }
 
-static void invalidate(struct front *front, struct tracked_key *key) {
+static void invalidate_unwatched(struct front *front, struct tracked_key *key) {
     struct key_table *table = &front->caches->table;
     struct list_node *node;
     while ((node = list_first(&key->interests)) != NULL) {
@@ -81,15 +131,18 @@ static void invalidate(struct front *front, struct tracked_key *key) {
         }
         free_interest(table, interest);
     }
-    if (key->stream != 0) {
-        core_unwatch(front->port.core, key->stream, key->node.hash, key->watch);
-    }
+    leave_stream(table, key);
     table->name_bytes -= key->name.size;
     timers_cancel(&table->expiries, &key->expiry);
     map_remove(&table->keys, &key->node);
     list_remove(&key->age);
     blob_give(&front->blobs, &key->name);
     pool_give(&table->key_pool, key);
+}
+
+static void invalidate(struct front *front, struct tracked_key *key) {
+    core_unwatch(front->port.core, key->stream, key->node.hash, key->watch);
+    invalidate_unwatched(front, key);
 }
 
 void key_table_invalidate(struct front *front, struct view key) {
@@ -105,10 +158,20 @@ bool front_key_changed(struct front *front, uint64_t key_hash, uint64_t watch) {
         node = map_next(node);
     }
     if (node != NULL) {
-        key_of(node)->stream = 0;
-        invalidate(front, key_of(node));
+        invalidate_unwatched(front, key_of(node));
     }
     return node != NULL;
+}
+
+bool front_invalidate_lost(struct front *front, uint32_t count) {
+    const struct list *lost = front->caches != NULL ? &front->caches->table.lost : NULL;
+    for (; lost != NULL && !list_empty(lost); count--) {
+        if (count == 0) {
+            return true;
+        }
+        invalidate_unwatched(front, CONTAINER_OF(list_first(lost), struct tracked_key, of_stream));
+    }
+    return false;
 }
 
 static void free_abandoned(struct front *front, uint32_t count) {
@@ -189,7 +252,7 @@ void front_tracking_tick(struct front *front, struct wall_time wall) {
 static struct tracked_key *watch_key(struct front *front, const struct key_access *read) {
     struct key_table *table = &front->caches->table;
     struct tracked_key *key = find_key(table, read->key);
-    if (key != NULL && key->version == read->version && key->watch > table->lost_until) {
+    if (key != NULL && key->version == read->version && find_stream(table, key->stream) != NULL) {
         return key;
     }
     if (key != NULL) {
@@ -205,6 +268,7 @@ static struct tracked_key *watch_key(struct front *front, const struct key_acces
     key->watch = table->last_id;
     key->stream = stream;
     list_init(&key->interests);
+    join_stream(table, key);
     list_push_back(&table->oldest_first, &key->age);
     map_insert(&table->keys, &key->node, tracked_key_hash(read->key));
     table->name_bytes += key->name.size;

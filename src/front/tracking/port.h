@@ -9,6 +9,10 @@
 
 /* Ends the watch. Returns false if the front had cancelled it already. */
 bool front_key_changed(struct front *front, uint64_t key_hash, uint64_t watch);
+/* The stream's watches are lost. There can be a million, so front_invalidate_lost() takes their keys in batches. It
+ * returns whether more are left. */
+void front_stream_failed(struct front *front, uint64_t stream);
+bool front_invalidate_lost(struct front *front, uint32_t count);
 /* Invalidates the key for BCAST clients. `writer` is the only client that changed it, or 0. */
 void front_broadcast(struct front *front, struct view key, uint64_t writer);
 

@@ -57,15 +57,17 @@ struct cache_client {
 struct key_table {
     struct map keys;
     struct map interests;
+    struct map streams; /* those that work, each with the keys that it watches */
     struct list oldest_first;
+    struct list lost;       /* keys whose stream has failed */
     struct list abandoned;  /* key sets that are freed a little at a time */
     struct timers expiries; /* in wall-clock milliseconds */
     struct pool key_pool;
     struct pool interest_pool;
     struct pool set_pool;
+    struct pool stream_pool;
     size_t name_bytes;
-    uint64_t last_id;    /* of a watch or a key set */
-    uint64_t lost_until; /* watches with an id up to this may have been lost */
+    uint64_t last_id; /* of a watch or a key set */
 };
 
 struct client_caches {
