@@ -36,7 +36,11 @@ byte tombstone;  /* the write that deleted the key */
 bool is_purging; /* every replica has confirmed the tombstone */
 
 mtype state = IDLE;
-byte source, listed, sent_horizon;
+byte source, listed, listed_born, sent_horizon;
+byte adopted_from; /* the source whose sync has not counted, but has left its horizon */
+byte adopted;      /* that horizon */
+bool is_second;    /* this sync follows that one */
+bool is_named;          /* the list names the key, and does not just have its hash */
 bool is_outdated;       /* the target has lost data since its request */
 bool is_sent_too_old;   /* the epoch of the object in flight has passed */
 bool has_failed, was_complete, has_other_key, has_gained_key;
@@ -84,7 +88,7 @@ inline wipe(i) {
 inline end_sync() {
     state = IDLE; source = 0; listed = 0; sent_horizon = 0; clear(SENT);
     is_outdated = false; is_sent_too_old = false; has_failed = false; was_complete = false;
-    has_other_key = false; has_gained_key = false
+    has_other_key = false; has_gained_key = false; is_second = false
 }
 
 #ifdef MUTANT_OUTLIVES_LOSS
@@ -111,13 +115,22 @@ inline end_sync() {
 #define SOURCE_IS_UNCHANGED (was_complete == is_complete[source])
 #endif
 
-/* A horizon stands only for the keys that a replica lacks, so the target must have no key that the source lacked. */
+/* A horizon stands only for the keys that a replica lacks, so the target must have no key that the source lacked.
+ * Otherwise it needs a second sync. */
 #if defined(MUTANT_IGNORES_OTHER_KEY)
 #define MAY_ADOPT (!has_gained_key)
 #elif defined(MUTANT_IGNORES_GAINED_KEY)
 #define MAY_ADOPT (!has_other_key)
 #else
 #define MAY_ADOPT (!has_other_key && !has_gained_key)
+#endif
+
+#define COUNTS (sent_horizon == 0 || MAY_ADOPT || (is_second && !has_other_key))
+
+#ifdef MUTANT_SECOND_WITHOUT_HORIZON
+#define EARLY_HORIZON 0
+#else
+#define EARLY_HORIZON sent_horizon
 #endif
 
 #ifdef MUTANT_ADOPTS_FIRST_HORIZON
@@ -168,22 +181,28 @@ end:
                 has_failed = has_failed || (source == 1 && state != REQUESTED) }
     :: d_step { !is_complete[1] && seen[2] -> join(1, 2); is_complete[1] = true }
 #endif
-    :: d_step { wipes < WIPES -> wipe(T); met = 0; is_outdated = state != IDLE }
+#ifdef CACHE
+    :: d_step { state == ENDED && !has_gained_key -> has_gained_key = true } /* another key */
+#endif
+    :: d_step { wipes < WIPES -> wipe(T); met = 0; adopted_from = 0; is_outdated = state != IDLE }
 
-    :: d_step { state == IDLE -> state = REQUESTED; source = 1 }
-    :: d_step { state == IDLE -> state = REQUESTED; source = 2 }
+    :: d_step { state == IDLE -> state = REQUESTED; source = 1; is_second = adopted_from == 1; adopted_from = 0 }
+    :: d_step { state == IDLE -> state = REQUESTED; source = 2; is_second = adopted_from == 2; adopted_from = 0 }
     :: d_step { state == REQUESTED ->
                 state = BEGUN; was_complete = is_complete[source]; sent_horizon = HORIZON_AT_BEGINNING }
-    :: d_step { state == BEGUN -> state = LISTED; listed = seen[T] | after[T] << 4 }
+    :: d_step { state == BEGUN -> state = LISTED; listed = seen[T] | after[T] << 4; listed_born = born[T];
+                is_named = seen[T] && !(is_second && after[T] >= adopted) }
     :: d_step { state == LISTED ->
                 state = SCANNED;
                 if
                 :: seen[source] && listed != (seen[source] | after[source] << 4) ->
                     state = SHIPPED; seen[SENT] = seen[source]; born[SENT] = born[source]; after[SENT] = after[source]
-                :: !seen[source] && listed -> has_other_key = true
+                :: !seen[source] && is_named && listed_born <= horizon[source] -> /* a placeholder */
+                    state = SHIPPED; born[SENT] = listed_born; after[SENT] = horizon[source]
+                :: !seen[source] && is_named && listed_born > horizon[source] -> has_other_key = true
                 :: else
                 fi;
-                listed = 0 }
+                listed = 0; listed_born = 0; is_named = false }
     :: d_step { state == SHIPPED && IS_ACCEPTABLE -> join(T, SENT); clear(SENT); state = SCANNED }
     :: d_step { state == SHIPPED -> REFUSE; clear(SENT); state = SCANNED } /* or it is still fetching elements */
     :: d_step { state == SCANNED ->
@@ -191,10 +210,12 @@ end:
                 was_complete = is_complete[source]; sent_horizon = HORIZON_AT_END }
     :: d_step { state == ENDED ->
                 if
-                :: !has_failed && IS_CURRENT && (sent_horizon == 0 || MAY_ADOPT) ->
+                :: !has_failed && IS_CURRENT && COUNTS ->
                     horizon[T] = MAX(horizon[T], sent_horizon);
                     met = met | MET;
                     is_complete[T] = is_complete[T] || was_complete
+                :: !has_failed && IS_CURRENT && !COUNTS && !is_second ->
+                    horizon[T] = MAX(horizon[T], EARLY_HORIZON); adopted = sent_horizon; adopted_from = source
                 :: else
                 fi;
                 end_sync() }

@@ -2,6 +2,7 @@
 
 #include "sim/network.h"
 #include "version/counter.h"
+#include "version/fold.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -171,7 +172,7 @@ static void hold(struct account *account, struct account_key *key, uint32_t plac
             account_violate(account, "a stored value has a dot that nobody stamped", "G4", key, value->dot, 0);
             return;
         }
-        if (!digest_equal(stamp->hash, value->hash)) {
+        if (!digest_equal(stamp->hash, value->hash) && !counter_is_known_fold(stamp, value)) {
             account_violate(account, "one dot names two values", "G4", key, value->dot, stamp->value_id);
             return;
         }
@@ -196,6 +197,9 @@ static void check_context(struct account *account, struct account_key *key, cons
     for (uint32_t index = 0; index < context->vector_count; index++) {
         struct dot last = context->vector[index];
         struct dot at = last;
+        if (last.actor == FOLD_ACTOR) {
+            continue;
+        }
         /* A vector entry means every event up to it; what was checked before is checked again only at its end. */
         if (stamp_find(key, last) == NULL) {
             account_violate(account, "a context contains an event that was never stamped", "G4", key, last, 0);
@@ -657,6 +661,12 @@ void account_watch(struct account *account, uint32_t node, uint32_t shard, struc
     } else if (record->kind == TRACE_REAPED) {
         account->let_go++;
         on_reaped(account, account_key_of(account, record->key), node, record->object);
+    } else if (record->kind == TRACE_FOLDED) {
+        struct account_key *key = account_key_of(account, record->key);
+        account->let_go++;
+        counter_folded(account, key, &key->held[place_of(node, false)], record);
+        hold(account, key, place_of(node, false), record->object,
+             floors_of_key(&account->floor_of[node][shard], record->key).value);
     } else if (record->kind == TRACE_PRUNED) {
         account->let_go++;
         on_pruned(account, account_key_of(account, record->key), record->dot);
@@ -768,6 +778,12 @@ static void reach(const struct account *account, struct account_key *key, const 
     }
     while (begin < end) {
         struct stamp_record *stamp = key->stamps[queue[begin++]];
+        for (size_t index = 0; stamp->fold_count > 0 && index < key->count; index++) {
+            if (key->stamps[index]->folded_into == stamp && !key->stamps[index]->is_reached) {
+                key->stamps[index]->is_reached = true;
+                queue[end++] = (uint32_t)index;
+            }
+        }
         for (uint32_t index = 0; index < stamp->replaces_count; index++) {
             struct stamp_record *other = key->stamps[stamp->replaces[index]];
             if (!other->is_reached) {

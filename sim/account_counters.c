@@ -41,12 +41,52 @@ static void addition_stamped(struct account *account, struct account_key *key, s
     }
 }
 
+/* The version entry of a folded counter is pruned, so later copies show it only by the counter that absorbed it. */
+static bool has_seen_addition(const struct object *object, const struct stamp_record *stamp) {
+    while (stamp != NULL && !context_contains(&object->context, stamp->dot)) {
+        stamp = stamp->is_pruned ? stamp->folded_into : NULL;
+    }
+    return stamp != NULL;
+}
+
+void counter_folded(struct account *account, struct account_key *key, const struct held *held,
+                    const struct trace_record *record) {
+    struct stamp_record *kept = stamp_find(key, record->dot);
+    const size_t slots = sizeof(kept->folded_hashes) / sizeof(kept->folded_hashes[0]);
+    kept->folded_hashes[kept->fold_count++ % slots] = object_find(record->object, record->dot)->hash;
+    for (uint32_t i = 0; i < held->count; i++) {
+        const struct stamp_record *gone = key->stamps[held->stamps[i]];
+        if (object_find(record->object, gone->dot) != NULL) {
+            continue;
+        }
+        if (!gone->is_addition) {
+            account_violate(account, "a fold dropped a value that is no counter", "G1", key, gone->dot, gone->value_id);
+        }
+        for (size_t index = 0; index < key->count; index++) {
+            struct stamp_record *stamp = key->stamps[index];
+            if (stamp->is_addition && stamp->dot.actor == gone->dot.actor && stamp->dot.n <= gone->dot.n) {
+                stamp->folded_into = kept;
+            }
+        }
+    }
+}
+
+bool counter_is_known_fold(const struct stamp_record *stamp, const struct value *value) {
+    const size_t slots = sizeof(stamp->folded_hashes) / sizeof(stamp->folded_hashes[0]);
+    for (size_t i = 0; i < slots && i < stamp->fold_count; i++) {
+        if (digest_equal(stamp->folded_hashes[i], value->hash)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void additions_reset(struct account_key *key, struct stamp_record *stamp, const struct object *object) {
     stamp->resets = malloc(sizeof(*stamp->resets) * (key->count + 1));
     ENSURE(stamp->resets != NULL);
     for (size_t index = 0; index + 1 < key->count; index++) {
         const struct stamp_record *other = key->stamps[index];
-        if (other->is_addition && context_contains(&object->context, other->dot)) {
+        if (other->is_addition && has_seen_addition(object, other)) {
             stamp->resets[stamp->reset_count++] = other->index;
         }
     }
@@ -145,7 +185,7 @@ static uint64_t additions_that_count(struct account *account, const struct accou
     for (size_t index = 0; index < key->count; index++) {
         const struct stamp_record *stamp = key->stamps[index];
         bool counts = stamp->is_addition && !is_reset[index] && stamp->time.value > flushed.value &&
-                      context_contains(&object->context, stamp->dot);
+                      has_seen_addition(object, stamp);
         const struct history *history = account->history;
         if (counts && history->operations[history->writer_of[stamp->value_id]].outcome == OP_FAILED) {
             account_violate(account, "an addition counts that was said to have certainly failed", "G3", key, stamp->dot,

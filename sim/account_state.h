@@ -24,9 +24,12 @@ struct stamp_record {
     bool is_pruned;  /* its actor's entry went from some vector: from then on no context tells that it was seen */
     bool is_reached; /* check_final */
     bool is_addition;
-    bool is_only_merged; /* from a redo record; its lock holder may yet write it too */
-    uint64_t sum;        /* of an addition: all that its actor had added by then */
-    uint32_t *resets;    /* additions that its writer had seen, and replaced; by index */
+    bool is_only_merged;              /* from a redo record; its lock holder may yet write it too */
+    uint64_t sum;                     /* of an addition: all that its actor had added by then */
+    struct stamp_record *folded_into; /* of an addition: the counter that has absorbed its sum, or NULL */
+    struct digest folded_hashes[4];   /* of the latest sums that folds have stored under this dot */
+    uint32_t fold_count;
+    uint32_t *resets; /* additions that its writer had seen, and replaced; by index */
     uint32_t reset_count;
 };
 
@@ -70,6 +73,10 @@ void addition_replaces(struct account_key *key, struct stamp_record *stamp, cons
 void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
                       const struct object *delta);
 /* Transactions that commit as a group write only the last of their sums. The account learns the others from drafts. */
+/* The node has folded the counters that it `held`. The final sum shows whether it has done so correctly. */
+void counter_folded(struct account *account, struct account_key *key, const struct held *held,
+                    const struct trace_record *record);
+bool counter_is_known_fold(const struct stamp_record *stamp, const struct value *value);
 void counter_drafted(struct account_key *key, struct dot dot, const struct object *object);
 /* Adds the increments of the group that ends with `last`, except that one. Returns the latest, or NULL if none is new.
  */

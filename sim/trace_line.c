@@ -34,6 +34,7 @@ static const char *const kind_texts[] = {
     [TRACE_USERS] = "goes by later users",
     [TRACE_USERS_UNCONFIRMED] = "lets clients in though later users may exist",
     [TRACE_FLUSHED] = "flushes",
+    [TRACE_FOLDED] = "folds counters",
     [TRACE_PRUNED] = "prunes a vector",
     [TRACE_FORGOTTEN] = "forgets writers of",
     [TRACE_REAPED] = "reaps",

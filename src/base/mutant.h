@@ -150,6 +150,10 @@
     X(REAP_CHANGED, "reap-changed", "an owner reaps whatever it holds, not only the proven tombstone")                 \
     X(FENCE_BEFORE_PROOF, "fence-before-proof", "a proven tombstone is reaped without a fence that began afterwards")  \
     X(FENCE_IGNORES_HINTS, "fence-ignores-hints", "a fence passes while hints from before it are kept")                \
+    X(FOLD_ALONE, "fold-alone", "counters are folded by the first replica's proof alone")                              \
+    X(RECLAIM_IGNORES_LAG, "reclaim-ignores-lag",                                                                      \
+      "expired fields are reclaimed while a renewal waits in another region")                                          \
+    X(POLICY_IGNORES_RETURN, "policy-ignores-return", "a cache stops evicting before a returning node is in sync")     \
     X(PRUNE_ALONE, "prune-alone", "an entry is pruned from a vector by the first owner's proof alone")                 \
     X(FLUSH_UNHELD, "flush-unheld", "a flush is done before every clock was moved beyond it")                          \
     X(FLUSH_TAKES_OLD, "flush-takes-old", "what arrives from below the floor of a flush is stored")                    \

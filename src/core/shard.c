@@ -92,6 +92,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
     watchers_on_peer_lost(shard, member);
+    equalizing_peer_lost(shard, member);
     read_batches_peer_lost(shard);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
@@ -106,7 +107,7 @@ static void partition_lost(struct shard *shard, struct partition partition) {
     vote_copies_lost(shard, partition);
     equalizing_reset(shard);
     exchange_on_lost(shard);
-    watchers_reset(shard);
+    watchers_on_partition_lost(shard, partition);
     moves_lost(shard, partition);
     shipping_partition_lost(shard, partition);
     recovery_partition_lost(shard, partition);
@@ -148,7 +149,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     remote_copies_adopt(shard, before);
     records_adopt(shard);
     lanes_adopt(shard);
-    watchers_reset(shard);
+    watchers_on_new_ring(shard);
     detection_adopt(shard);
     due_runs_changed(shard);
     roster_tell_all(shard);

@@ -1,5 +1,7 @@
 #include "orset/print.h"
 
+#include "version/counter.h"
+
 static uint64_t state_hash(const struct orset_state *state) {
     struct orset_state without_repeat = *state;
     struct buffer bytes = {0};
@@ -27,15 +29,34 @@ static uint64_t part_print(const struct collection_part *part) {
     return print;
 }
 
-uint64_t object_print(const struct object *object, struct wall_time now) {
+/* The sum stays the same when counters with one expiry time are folded, and so does the latest counter's dot. */
+static uint64_t counters_print(const struct object *object, struct wall_time now) {
+    const struct value *latest = NULL;
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        if (value->type == VALUE_COUNTER) {
+            const uint64_t expiry[] = {value->expiry.at.ms, value_is_live(value, now) ? 1 : 0};
+            sum += counter_part(object, value) * (hash64(view_of(expiry, sizeof(expiry)), 0) | 1);
+            latest = latest == NULL || value->time.value >= latest->time.value ? value : latest;
+        }
+    }
+    if (latest == NULL) {
+        return 0;
+    }
+    const uint64_t parts[] = {latest->dot.actor, latest->dot.n, latest->expiry.at.ms, sum};
+    return hash64(view_of(parts, sizeof(parts)), 0);
+}
+
+static uint64_t print_of(const struct object *object, struct wall_time now, bool sums_counters) {
     struct expiry hour = object_hour(object);
-    uint64_t print = 0;
+    uint64_t print = sums_counters ? counters_print(object, now) : 0;
     bool has_live = false;
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
         bool is_live = value_is_live_in(value, hour, now);
         const uint64_t parts[] = {value->dot.actor, value->dot.n, value_expiry(value, hour).at.ms, is_live ? 1 : 0};
-        print = hash64(view_of(parts, sizeof(parts)), print);
+        print = sums_counters && value->type == VALUE_COUNTER ? print : hash64(view_of(parts, sizeof(parts)), print);
         has_live = has_live || is_live;
     }
     struct value collection;
@@ -47,9 +68,17 @@ uint64_t object_print(const struct object *object, struct wall_time now) {
     return has_live ? print : 0;
 }
 
+uint64_t object_print(const struct object *object, struct wall_time now) {
+    return print_of(object, now, false);
+}
+
+uint64_t object_summed_print(const struct object *object, struct wall_time now) {
+    return print_of(object, now, true);
+}
+
 uint64_t object_exact_print(const struct object *object, struct wall_time now) {
     const struct expiry hour = object_hour(object);
-    uint64_t parts[] = {object_print(object, now), 0};
+    uint64_t parts[] = {object_summed_print(object, now), 0};
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
         const bool counts = value_is_live_in(value, hour, now) && value->expiry.stamp.value > parts[1];

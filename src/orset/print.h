@@ -10,8 +10,12 @@
  * A value that is not live counts beside a live one, because it may hide that (version/shown.h). */
 uint64_t object_print(const struct object *object, struct wall_time now);
 
-/* Also covers when each expiry was set, so that a TTL which is changed and changed back counts as a change. Release
- * 0.3.0 does not know this print. It is 0 if the other one is. */
+/* Release 0.3.0 knows neither of the next two prints. They are 0 if the first one is. */
+
+/* Covers the sum of the counters instead of each one, so that a fold (version/fold.h) is no change. */
+uint64_t object_summed_print(const struct object *object, struct wall_time now);
+/* Like the summed print, and also covers when each expiry was set. A TTL that is changed and changed back therefore
+ * counts as a change. */
 uint64_t object_exact_print(const struct object *object, struct wall_time now);
 
 /* When a value, a tombstone or an element was last written. This reveals that an absent key has come and gone. Unlike

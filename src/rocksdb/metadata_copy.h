@@ -1,7 +1,7 @@
 /* A second copy of the node's metadata, in the file "metadata.copy" of the database folder.
  *
  * Other nodes can replace lost objects, but not this node's identity, clock bound or promises. The copy holds what the
- * metadata tables hold, except the Merkle trees of a clean stop, which can be rebuilt. It is refreshed at each start,
+ * metadata tables hold, except the notes of the summary log, which can be rebuilt. It is refreshed at each start,
  * and before a journal segment is deleted, so the copy and the journal together are always up to date.
  *
  *      "gramme-metadata 1\n" | entries, as in a leaf batch | XXH3-64 of all that comes before, little-endian */

@@ -213,6 +213,8 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         buffer_append_view(&survey->birth.promise, record);
     } else if (view_equal(key, metadata_rolled_back_key())) {
         survey->birth.is_rolled_back = true;
+    } else if (view_equal(key, VIEW("collections"))) {
+        survey->birth.began_with_trees = true;
     } else if (view_equal(key, VIEW("runs"))) {
         survey->is_damaged = survey->is_damaged || !lineage_decode(record, &survey->birth.lineage);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("hrzns"))) {
@@ -408,6 +410,8 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     }
     if (survey->birth.is_new) {
         put_sealed(changes, VIEW("identity"), survey->identity);
+        put_sealed(changes, VIEW("collections"), VIEW(""));
+        survey->birth.began_with_trees = true;
     }
     if (survey->birth.is_rolled_back && opening->accepts_older_data) {
         survey->birth.is_rolled_back = false;

@@ -112,8 +112,28 @@ static struct scan_step scan(struct element_source *source, uint64_t cursor, uin
     return (struct scan_step){{from, to}, to < count ? next : 0, expired_by};
 }
 
-/* A fold keeps one total's dot. A client that saw that total before the fold would replace more than it saw. A context
- * with other resets than pairs for totals names counters that have since moved into the part. */
+static bool names_missing_total(const struct cell_past *past, struct cell cell) {
+    for (uint32_t i = 0; i < past->resets.count; i++) {
+        if (!cell_has_writer(cell, past->resets.items[i].dot.actor)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A fold keeps one total's dot. A client that saw that total before the fold would replace more than it saw, and one
+ * that saw only the others would replace less. A context from after the fold has the folded amount. */
+static bool predates_fold(const struct cell_past *past, struct cell cell, const struct version *folded) {
+    for (uint32_t i = 0; i < past->resets.count; i++) {
+        const struct total_reset *seen = &past->resets.items[i];
+        if (seen->dot.actor == folded->dot.actor) {
+            return seen->amount.whole != folded->amount.whole || seen->amount.parts != folded->amount.parts;
+        }
+    }
+    return names_missing_total(past, cell);
+}
+
+/* A context with other resets than pairs for totals names counters that have since moved into the part. */
 static struct context_check check_context(struct element_source *source, struct view name,
                                           const struct context *context) {
     struct orset *set = source->set;
@@ -123,11 +143,9 @@ static struct context_check check_context(struct element_source *source, struct 
     struct context_check check = {.is_outdated = context->reset_count != 2 * past.resets.count};
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];
-        const struct reset *seen = context_reset_of(context, version->dot.actor);
         bool is_covered = dot_set_has(past.dots, version->dot);
         check.siblings_kept += version->role == VERSION_VALUE && !is_covered ? 1 : 0;
-        check.is_outdated =
-            check.is_outdated || (version->folded > 0 && seen != NULL && seen->sum != (uint64_t)version->amount.whole);
+        check.is_outdated = check.is_outdated || (version->folded > 0 && predates_fold(&past, cell, version));
     }
     return check;
 }

@@ -24,6 +24,13 @@ static inline uint16_t actor_run_tag(uint64_t actor) {
     return (uint16_t)(actor >> 48);
 }
 
+/* `live_runs` has one bit for the run tag of each running process. A process that has ended can share its tag with a
+ * running one; its actors then count as live until that one ends too. */
+static inline bool actor_has_ended(const uint64_t *live_runs, uint64_t actor) {
+    uint16_t tag = actor_run_tag(actor);
+    return (live_runs[tag / 64] >> (tag % 64) & 1) == 0;
+}
+
 static inline bool dot_equal(struct dot a, struct dot b) {
     return a.actor == b.actor && a.n == b.n;
 }

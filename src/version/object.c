@@ -3,6 +3,7 @@
 #include "base/ensure.h"
 #include "base/mutant.h"
 #include "version/counter.h"
+#include "version/fold.h"
 
 static bool value_equal(const struct value *a, const struct value *b) {
     return dot_equal(a->dot, b->dot) && a->time.value == b->time.value && a->expiry.at.ms == b->expiry.at.ms &&
@@ -29,8 +30,9 @@ static int compare_numbers(uint64_t a, uint64_t b) {
     return (a > b) - (a < b);
 }
 
-/* Two copies of one dot's value are the same bytes, unless a node is broken. Even then all merges must agree, so the
- * copies are ordered; by hash and size, since comparing bytes would cost milliseconds for a large value. */
+/* Two copies of one dot's value are equal, unless one is a folded counter, whose later timestamp wins (fold.h). Merges
+ * must agree even on the values of a broken node, so the rest is ordered too. Comparing the bytes instead of their hash
+ * and size would cost milliseconds for a large value. */
 static int value_compare_contents(const struct value *a, const struct value *b) {
     int order = compare_numbers(a->time.value, b->time.value);
     order = order != 0 ? order : compare_numbers(a->type, b->type);
@@ -510,6 +512,9 @@ bool object_may_prune(const struct object *object, struct dot entry) {
     bool is_there = false;
     if (object->value_count == 0 && !object_is_key(object)) {
         return false; /* all of it goes at once, as a tombstone does */
+    }
+    if (entry.actor == FOLD_ACTOR) {
+        return false;
     }
     for (uint32_t i = 0; !is_there && i < context->vector_count; i++) {
         is_there = dot_equal(context->vector[i], entry);

@@ -22,10 +22,13 @@ enum proof_aim {
     PROOF_PRUNES,  /* an entry of its vector: all of it is covered, none of it borne, and its actor is not the prover's
                     */
     PROOF_STABLE,  /* a collection part is unchanged, so it may forget (orset/upkeep.h) */
-    PROOF_EQUAL,   /* all regions have the same hash, so its expired fields may go */
+    PROOF_SHIPPED, /* the prover has no old write of a hash that another region lacks, so its expired fields may go */
     PROOF_EXPIRED, /* a collection hides the elements born before a time; from PROTOCOL_WITH_TTL_CLAIMS on */
+    PROOF_FOLDS,   /* an object has these counters of ended processes (version/fold.h); from PROTOCOL_WITH_FOLDS on */
     PROOF_AIMS,
 };
+
+enum { PROTOCOL_WITH_FOLDS = 11 };
 
 struct message_fence {
     uint64_t heard;   /* the greatest number that the sender knows of */

@@ -97,7 +97,7 @@ enum { HELLO_MAGIC = 0x314d5247 }; /* "GRM1" */
 struct message_ping {
     struct wall_time wall;
     struct instant now;
-    uint32_t requests; /* from version 7 on: that the sender has under way */
+    uint32_t requests; /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
 };
 
 enum put_flag {

@@ -17,12 +17,15 @@ enum question {
     QUESTION_FLUSH_HOLD, /* stamp nothing at or below this from now on, nor after a restart */
     QUESTION_FLUSH_DO,   /* all hold: what was stamped at or below it is gone, after a restart too */
     QUESTION_KEYSPACES,  /* this is the table from now on, after a restart too */
-    QUESTION_FLUSH_SOME, /* as FLUSH_DO, of the databases that the payload names alone; from version 3 on */
+    QUESTION_FLUSH_SOME, /* as FLUSH_DO, of the databases that the payload names alone */
     /* Each of these is answered at once, with a time of 1 if it is not so yet. The payload is a table's version. */
     QUESTION_SWITCH_DRAINED, /* have all writes from before that table ended, and reached the other regions? */
     QUESTION_SWITCH_EQUAL,   /* do you durably have all that the other replicas had then? */
+    QUESTION_CAUGHT_UP,      /* have you synced with each replica since you last connected to it? */
     QUESTIONS,
 };
+
+enum { PROTOCOL_WITH_CATCH_UP_QUESTION = 11 };
 
 struct message_question {
     enum question question;

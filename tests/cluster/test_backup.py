@@ -15,6 +15,7 @@ import time
 from harness import BINARY, ROOT, WAIT_SECONDS, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from history import OK, Load
 from rolling import wait_healthy
+from test_old_data import has_counted_hints
 
 SETTINGS = {"exchange-period-ms": 1000}
 DAY_MS = 24 * 3600 * 1000
@@ -340,6 +341,26 @@ def test_a_node_that_was_down_is_no_hole():
             wait_healthy(new.nodes[0])
             restore(new, [backup["path"] for backup in made])
             Data.check_values(new.nodes[2], values)
+
+
+def test_a_backup_of_a_cache_waits_for_a_returning_node():
+    def is_being_polled(node):
+        clients = [dict(field.split("=", 1) for field in line.split())
+                   for line in node.ask("CLIENT", "LIST").decode().splitlines()]
+        return any(client["cmd"] == "info" and int(client["age"]) >= 1 for client in clients)
+
+    with Folder() as folder, Cluster(3, settings={"maxmemory": "10mb", "maxmemory-policy": "allkeys-lru"}) as cluster:
+        _, missing, returning = cluster.nodes
+        missing.stop()
+        returning.stop()
+        returning.start()
+        wait_until(lambda: has_counted_hints(returning), "the node has started")
+        with subprocess.Popen([BINARY, "backup", "--cluster", "--json", address(cluster), folder + "/backup"],
+                              stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as backup:
+            wait_until(lambda: backup.poll() is not None or is_being_polled(returning), "the backup waits")
+            assert backup.poll() is None
+            missing.start()
+            assert len(json.load(backup.stdout)["backups"]) >= 2
 
 
 def findings(cluster, paths, *flags):

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Collections that are stored as trees survive a backup and a restore, and mark their folder for older releases."""
 
+import functools
 import os
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ import sys
 from harness import ROOT, Cluster, ReplyError, encode, replies, run_tests, wait_until
 from rolling import wait_healthy
 from test_backup import DAY_MS, SETTINGS, Folder, back_up, findings, restore
-from test_old_data import say
+from test_old_data import has_counted_hints, say
 
 ALONE = {"replicas": 1}
 ADD = """for n = tonumber(ARGV[1]), tonumber(ARGV[2]) do
@@ -132,6 +133,17 @@ def is_marked(node):
     with open(node.folder + "/db/CURRENT", encoding="ascii") as current:
         with open(f"{node.folder}/db/{current.read().strip()}", "rb") as manifest:
             return b"data format 2" in manifest.read()
+
+
+def test_a_new_cluster_has_all_collections_before_every_member_has_connected():
+    with Cluster(3, start=False) as cluster:
+        first, second, _ = cluster.nodes
+        for node in (first, second, first):  # a restart must not change that
+            if node.is_running():
+                node.stop()
+            node.start()
+            wait_until(functools.partial(has_counted_hints, node), "the node has started")
+        assert first.ask("RPUSH", "list", *[b"x" * 100000] * 20) == 20
 
 
 def test_the_format_changes_with_the_first_collection():

@@ -3,6 +3,7 @@
 #include "base/ensure.h"
 #include "base/hyperloglog.h"
 #include "orset/part.h"
+#include "version/fold.h"
 #include "version/counter.h"
 #include "version/element.h"
 
@@ -87,10 +88,10 @@ static void print_log(struct buffer *text, struct view bytes) {
 
 /* A dot with its mark, off the front of the text. */
 static struct dot read_dot(const struct notation *notation, const char **text, bool *ret_detached) {
-    struct dot dot = {(uint64_t) * *text, 0};
+    struct dot dot = {**text == 'F' ? FOLD_ACTOR : (uint64_t) * *text, 0};
     size_t drawn = strspn(*text, "a");
     char *end;
-    ENSURE(**text >= 'a' && **text <= 'z' && drawn <= notation->drawn_count);
+    ENSURE((**text == 'F' || (**text >= 'a' && **text <= 'z')) && drawn <= notation->drawn_count);
     if (drawn > 0) {
         dot.actor = notation->drawn[drawn - 1];
     }
@@ -277,7 +278,9 @@ static size_t place_of_drawn(struct notation *notation, uint64_t actor) {
 static struct word word_of_dot(struct notation *notation, struct dot dot, bool detached) {
     struct word word;
     char name[16] = {(char)dot.actor, '\0'};
-    if (dot.actor < 'b' || dot.actor > 'z') {
+    if (dot.actor == FOLD_ACTOR) {
+        name[0] = 'F';
+    } else if (dot.actor < 'b' || dot.actor > 'z') {
         size_t place = place_of_drawn(notation, dot.actor);
         if (place < 8) {
             memset(name, 'a', place + 1);

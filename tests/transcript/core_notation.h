@@ -9,6 +9,7 @@
  *     b1=(deleted)                a tombstone
  *     b2=(+7)                     a counter: by b2 its actor had added 7 in all
  *     b2=(+7) over b1-4           of which the 4 that it had added by b1 do not count: they were replaced
+ *     b2=(+7) over F1             its counters were folded once
  *     b1=v@-3                     made three milliseconds before the present
  *     b1=v~5000                   expires five seconds from the present (register set at the value's time)
  *     b1=x*70000                  seventy thousand times x

@@ -149,6 +149,41 @@ static void a_second_stamp_leaves_what_was_added_to_the_first(void **state) {
     rig_free(rig);
 }
 
+static void a_context_from_before_a_fold_is_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    disk_holds(rig, "k", "b2=(+7) over F1");
+    client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "c1-3"));
+    says(rig, "client: -ERR the context is out of date...");
+    client(rig, "GRAMME.DEL k CONTEXT %s", token(rig, "k", "b2-4"));
+    says(rig, "client: -ERR the context is out of date...");
+    client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "b2-7 F1"));
+    says(rig, "disk: write k a1=100 over F1 b2-7", "B: put k a1=100 over F1 b2-7", "C: put k a1=100 over F1 b2-7");
+    rig_free(rig);
+}
+
+/* Another replica may have folded the four counters into the one that this context covers. */
+static void a_context_with_a_part_of_the_next_fold_is_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    disk_holds(rig, "k", "b1=(+1) & c1=(+2) & d1=(+3) & e1=(+4)");
+    client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "e1-4"));
+    says(rig, "client: -ERR the context is out of date...");
+    client(rig, "GRAMME.PUT k 100 CONTEXT %s", token(rig, "k", "b1-1 c1-2 d1-3 e1-4"));
+    says(rig, "disk: write k a1=100 over b1-1 c1-2 d1-3 e1-4", "B: put k a1=100...", "C: put k a1=100...");
+    rig_free(rig);
+}
+
+/* The version entry of c has been pruned, so nothing else shows that the sum includes its 3. */
+static void a_restore_does_not_add_a_folded_counter_again(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    disk_holds(rig, "k", "b2=(+7) over F1");
+    peer_operates(rig, 'B', true, "restore k b2=(+4) & c1=(+3)");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_addition_reads_at_r_and_goes_to_a_counter_of_its_own),
@@ -159,6 +194,9 @@ int main(void) {
         cmocka_unit_test(a_counter_that_expired_is_reset),
         cmocka_unit_test(an_addition_does_not_make_a_set_seem_followed),
         cmocka_unit_test(a_second_stamp_leaves_what_was_added_to_the_first),
+        cmocka_unit_test(a_context_from_before_a_fold_is_refused),
+        cmocka_unit_test(a_context_with_a_part_of_the_next_fold_is_refused),
+        cmocka_unit_test(a_restore_does_not_add_a_folded_counter_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

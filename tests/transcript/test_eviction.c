@@ -2,6 +2,7 @@
 #include "eviction/eviction.h"
 #include "core_group.h"
 #include "replica/horizons.h"
+#include "replica/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "wire/eviction_message.h"
@@ -203,9 +204,21 @@ static void a_full_keyspace_refuses_growth_until_a_key_may_go(void **state) {
 
 /* ---- changing the policy ---- */
 
+/* A change of policy waits for that, and these groups run no anti-entropy. */
+static void meet_all_replicas(struct shard *shard) {
+    for (uint32_t partition = 0; partition < ring_partition_count(shard->ring); partition++) {
+        for (uint32_t member = 0; member < ring_member_count(shard->ring); member++) {
+            informed_meet(shard, (struct partition){(uint16_t)partition}, (struct member_index){(uint16_t)member});
+        }
+    }
+}
+
 static void a_former_cache_keeps_a_key_that_one_replica_lacks(void **state) {
     (void)state;
     struct group *group = cache_new(EVICT_ALLKEYS_LRU, ROOMY);
+    for (uint32_t i = 0; i < group->count; i++) {
+        meet_all_replicas(group->rigs[i]->shard);
+    }
     expect(group, 'A', "SET k v", "OK");
     group_evict_silently(group, "C");
     expect(group, 'A', "CONFIG SET maxmemory-policy noeviction", "OK");

@@ -1,10 +1,11 @@
 #include "cli/backup/cut.h"
 
+#include "cli/information.h"
 #include "cli/remote/remote.h"
 #include "server/backup_format.h"
 #include "server/clock.h"
 
-enum { BUSY_DELAY_MS = 100 };
+enum { BUSY_DELAY_MS = 100, CATCH_UP_MS_MAX = 30000 };
 
 static int timeout_ms(const struct cut_plan *plan) {
     return (int)plan->job->timeout_s * 1000;
@@ -77,8 +78,38 @@ static void open_snapshots(const struct cut_plan *plan) {
     }
 }
 
+static bool may_have_evicted_keys(const struct cut_plan *plan, struct cut_node *node) {
+    const struct resp_reply *reply;
+    if (!client_ask(node->client, WORDS(VIEW("INFO"), VIEW("everything")), timeout_ms(plan), &reply)) {
+        node->state = CUT_NODE_DISCONNECTED;
+        return false;
+    }
+    struct buffer info = {0};
+    buffer_append_view(&info, reply->text);
+    write_u8(&info, 0);
+    const char *text = (const char *)buffer_view(&info).data;
+    const bool may_have = information_number(text, "gramme_cache_budget_bytes", 0) > 0 &&
+                          information_number(text, "gramme_health_partitions_met", 0) <
+                              information_number(text, "gramme_health_partitions_owned", 0);
+    buffer_release(&info);
+    return may_have;
+}
+
+/* A node that has just returned may have old copies of keys that the others have evicted. A restore would bring them
+ * back. The wait is limited, because a node cannot sync while another replica is down. */
+static void await_caches(const struct cut_plan *plan) {
+    const int64_t deadline_ms = clock_now_ms() + CATCH_UP_MS_MAX;
+    for (size_t i = 0; i < plan->count; i++) {
+        while (plan->nodes[i]->state == CUT_NODE_READY && clock_now_ms() < deadline_ms &&
+               may_have_evicted_keys(plan, plan->nodes[i])) {
+            job_sleep(plan->job, BUSY_DELAY_MS);
+        }
+    }
+}
+
 enum cut_verdict cut_take(const struct cut_plan *plan) {
     struct backup_cut cut = {.copies_all_regions = plan->copies_all_regions};
+    await_caches(plan);
     while (cut.state != CUT_DONE) {
         job_sleep(plan->job, cut.delay_ms);
         if (cut.state == CUT_SNAPSHOTTING) {

@@ -9,6 +9,7 @@
 #include "types/stream_layout.h"
 #include "types/type_call.h"
 #include "version/counter.h"
+#include "version/fold.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/edit.h"
@@ -250,6 +251,10 @@ static struct result evaluate_put(const struct object *object, const struct oper
     return operation->kind == OPERATION_EDIT ? replied(env) : write_result(OUTCOME_DONE, object, operation, env);
 }
 
+#define OUTDATED_CONTEXT                                                                                               \
+    "ERR the context is out of date because the key's increments were compacted after it was read; nothing was "       \
+    "written. Read the key again and write with its new context"
+
 static struct result evaluate_write(const struct object *object, const struct operation *operation,
                                     const struct apply_env *env, struct effect *effect) {
     /* A plain SET must not look at the old values: the coordinator may have loaded them without their bytes. */
@@ -264,6 +269,10 @@ static struct result evaluate_write(const struct object *object, const struct op
     const char *error = operation->kind == OPERATION_INCREMENT ? increment_error(operation, shown) : NULL;
     if (error != NULL) {
         return refused(error);
+    }
+    if (env->context != NULL && !replaces_all(operation, env) &&
+        fold_outdates_context(object, env->context, env->live_runs)) {
+        return refused(OUTDATED_CONTEXT);
     }
     if (operation->kind == OPERATION_SPLICE &&
         spliced_size(operation, shown == NULL ? (struct view){0} : shown->bytes) > LIMIT_VALUE_BYTES) {
@@ -485,6 +494,9 @@ static struct result evaluate_restore(const struct object *object, const struct 
     if (object_is_placeholder(restored) || lifetime_is_over(restored->lifetime)) {
         return (struct result){.outcome = OUTCOME_DONE}; /* the key had been evicted */
     }
+    if (fold_outdates_copy(object, restored)) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    }
     if (operation->restore.is_checked && !object_is_absent(object) && !object_is_placeholder(object)) {
         if (!object_has_live(object, env->now) && !object_awaits_pages(object)) {
             return refused(RESTORE_KEY_IS_DELETED);
@@ -523,6 +535,9 @@ static struct result evaluate(const struct object *object, const struct operatio
     }
     if (operation->kind == OPERATION_READ_WHOLE && object->collection != NULL) {
         return evaluate_whole(object, operation, env);
+    }
+    if (watch_read_applies(operation, object)) {
+        return watch_read(object, env);
     }
     if (field_read_applies(operation, object)) {
         return field_read(object, operation, env);

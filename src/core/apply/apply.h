@@ -30,6 +30,7 @@ struct apply_env {
     const struct view *leased; /* list items that no pop may return (item_leases.h) */
     size_t leased_count;
     const struct context *context;    /* the operation's causal context, decoded; NULL inside a script */
+    const uint64_t *live_runs;        /* for actor_has_ended(); needed with a context */
     struct view encoded;              /* the object's encoding, if the caller has it; saves encoding it for a reply */
     struct hybrid_time flushed_until; /* the database's flush timestamp, for OPERATION_RESTORE */
     /* For a collection part; NULL if the operation cannot meet or make one. If a tree node is not in memory, the

@@ -28,6 +28,13 @@ static struct result read_siblings(struct orset *set, struct view name, const st
         .outcome = OUTCOME_DONE, .object = buffer_view(env->reply), .context = encode_context(&context, env->arena)};
 }
 
+struct result watch_read(const struct object *object, const struct apply_env *env) {
+    struct buffer next = {.data = arena_take(env->arena, sizeof(uint64_t)), .capacity = sizeof(uint64_t)};
+    write_u64(&next, part_next_field_expiry(object, env->now, env->trees, env->arena).ms);
+    object_encode(env->reply, object);
+    return (struct result){.outcome = OUTCOME_DONE, .object = buffer_view(env->reply), .context = buffer_view(&next)};
+}
+
 struct result field_read(const struct object *object, const struct operation *operation, const struct apply_env *env) {
     struct type_call call = {0};
     struct orset *set;

@@ -21,6 +21,7 @@
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "wire/limit_errors.h"
+#include "replica/due.h"
 #include "replica/cache_index.h"
 #include "replica/collections.h"
 #include "replica/informed.h"
@@ -161,6 +162,7 @@ static struct result evaluate(struct shard *shard, const struct request *request
         return (struct result){.outcome = OUTCOME_UNCHANGED};
     }
     env.context = context;
+    env.live_runs = shard->due->runs;
     if (request->write.round == 0 && request->write.mode != WRITE_UNREAD) {
         return apply_evaluate(object, &request->operation, &env, ret_effect);
     }

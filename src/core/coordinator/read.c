@@ -240,7 +240,8 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     struct result result = {.outcome = OUTCOME_DONE, .object = copy->record.object_bytes};
     bool runs_command = operation_is(&request->operation, TRAIT_COMMAND);
     bool expands = request->operation.kind == OPERATION_READ_WHOLE && copy->object.collection != NULL;
-    bool reads_field = field_read_applies(&request->operation, &copy->object);
+    bool reads_field = field_read_applies(&request->operation, &copy->object) ||
+                       watch_read_applies(&request->operation, &copy->object);
     if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
         return;
     }

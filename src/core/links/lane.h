@@ -67,7 +67,7 @@ struct peer {
     struct node_id id;
     uint16_t shard_count;   /* 0: not heard yet, taken for ours */
     uint16_t version;       /* of the protocol, that its links speak: a run of a process has one; 0: not heard yet */
-    uint32_t requests;      /* that it had under way, as it said last; from version 3 on */
+    uint32_t requests;      /* that it had under way, as it said last; from PROTOCOL_VERSION_NEXT on */
     uint64_t run;           /* of the peer's process, from its last HELLO */
     uint64_t leaving_run;   /* of the process that said it leaves (links/leaving.h); 0: none did */
     struct release release; /* from its last HELLO */

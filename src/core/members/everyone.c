@@ -134,7 +134,7 @@ static void member_answered(struct shard *shard, struct member_index member, con
 static void act(struct shard *shard, const struct message_question *message, uint64_t id) {
     if (message->question == QUESTION_KEYSPACES) {
         keyspaces_asked(shard, id, message->payload);
-    } else if (message->question == QUESTION_SWITCH_DRAINED || message->question == QUESTION_SWITCH_EQUAL) {
+    } else if (message->question >= QUESTION_SWITCH_DRAINED) {
         const bool is_so = shard->up.switch_has_reached(shard, message);
         everyone_answer(shard, message->question, id, (struct hybrid_time){is_so ? 0 : 1});
     } else {

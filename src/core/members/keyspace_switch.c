@@ -32,22 +32,38 @@ static void publish(struct shard *shard, const struct keyspace_table *table) {
     ask(shard, QUESTION_KEYSPACES, &payload);
 }
 
-/* A switch that is repeated keeps its table's version, and with it the progress that the shards have made. */
-void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
-                           const struct keyspace_table *final_table) {
+static void ask_about_version(struct shard *shard, enum question question) {
+    struct buffer payload = {0};
+    write_varint(&payload, shard->keyspace_switch->final_table->version);
+    ask(shard, question, &payload);
+}
+
+static void begin(struct shard *shard, enum switch_step step, const struct keyspace_table *final_table,
+                  uint64_t version) {
     struct keyspace_switch *state = shard->keyspace_switch;
-    const struct keyspace_table *present = shard->options.keyspaces;
-    struct keyspace_table announced = *during;
-    announced.version =
-        present->version + (digest_equal(keyspace_table_digest(during), keyspace_table_digest(present)) ? 0 : 1);
     if (state->final_table == NULL) {
         state->final_table = ARENA_ARRAY(&shard->permanent, struct keyspace_table, 1);
     }
     *state->final_table = *final_table;
-    state->final_table->version = announced.version;
-    state->step = SWITCH_ANNOUNCES;
+    state->final_table->version = version;
+    state->step = step;
     state->ring_version = ring_version(shard->ring);
     state->gives_up_at = instant_after_ms(shard_now(shard), SWITCH_MS_MAX);
+}
+
+void keyspace_switch_begin_catch_up(struct shard *shard, const struct keyspace_table *final_table) {
+    begin(shard, SWITCH_CATCHES_UP, final_table, shard->options.keyspaces->version);
+    ask_about_version(shard, QUESTION_CAUGHT_UP);
+}
+
+/* A switch that is repeated keeps its table's version, and with it the progress that the shards have made. */
+void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
+                           const struct keyspace_table *final_table) {
+    const struct keyspace_table *present = shard->options.keyspaces;
+    struct keyspace_table announced = *during;
+    announced.version =
+        present->version + (digest_equal(keyspace_table_digest(during), keyspace_table_digest(present)) ? 0 : 1);
+    begin(shard, SWITCH_ANNOUNCES, final_table, announced.version);
     publish(shard, &announced);
 }
 
@@ -56,10 +72,14 @@ bool keyspace_switch_is_running(const struct shard *shard) {
 }
 
 void keyspace_switch_give_up(struct shard *shard) {
+    const char *error =
+        shard->keyspace_switch->step == SWITCH_CATCHES_UP
+            ? "BUSY the eviction policy cannot change until all members are in sync; nothing was done. Run 'gramme "
+              "cluster wait-healthy', and repeat the command"
+            : "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. Repeat the command when "
+              "all members are running";
     shard->keyspace_switch->step = SWITCH_NONE;
-    everyone_finish(shard, OUTCOME_REFUSED,
-                    "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. Repeat the command "
-                    "when all members are running");
+    everyone_finish(shard, OUTCOME_REFUSED, error);
 }
 
 void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
@@ -68,6 +88,12 @@ void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
     if (state->step == SWITCH_FINISHES) {
         state->step = SWITCH_NONE;
         everyone_finish(shard, OUTCOME_DONE, "");
+    } else if (state->step == SWITCH_CATCHES_UP && shard->options.keyspaces->version != state->final_table->version) {
+        keyspace_switch_give_up(shard);
+    } else if (state->step == SWITCH_CATCHES_UP && all_agree) {
+        state->step = SWITCH_NONE;
+        state->final_table->version++;
+        publish(shard, state->final_table);
     } else if (all_agree || state->step == SWITCH_ANNOUNCES) {
         state->step++;
     }
@@ -85,9 +111,9 @@ void keyspace_switch_tick(struct shard *shard) {
     } else if (state->step == SWITCH_FINISHES) {
         state->final_table->version++;
         publish(shard, state->final_table);
+    } else if (state->step == SWITCH_CATCHES_UP) {
+        ask_about_version(shard, QUESTION_CAUGHT_UP);
     } else {
-        struct buffer payload = {0};
-        write_varint(&payload, state->final_table->version);
-        ask(shard, state->step == SWITCH_DRAINS ? QUESTION_SWITCH_DRAINED : QUESTION_SWITCH_EQUAL, &payload);
+        ask_about_version(shard, state->step == SWITCH_DRAINS ? QUESTION_SWITCH_DRAINED : QUESTION_SWITCH_EQUAL);
     }
 }

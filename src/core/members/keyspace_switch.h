@@ -9,14 +9,16 @@
  * Invariant: when the keys are served again, all their replicas are equal, and nothing else can still reach them.
  *
  * A switch that is interrupted leaves the keyspace switching. The next change of that keyspace takes all steps again.
- */
+ *
+ * A change that protects a cache's keys from eviction has a single step, CATCHES_UP, while the keys are served. A node
+ * that has just returned may have old copies of evicted keys, which the new policy would keep. */
 #ifndef GRAMME_CORE_MEMBERS_KEYSPACE_SWITCH_H
 #define GRAMME_CORE_MEMBERS_KEYSPACE_SWITCH_H
 
 #include "ring/keyspace.h"
 #include "shared/origin.h"
 
-enum switch_step { SWITCH_NONE, SWITCH_ANNOUNCES, SWITCH_DRAINS, SWITCH_EQUALIZES, SWITCH_FINISHES };
+enum switch_step { SWITCH_NONE, SWITCH_ANNOUNCES, SWITCH_DRAINS, SWITCH_EQUALIZES, SWITCH_FINISHES, SWITCH_CATCHES_UP };
 
 struct keyspace_switch {
     enum switch_step step;
@@ -31,6 +33,9 @@ const char *keyspace_switch_problem(const struct shard *shard);
 /* Call it after everyone_begin(). */
 void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
                            const struct keyspace_table *final_table);
+/* Publishes the table once every replica has synced with the others since any absence. Call it after everyone_begin().
+ */
+void keyspace_switch_begin_catch_up(struct shard *shard, const struct keyspace_table *final_table);
 bool keyspace_switch_is_running(const struct shard *shard);
 /* `all_agree` matters only for the questions that can be answered with no. */
 void keyspace_switch_all_answered(struct shard *shard, bool all_agree);

@@ -1,5 +1,7 @@
 #include "members/keyspaces.h"
 
+#include "base/mutant.h"
+#include "links/lane.h"
 #include "members/keyspace_switch.h"
 #include "shared/shard_state.h"
 
@@ -143,6 +145,14 @@ static uint32_t most_replicas(const struct ring *ring) {
     return most;
 }
 
+/* Whether keys that could be evicted so far may be kept for good under the new table. */
+static bool protects_cache_keys(const struct shard *shard, const struct keyspace_table *table, struct view prefix) {
+    const struct keyspace *before = keyspace_of_name(shard->options.keyspaces, prefix);
+    const struct keyspace *after = keyspace_of_name(table, prefix);
+    return keyspace_is_cache(before) &&
+           (!keyspace_is_cache(after) || (policy_is_volatile(after->policy) && !policy_is_volatile(before->policy)));
+}
+
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct keyspace_change change;
     struct keyspace_table table = *shard->options.keyspaces;
@@ -163,6 +173,11 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
     }
     if (is_switch) {
         keyspace_switch_begin(shard, during, &table);
+        return;
+    }
+    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace)) &&
+        lanes_all_surely_speak(shard, PROTOCOL_WITH_CATCH_UP_QUESTION) && !MUTANT(POLICY_IGNORES_RETURN)) {
+        keyspace_switch_begin_catch_up(shard, &table);
         return;
     }
     table.version = shard->options.keyspaces->version + 1;

@@ -177,6 +177,21 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
     };
 }
 
+bool shipping_is_done_until(const struct shard *shard, struct instant until) {
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        const struct instant since = shipping_progress_to(shard, to->region).unshipped_since;
+        if (since.ns != 0 && since.ns <= until.ns) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool shipping_lags_less(const struct shard *shard, uint64_t ms) {
+    const uint64_t now_ns = shard_now(shard).ns;
+    return now_ns > ms * NS_PER_MS && shipping_is_done_until(shard, (struct instant){now_ns - ms * NS_PER_MS});
+}
+
 uint32_t shipping_partitions_to_fill(const struct shard *shard) {
     uint32_t count = 0;
     for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {

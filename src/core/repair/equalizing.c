@@ -3,6 +3,7 @@
 #include "regions/shipping.h"
 #include "repair/exchange.h"
 #include "repair/fence.h"
+#include "replica/informed.h"
 #include "replica/label.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -17,16 +18,6 @@ uint64_t equalizing_wanted_epoch(const struct shard *shard) {
     return shard->equalizing->state == EQUALIZING_DRAINING ? shard->equalizing->epoch : 0;
 }
 
-static bool has_shipped(const struct shard *shard, struct instant until) {
-    for (struct region to = {0}; shipping_is_on(shard) && to.value < ring_region_count(shard->ring); to.value++) {
-        const struct instant since = shipping_progress_to(shard, to).unshipped_since;
-        if (since.ns != 0 && since.ns <= until.ns) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Another shard may be one epoch ahead of this one. */
 static bool has_drained(struct shard *shard) {
     struct equalizing *equalizing = shard->equalizing;
@@ -39,7 +30,7 @@ static bool has_drained(struct shard *shard) {
         equalizing->drained_at = shard_now(shard);
     }
     return equalizing->state > EQUALIZING_SHIPPING ||
-           (equalizing->state == EQUALIZING_SHIPPING && has_shipped(shard, equalizing->drained_at));
+           (equalizing->state == EQUALIZING_SHIPPING && shipping_is_done_until(shard, equalizing->drained_at));
 }
 
 /* ---- comparing ---- */
@@ -61,6 +52,9 @@ static void begin_comparing(struct shard *shard) {
 }
 
 void equalizing_met(struct shard *shard, struct partition partition, struct member_index peer) {
+    if (shard->equalizing->lost != NULL) {
+        shard->equalizing->lost[partition.value] &= (uint8_t)~ring_replica_bit(shard->ring, partition, peer);
+    }
     if (shard->equalizing->state == EQUALIZING_COMPARING) {
         shard->equalizing->lacking[partition.value] &= (uint8_t)~ring_replica_bit(shard->ring, partition, peer);
     }
@@ -101,10 +95,55 @@ static bool is_equal(struct shard *shard) {
     return equalizing->state == EQUALIZING_EQUAL;
 }
 
+/* ---- catching up after an absence ---- */
+
+void equalizing_peer_lost(struct shard *shard, struct member_index peer) {
+    struct equalizing *equalizing = shard->equalizing;
+    const uint32_t count = ring_partition_count(shard->ring);
+    if (equalizing->lost == NULL) {
+        equalizing->lost = memset(ARENA_ARRAY(&shard->permanent, uint8_t, count), 0, count);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        equalizing->lost[i] |= ring_replica_bit(shard->ring, (struct partition){(uint16_t)i}, peer);
+    }
+}
+
+static bool lacks_a_replica(const struct shard *shard, struct partition partition) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    const uint8_t lost = shard->equalizing->lost != NULL ? shard->equalizing->lost[partition.value] : 0;
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        if (!member_index_equal(replicas[i], shard->self) && ring_is_awaited(shard->ring, replicas[i]) &&
+            ((lost >> i & 1) != 0 || informed_lacks(shard, partition, replicas[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A joining replica has no old copies, and its bootstrap can take long. */
+static bool has_caught_up(struct shard *shard) {
+    bool has = true;
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct partition partition = {(uint16_t)i};
+        if (replica_role(shard, partition) == ROLE_HOLDER && !replica_is_filling(shard, partition) &&
+            lacks_a_replica(shard, partition)) {
+            shard->exchange->compared[i] = 0; /* a busy partition must not wait for its turn */
+            has = false;
+        }
+    }
+    if (!has) {
+        exchange_hurry(shard);
+    }
+    return has;
+}
+
 bool equalizing_has_reached(struct shard *shard, const struct message_question *message) {
     struct reader reader = reader_of(message->payload);
     if (read_varint(&reader) != shard->options.keyspaces->version) {
         return false;
+    }
+    if (message->question == QUESTION_CAUGHT_UP) {
+        return has_caught_up(shard);
     }
     return message->question == QUESTION_SWITCH_DRAINED ? has_drained(shard) : is_equal(shard);
 }

@@ -27,11 +27,13 @@ struct equalizing {
     uint64_t epoch; /* that must pass */
     struct instant drained_at;
     uint8_t *lacking; /* by partition: a bit for each replica in the preference list that it has not met yet */
+    uint8_t *lost;    /* likewise, for each that it has lost contact with since they last met; NULL: there is none */
 };
 
 /* The table of keyspaces or the ring has changed, or the shard has lost data. */
 void equalizing_reset(struct shard *shard);
-/* Answers a QUESTION_SWITCH_DRAINED or QUESTION_SWITCH_EQUAL, and begins the work for it. */
+void equalizing_peer_lost(struct shard *shard, struct member_index peer);
+/* Answers the questions from QUESTION_SWITCH_DRAINED on, and begins the work for them. */
 bool equalizing_has_reached(struct shard *shard, const struct message_question *message);
 /* The garbage-collection epoch that the switch waits for, or 0. */
 uint64_t equalizing_wanted_epoch(const struct shard *shard);

@@ -100,7 +100,7 @@ void exchange_forget_comparisons(struct shard *shard);
 /* The next round comes soon, unless the last ones have made no progress. */
 void exchange_note_difference(struct shard *shard);
 /* Every conclusion that this replica has all that the peer had passes through here. The horizons are the peer's, and
- * must be empty unless this replica has no cache key that the peer lacked. */
+ * must be empty if this replica may have a cache key that they would not protect. */
 void exchange_met(struct shard *shard, struct partition partition, struct member_index peer,
                   struct horizon_report horizons);
 /* Whether this replica is catching up or joining, and has not got the peer's data and horizons yet. */

@@ -5,6 +5,7 @@
 #include "consensus/leader.h"
 #include "links/lane.h"
 #include "members/advance.h"
+#include "regions/shipping.h"
 #include "repair/equalizing.h"
 #include "repair/fence.h"
 #include "replica/collection_work.h"
@@ -22,7 +23,10 @@
 #include "wire/fence_message.h"
 
 enum {
-    ENTRIES_AT_ONCE = 64,   /* of one vector, to be pruned: the next pass takes the rest */
+    ENTRIES_AT_ONCE = 64, /* of one vector, to be pruned: the next pass takes the rest */
+    /* Expired fields are reclaimed DUE_MARGIN_MS after their expiry. A renewal is older than this by then, by any
+       clock. */
+    SHIPPING_LAG_MS_MAX = (DUE_MARGIN_MS - CLOCK_SKEW_LIMIT_MS) / 4,
     QUEUED_WORK_MAX = 8192, /* a pass waits while this many collections do; the scrub pauses sooner */
 };
 
@@ -94,7 +98,8 @@ static bool is_complete(const struct shard *shard, const struct candidates *cand
         bool is_skipped = MUTANT(PURGE_ASKS_ONE_REGION) && !ring_is_local(shard->ring, list[place]);
         all |= ring_is_awaited(shard->ring, list[place]) && !is_skipped ? UINT64_C(1) << place : 0;
     }
-    if (MUTANT(PRUNE_ALONE) && candidates->aim == PROOF_PRUNES) {
+    if ((MUTANT(PRUNE_ALONE) && candidates->aim == PROOF_PRUNES) ||
+        (MUTANT(FOLD_ALONE) && candidates->aim == PROOF_FOLDS)) {
         return true;
     }
     return (mark & all) == all || (MUTANT(REAP_AT_W) && __builtin_popcountll(mark) >= 2);
@@ -163,7 +168,7 @@ static void end_proof(struct shard *shard, struct candidates *candidates) {
     /* Reclaiming is an ordinary write, so it need not wait for an epoch, during which a busy hash would change. */
     struct reader proven = reader_of(blob_view(&candidates->keys));
     for (struct proof_key key;
-         candidates->aim == PROOF_EQUAL && candidates->count > 0 && proof_next_key(&proven, &key);) {
+         candidates->aim == PROOF_SHIPPED && candidates->count > 0 && proof_next_key(&proven, &key);) {
         collection_work_add(shard, candidates->partition, key.key, WORK_RECLAIM);
     }
 }
@@ -211,6 +216,10 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
     if (aim == PROOF_EXPIRED) {
         return key->what.low != 0 && stable_point_hidden_before(shard, &copy->object).ms >= key->what.low;
     }
+    if (aim == PROOF_FOLDS) {
+        const struct fold fold = due_fold(shard, &copy->object);
+        return fold.latest != NULL && digest_equal(fold.name, key->what);
+    }
     if (aim == PROOF_PRUNES) {
         struct dot entry = proof_entry(key->what);
         const struct local_actor *local = &copy->record.local;
@@ -218,8 +227,10 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
         return !is_own && object_may_prune(&copy->object, entry);
     }
     bool is_same = digest_equal(trees_entry(shard, key->key, copy->record.object_bytes), key->what);
-    return (is_same && (aim == PROOF_EQUAL || page_is(key->key) || due_is_reapable(shard, &copy->object))) ||
-           MUTANT(REAP_CHANGED);
+    if (aim == PROOF_SHIPPED) {
+        return is_same || shipping_lags_less(shard, SHIPPING_LAG_MS_MAX) || MUTANT(RECLAIM_IGNORES_LAG);
+    }
+    return (is_same && (page_is(key->key) || due_is_reapable(shard, &copy->object))) || MUTANT(REAP_CHANGED);
 }
 
 /* The copy is there and is what is meant; PENDING when storage has to look first. */
@@ -344,6 +355,9 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_EXPIRED) {
         const struct wall_time cutoff = {key->what.low};
         reaper->pruned += stable_point_drop_expired(shard, message->partition, key->key, copy, cutoff) ? 1 : 0;
+    } else if (message->aim == PROOF_FOLDS) {
+        const struct fold fold = due_fold(shard, &copy->object);
+        (void)replica_fold(shard, message->partition, key->key, copy, &fold);
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
@@ -553,7 +567,7 @@ static bool keeps_old_format(struct shard *shard, struct partition partition, st
 static void reclaim_fields(struct shard *shard, struct partition partition, struct view key, struct view object_bytes) {
     struct member_index replicas[ALL_REPLICAS_MAX];
     if (ring_all_replicas(shard->ring, partition, replicas) > ring_replica_count(shard->ring)) {
-        propose(shard, partition, key, PROOF_EQUAL, trees_entry(shard, key, object_bytes), (struct hybrid_time){0});
+        propose(shard, partition, key, PROOF_SHIPPED, trees_entry(shard, key, object_bytes), (struct hybrid_time){0});
     } else {
         collection_work_add(shard, partition, key, WORK_RECLAIM);
     }
@@ -601,6 +615,10 @@ static void take_record(struct shard *shard, struct partition partition, const s
     if (due_has_fields_to_reclaim(shard, &object)) {
         reclaim_fields(shard, partition, scanned->key, record.object_bytes);
         return;
+    }
+    const struct fold fold = due_fold(shard, &object);
+    if (fold.latest != NULL) {
+        propose(shard, partition, scanned->key, PROOF_FOLDS, fold.name, (struct hybrid_time){0});
     }
     if (!forgets && !due_should_prune(shard, scanned->hash, &object)) {
         return;

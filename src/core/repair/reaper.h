@@ -24,6 +24,9 @@
  * beside it stays: what lies between them is covered by nobody, so no proof of it would last. (Such a pair takes a
  * client that goes on with an old context of its own over a restart of its coordinator.)
  *
+ * The counters of ended processes are folded by the same steps (version/fold.h). Each replica proves that it has just
+ * those counters, so after the epoch every write that is still to come has seen all of them or none.
+ *
  * A word that is lost costs time: an owner that was not told still holds the tombstone, exchange brings it back to the
  * others, and all begins anew. What holds: no owner reaps before all of them held the same durably, a fence that began
  * after that has passed, and then none holds anything else, nor will take it. (The second look: an owner lost its copy

@@ -32,7 +32,7 @@ struct sync_request {
     unsigned flags; /* REQUEST_FRESH: another request must follow this one */
     uint64_t id;    /* 0: it has not been sent */
     struct instant sent_at;
-    /* When it was first sent: */
+    /* When it was first sent, or with REQUEST_HAS_HORIZONS when the sync before it was: */
     uint32_t losses;
     uint32_t new_cache_keys;
     bool was_withheld;
@@ -78,6 +78,7 @@ static void drop(struct shard *shard, struct sync_request *request) {
     if (request->id != 0) {
         requests->queues[request->peer.value].sent_count--;
         requests->is_sent[request->partition.value] = false;
+        shard->replica->lists_only_early_keys[request->partition.value] = false;
     } else {
         requests->queues[request->peer.value].waiting_count--;
     }
@@ -115,6 +116,12 @@ static bool send_request(struct shard *shard, struct sync_request *request) {
     return true;
 }
 
+static void note_standing(const struct shard *shard, struct sync_request *request) {
+    request->losses = shard->exchange->losses;
+    request->new_cache_keys = shard->replica->new_cache_keys[request->partition.value];
+    request->was_withheld = informed_is_withheld(shard, request->partition);
+}
+
 /* The id is random, so that the end of a sync to an earlier incarnation cannot match it. */
 static void begin(struct shard *shard, struct sync_queue *queue, struct sync_request *request) {
     list_remove(&request->node);
@@ -124,9 +131,11 @@ static void begin(struct shard *shard, struct sync_queue *queue, struct sync_req
     shard->sync_requests->is_sent[request->partition.value] = true;
     request->id = rng_next(&shard->rng) | 1;
     request->flags &= ~(unsigned)REQUEST_FRESH;
-    request->losses = shard->exchange->losses;
-    request->new_cache_keys = shard->replica->new_cache_keys[request->partition.value];
-    request->was_withheld = informed_is_withheld(shard, request->partition);
+    if ((request->flags & REQUEST_HAS_HORIZONS) != 0) {
+        shard->replica->lists_only_early_keys[request->partition.value] = true;
+    } else {
+        note_standing(shard, request);
+    }
     if (!exchange_is_comparable(shard, request->peer, request->partition) || !send_request(shard, request)) {
         drop(shard, request);
     }
@@ -154,6 +163,7 @@ void sync_requests_add(struct shard *shard, struct partition partition, struct m
     }
     request = pool_take(&requests->pool);
     *request = (struct sync_request){.partition = partition, .peer = peer, .flags = flags};
+    note_standing(shard, request);
     map_insert(&requests->all, &request->by_name, name_of(partition, peer));
     list_push_back(&requests->queues[peer.value].waiting, &request->node);
     requests->queues[peer.value].waiting_count++;
@@ -211,24 +221,34 @@ static void on_question(struct shard *shard, const struct source *source, struct
     }
 }
 
-/* Returns false if the sync proves nothing. */
-static bool conclude(struct shard *shard, const struct sync_request *request, const struct message_sync_end *end) {
+enum sync_proof { PROVES_NOTHING, NEEDS_SECOND_SYNC, PROVES_ALL };
+
+/* Horizons cover only missing keys, so they do not protect a key that the source lacked or that has arrived meanwhile.
+ * Under steady writes there always are such keys. This replica then adopts the horizons early, so that they protect
+ * all later keys, and a second sync checks only the earlier ones. */
+static enum sync_proof conclude(struct shard *shard, const struct sync_request *request,
+                                const struct message_sync_end *end) {
     const struct partition partition = request->partition;
     if (end->outcome == SYNC_FAILED || end->outcome == SYNC_NEEDS_BOOTSTRAP ||
         (request->losses != shard->exchange->losses && !MUTANT(SYNC_OUTLIVES_LOSS)) ||
         request->was_withheld != informed_is_withheld(shard, partition)) {
-        return false;
+        return PROVES_NOTHING;
     }
     const bool has_gained_keys =
         request->new_cache_keys != shard->replica->new_cache_keys[partition.value] && !MUTANT(SYNC_IGNORES_NEW_KEYS);
-    if (end->horizons.greatest.value == 0 || (end->outcome != SYNC_DELIVERED_OTHER_KEYS && !has_gained_keys)) {
+    const bool is_second = (request->flags & REQUEST_HAS_HORIZONS) != 0;
+    if (end->horizons.greatest.value == 0 ||
+        (end->outcome != SYNC_DELIVERED_OTHER_KEYS && (is_second || !has_gained_keys))) {
         exchange_met(shard, partition, request->peer, end->horizons);
     } else if (!exchange_needs_horizons(shard, partition, request->peer)) {
         exchange_met(shard, partition, request->peer, (struct horizon_report){0});
+    } else if (is_second) {
+        return PROVES_NOTHING;
     } else {
-        return false;
+        horizons_adopt(shard, partition, end->horizons);
+        return NEEDS_SECOND_SYNC;
     }
-    return true;
+    return PROVES_ALL;
 }
 
 static void on_end(struct shard *shard, struct member_index peer, struct view body) {
@@ -240,7 +260,8 @@ static void on_end(struct shard *shard, struct member_index peer, struct view bo
     const struct sync_request request = *found;
     drop(shard, found);
     horizons_hear(shard, end.horizons);
-    if (!conclude(shard, &request, &end) || end.outcome != SYNC_FOUND_EQUAL) {
+    const enum sync_proof proof = conclude(shard, &request, &end);
+    if (proof != PROVES_ALL || end.outcome != SYNC_FOUND_EQUAL) {
         exchange_note_difference(shard);
     }
     if (end.outcome == SYNC_NEEDS_BOOTSTRAP) {
@@ -251,8 +272,10 @@ static void on_end(struct shard *shard, struct member_index peer, struct view bo
     for (uint32_t place = 0; place < replicas.count; place++) {
         serve_queue(shard, replicas.members[place]);
     }
-    if ((request.flags & REQUEST_FRESH) != 0) {
-        sync_requests_add(shard, request.partition, peer, request.flags);
+    if (proof == NEEDS_SECOND_SYNC) {
+        sync_requests_add(shard, request.partition, peer, request.flags | REQUEST_HAS_HORIZONS);
+    } else if ((request.flags & REQUEST_FRESH) != 0) {
+        sync_requests_add(shard, request.partition, peer, request.flags & ~(unsigned)REQUEST_HAS_HORIZONS);
     }
 }
 

@@ -8,8 +8,8 @@
 
 struct shard;
 
-/* Whether collections may get a part. That begins when every member has connected, and never ends. Until then a member
- * may still run release 0.2.0, so this node's data must stay readable for a rollback. */
+/* Whether collections may get a part. In a store that an older release has created, that begins when every member has
+ * connected. Until then a member may still run release 0.2.0, so the data must stay readable for a rollback. */
 bool collections_use_trees(const struct shard *shard);
 /* Whether the store is known to hold TTL claims, which release 0.3.0 cannot read. */
 bool collections_have_ttl_claims(const struct shard *shard);

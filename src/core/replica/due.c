@@ -7,6 +7,7 @@
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "shared/summary.h"
+#include "wire/fence_message.h"
 
 enum {
     RUN_TAGS = 1 << 16,
@@ -82,6 +83,13 @@ static bool has_prunable(const struct shard *shard, const struct object *object,
     return wanted == 0 && from <= object->context.vector_count;
 }
 
+struct fold due_fold(const struct shard *shard, const struct object *object) {
+    const struct fold fold = fold_find(object, shard->due->runs);
+    const bool is_wanted = fold.latest != NULL && value_is_live(fold.latest, shard_wall(shard)) &&
+                           lanes_all_surely_speak(shard, PROTOCOL_WITH_FOLDS);
+    return is_wanted ? fold : (struct fold){0};
+}
+
 bool due_part_may_forget(const struct object *object) {
     const struct collection_part *part = object->collection;
     return part != NULL && ((part->flags & PART_MAY_FORGET) != 0 || object->is_split || part->kind == VALUE_TOMBSTONE);
@@ -151,7 +159,7 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     if (at_ms == 1 || (is_old_format && !awaits_upgrade)) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
         time.prunes = true;
-    } else if (has_prunable(shard, object, prunable_min)) {
+    } else if (has_prunable(shard, object, prunable_min) || due_fold(shard, object).latest != NULL) {
         time.at_ms = now_ms(shard) + shard->options.prune_pause_ms;
         time.prunes = true;
     } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {

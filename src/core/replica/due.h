@@ -12,7 +12,7 @@
 #include "base/figure.h"
 #include "ring/ring.h"
 #include "shared/hash_tree.h"
-#include "version/object.h"
+#include "version/fold.h"
 
 struct shard;
 
@@ -67,13 +67,6 @@ struct due {
     uint64_t retry_ms;       /* the soonest of all partitions */
     bool awaits_upgrade;     /* some data cannot be converted yet */
 };
-
-/* `live_runs` has one bit for the run tag of each running process. A process that has ended can share its tag with a
- * running one; its actors then count as live until that one ends too. */
-static inline bool actor_has_ended(const uint64_t *live_runs, uint64_t actor) {
-    uint16_t tag = actor_run_tag(actor);
-    return (live_runs[tag / 64] >> (tag % 64) & 1) == 0;
-}
 
 void due_init(struct shard *shard);
 /* Makes segments due whose purge has failed. Makes everything due when the last member has been upgraded, or when the
@@ -130,6 +123,8 @@ struct wall_time due_last_expiry(const struct object *object);
 bool due_part_has_expired(const struct object *object);
 /* The object is a hash that lives on, and some of its fields have expired on every member's clock. */
 bool due_has_fields_to_reclaim(const struct shard *shard, const struct object *object);
+/* The counters that the reaper should fold; `latest` is NULL if there are none. */
+struct fold due_fold(const struct shard *shard, const struct object *object);
 /* The index of the next version entry to prune, starting at `from`, or the number of entries if there is none. */
 uint32_t due_next_prunable(const struct shard *shard, const struct object *object, uint32_t from);
 /* Whether the object has a format of release 0.2.0 that needs upgrade/conversion.h. */

@@ -136,6 +136,10 @@ struct hybrid_time horizons_at(const struct shard *shard, struct partition parti
                : hybrid_time_max(own->least, own->segments[hash_tree_segment(hash64(key, shard->options.place_seed))]);
 }
 
+struct hybrid_time horizons_least(const struct shard *shard, struct partition partition, struct view key) {
+    return horizons_of_key(shard->horizons, key)->partitions[partition.value].least;
+}
+
 struct hybrid_time horizons_shared(const struct shard *shard, struct view key) {
     return horizons_of_key(shard->horizons, key)->shared;
 }

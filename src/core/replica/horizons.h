@@ -51,6 +51,8 @@ static inline bool horizons_concern(const struct horizons *horizons, const struc
 /* The least horizon that a replica needs once it has evicted the object. */
 struct hybrid_time horizon_covering(const struct object *object);
 struct hybrid_time horizons_at(const struct shard *shard, struct partition partition, struct view key);
+/* The horizon that all segments of the key's partition have. It includes those that were adopted. */
+struct hybrid_time horizons_least(const struct shard *shard, struct partition partition, struct view key);
 /* The time after which a new copy of the key should be born. */
 struct hybrid_time horizons_shared(const struct shard *shard, struct view key);
 void horizons_raise(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);

@@ -1,7 +1,14 @@
 #include "replica/missed_evictions.h"
 
+#include "replica/horizons.h"
 #include "replica/replica.h"
 #include "version/object_codec.h"
+
+static bool knows_adopted_horizon(const struct shard *shard, struct partition partition, struct view key,
+                                  const struct object *object) {
+    return shard->replica->lists_only_early_keys[partition.value] &&
+           object->lifetime.after.value >= horizons_least(shard, partition, key).value;
+}
 
 void missed_evictions_list(struct shard *shard, struct buffer *list, struct view key, struct view object,
                            const struct message_sync *question) {
@@ -10,6 +17,9 @@ void missed_evictions_list(struct shard *shard, struct buffer *list, struct view
     struct object decoded = {0};
     if ((is_wanted || question->horizon.value != 0) && object_bytes_have_lifetime(object) &&
         !object_decode(object, &shard->scratch, &decoded)) {
+        return;
+    }
+    if (is_wanted && knows_adopted_horizon(shard, question->partition, key, &decoded)) {
         return;
     }
     if (is_wanted || lifetime_is_over((struct lifetime){decoded.lifetime.born, question->horizon})) {

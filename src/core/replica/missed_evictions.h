@@ -2,7 +2,10 @@
  * ship, and the target would keep the value that it replaced.
  *
  * The target lists its keys that the sender's greatest horizon could cover. For each one that the sender lacks and
- * whose own horizon does cover it, the sender ships a placeholder. Every replica that stores it evicts the key. */
+ * whose own horizon does cover it, the sender ships a placeholder. Every replica that stores it evicts the key.
+ *
+ * Within a region the target lists all its cache keys. A replica that is catching up may have adopted the sender's
+ * horizons in a first sync. In the second one it leaves out the keys that know those horizons. */
 #ifndef GRAMME_CORE_REPLICA_MISSED_EVICTIONS_H
 #define GRAMME_CORE_REPLICA_MISSED_EVICTIONS_H
 

@@ -16,6 +16,7 @@
 #include "replica/trees.h"
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
+#include "version/fold.h"
 
 /* ---- roles ---- */
 
@@ -136,6 +137,8 @@ void replica_init(struct shard *shard) {
     memset(replica->losses, 0, sizeof(*replica->losses) * partitions);
     replica->new_cache_keys = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
     memset(replica->new_cache_keys, 0, sizeof(*replica->new_cache_keys) * partitions);
+    replica->lists_only_early_keys = ARENA_ARRAY(&shard->permanent, bool, partitions);
+    memset(replica->lists_only_early_keys, 0, sizeof(bool) * partitions);
     replica->refreshed = ARENA_ARRAY(&shard->permanent, uint64_t, partitions);
     memset(replica->refreshed, 0, sizeof(*replica->refreshed) * partitions);
     replica->roles = ARENA_ARRAY(&shard->permanent, enum replica_role, partitions);
@@ -615,6 +618,16 @@ bool replica_prune(struct shard *shard, struct partition partition, struct view 
                     &(struct trace_record){.kind = TRACE_PRUNED, .key = key, .dot = entry, .object = &copy->object});
     }
     return replica_write(shard, partition, key, copy, &pruned, 0, 0) != STORAGE_ERROR;
+}
+
+bool replica_fold(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                  const struct fold *fold) {
+    const struct object folded = fold_apply(&copy->object, fold, &shard->scratch);
+    if (shard_traces_keys(shard)) {
+        shard_trace(shard, &(struct trace_record){
+                               .kind = TRACE_FOLDED, .key = key, .dot = fold->latest->dot, .object = &folded});
+    }
+    return replica_write(shard, partition, key, copy, &folded, 0, 0) != STORAGE_ERROR;
 }
 
 /* ---- for those who look ---- */

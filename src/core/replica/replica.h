@@ -18,6 +18,8 @@
 struct request;
 
 /* What a partition is to this shard. */
+struct fold;
+
 enum replica_role {
     ROLE_FALLBACK, /* it may keep hints of it */
     ROLE_HOLDER,   /* this node is an owner, in the placement that reads ask or in the other */
@@ -38,6 +40,7 @@ struct replica {
     uint32_t *losses; /* by partition: how often it lost something in this run: what was read before is not known now */
     uint64_t *refreshed;      /* by partition: the round of exchange in which its disk was last written from memory */
     uint32_t *new_cache_keys; /* by partition: how often a key of a cache was stored that this replica lacked */
+    bool *lists_only_early_keys; /* by partition: a second sync is running (missed_evictions.h) */
     uint64_t puts, reads, merges, refusals, damaged;
     uint32_t tree_writes[TREE_WRITE_COUNTERS]; /* by hash of key */
 };
@@ -136,6 +139,10 @@ bool replica_discard(struct shard *shard, enum storage_family family, struct par
 bool replica_reap(struct shard *shard, struct partition partition, struct view key, const struct copy *copy);
 bool replica_prune(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
                    struct dot entry);
+
+/* Folds the counters of the copy just loaded (version/fold.h). Returns false if the store has failed. */
+bool replica_fold(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                  const struct fold *fold);
 
 /* Of a record as it lies in the store, and is in no tree's way: drops it when nothing of it is above the floor of a
  * flush, writes it without what is below. False: the store takes no writes just now. */

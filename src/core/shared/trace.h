@@ -29,6 +29,7 @@ enum trace_kind {
     TRACE_REAPED,            /* an owner lets a deleted key go: key, object */
     TRACE_LET_GO,            /* a former owner deletes what every owner has: key, object */
     TRACE_LEFT,              /* a former owner holds nothing of a partition any more: dot.n: its number */
+    TRACE_FOLDED,            /* a replica folds counters: key, dot: the one that stays, object after */
     TRACE_PRUNED,            /* an owner drops an entry of a key's vector: key, dot: the entry, object before */
     TRACE_FORGOTTEN,         /* an owner forgets writers of a collection part, or the part: key, object before */
     TRACE_MEMBERSHIP,        /* another version of the membership log was adopted */

@@ -11,9 +11,11 @@
  * an earlier EXPIRE which it has not seen. Such a key therefore gets the print that ignores those timestamps. */
 static uint64_t print_of(const struct answer *answer, const struct object *object, bool is_linearizable) {
     const struct front_port *port = &answer->front->port;
-    const bool is_exact = is_linearizable || (object_life(object).expires_at_ms != 0 &&
-                                              port->all_speak(port->self, PROTOCOL_WITH_ABSENT_WATCHES));
-    return is_exact ? object_exact_print(object, answer->wall) : object_print(object, answer->wall);
+    if (!is_linearizable && !port->all_speak(port->self, PROTOCOL_WITH_ABSENT_WATCHES)) {
+        return object_print(object, answer->wall);
+    }
+    const bool is_exact = is_linearizable || object_life(object).expires_at_ms != 0;
+    return is_exact ? object_exact_print(object, answer->wall) : object_summed_print(object, answer->wall);
 }
 
 static void keep_watched(struct answer *answer, bool is_linearizable) {
@@ -33,7 +35,10 @@ static void keep_watched(struct answer *answer, bool is_linearizable) {
     struct watched_key watched = {.print = print_of(answer, &object, is_linearizable)};
     if (watched.print != 0 && object.collection != NULL &&
         object.collection->field_expiries.last.ms > answer->wall.ms) {
-        watched.since_ms = answer->wall.ms;
+        /* No field expires before the next expiry, so EXEC need not ask what was reclaimed until then. */
+        struct reader context = reader_of(answer->result->context);
+        const uint64_t next_ms = read_u64(&context);
+        watched.since_ms = next_ms != 0 ? next_ms - 1 : answer->wall.ms;
         watched.first_expiry_ms = object.collection->field_expiries.first.ms;
     }
     if (watched.print == 0 && answer->front->port.all_speak(answer->front->port.self, PROTOCOL_WITH_ABSENT_WATCHES)) {

@@ -1,5 +1,7 @@
 #include "version/counter.h"
 
+#include "base/rng.h"
+#include "version/fold.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
 
@@ -244,6 +246,83 @@ static void test_a_counter_has_eight_bytes(void **state) {
     assert_shows(fixture, &object, "0"); /* and nothing is read that is not there */
 }
 
+/* Only the actors with the run tag 1 have not ended. */
+static const uint64_t live_runs[1024] = {2};
+#define LIVE_ACTOR actor_of_run(1, 0)
+
+static struct object folded(struct fixture *fixture, const struct object *object) {
+    const struct fold fold = fold_find(object, live_runs);
+    assert_non_null(fold.latest);
+    const struct object result = fold_apply(object, &fold, &fixture->arena);
+    assert_true(object_is_valid(&result) && object_is_whole(&result));
+    return result;
+}
+
+static void test_a_fold_takes_the_ended_counters_with_one_ttl(void **state) {
+    struct fixture *fixture = *state;
+    struct object object = object_empty();
+    object = add_as(fixture, &object, 9, 1, 1000);
+    object = object_expire(&object, (struct expiry){{5000}, {++fixture->time}}, fixture->now, &fixture->arena);
+    struct object others = object_empty();
+    others = add_as(fixture, &others, LIVE_ACTOR, 1, 100);
+    for (uint64_t actor = 1; actor <= 4; actor++) {
+        const struct object so_far = merged(fixture, &object, &others);
+        assert_null(fold_find(&so_far, live_runs).latest);
+        others = add_as(fixture, &others, actor, 1, (int64_t)actor);
+    }
+    object = merged(fixture, &object, &others);
+    object = folded(fixture, &object);
+    assert_int_equal(object.value_count, 3);
+    assert_shows(fixture, &object, "1110");
+    assert_false(object_may_prune(&object, (struct dot){FOLD_ACTOR, 1}));
+    assert_true(object_may_prune(&object, (struct dot){1, 1}));
+    fixture->now.ms = 5000;
+    assert_shows(fixture, &object, "110");
+}
+
+static struct object written_at_random(struct fixture *fixture, struct rng *rng, struct object object, uint64_t actor) {
+    const struct expiry expiry = {{fixture->now.ms + 1 + rng_below(rng, 9)}, {++fixture->time}};
+    switch (rng_below(rng, 4)) {
+    case 0:
+        return set_as(fixture, &object, actor, 1, "500");
+    case 1:
+        return object_expire(&object, expiry, fixture->now, &fixture->arena);
+    case 2:
+        return object_above(&object, (struct hybrid_time){++fixture->time}, &fixture->arena);
+    default:
+        return add_as(fixture, &object, actor, 1, (int64_t)rng_below(rng, 100) - 50);
+    }
+}
+
+static void test_a_fold_changes_the_result_of_no_concurrent_write(void **state) {
+    struct fixture *fixture = *state;
+    for (uint64_t seed = 1; seed <= 500; seed++) {
+        struct rng rng;
+        rng_init(&rng, seed);
+        fixture->now.ms = 1000;
+        struct object plain = object_empty();
+        plain = add_as(fixture, &plain, 1, 1, 7);
+        plain = set_as(fixture, &plain, 2, 1, "20");
+        plain = add_as(fixture, &plain, 1, 2, 3); /* this counter has a reset */
+        for (uint64_t count = 3 + rng_below(&rng, 4); count > 0; count--) {
+            plain = add_as(fixture, &plain, 3 + rng_below(&rng, 1000) * 8 + count, 1, (int64_t)rng_below(&rng, 999));
+        }
+        struct object with_fold = folded(fixture, &plain);
+        const struct object base = plain;
+        for (uint64_t i = 1; i <= 3; i++) {
+            const struct object written = written_at_random(fixture, &rng, base, LIVE_ACTOR + i);
+            plain = merged(fixture, &plain, &written);
+            with_fold = merged(fixture, &with_fold, &written);
+        }
+        fixture->now.ms += rng_below(&rng, 10);
+        const struct value *expected = object_shown(&plain, fixture->now, &fixture->arena);
+        const struct value *found = object_shown(&with_fold, fixture->now, &fixture->arena);
+        if ((expected == NULL) != (found == NULL) || (found != NULL && !view_equal(found->bytes, expected->bytes))) {
+            fail_msg("seed %d", (int)seed);
+        }
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_additions_count_on_top_of_an_integer, setup, teardown),
@@ -258,6 +337,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_a_floor_resets_what_was_below_it, setup, teardown),
         cmocka_unit_test_setup_teardown(test_pruning_takes_the_reset_too, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_counter_has_eight_bytes, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_fold_takes_the_ended_counters_with_one_ttl, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_fold_changes_the_result_of_no_concurrent_write, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
