@@ -185,7 +185,7 @@ help:
 	@echo "  make models-large     model-check the larger scenarios (minutes)"
 	@echo "  make namespaces       test network partitions and encryption in network namespaces (needs root)"
 	@echo "  make installing       install the package on four new machines; check that it builds reproducibly (needs root)"
-	@echo "  make fresh-debian     try 'make run' and 'make test' on a new Debian SUITE=$(SUITE) (needs root)"
+	@echo "  make fresh-debian     try 'make run', 'make deb' and 'make test' on a new Debian SUITE=$(SUITE) (needs root)"
 	@echo
 	@echo "Measure:"
 	@echo "  make bench            compare Gramme with redis-server; OPTIONS=--help lists the options"
