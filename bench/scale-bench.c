@@ -314,7 +314,7 @@ static void start_cluster(void) {
     };
     const enum ring_status status = ring_new(&log, (struct ring_options){PARTITIONS, 3}, &options.ring);
     ENSURE(status == RING_OK);
-    for (options.self.value = 0; options.self.value < world.nodes; options.self.value++) {
+    for (options.self.value = 0; options.self.value < (uint16_t)world.nodes; options.self.value++) {
         options.run = rng_next(&world.rng) | 1;
         options.lineage.store = rng_next(&world.rng) | 1;
         for (options.shard_index = 0; options.shard_index < world.shards; options.shard_index++) {

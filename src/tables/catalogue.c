@@ -117,7 +117,7 @@ static bool may_have_missed_keyspace(const struct shard *core) {
     if (catalogue_exists(core)) {
         return false;
     }
-    for (struct member_index member = {0}; member.value < ring_member_count(cluster.ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(cluster.ring); member.value++) {
         if (ring_is_awaited(cluster.ring, member)) {
             members++;
             reachable += core_member(core, member).is_reachable ? 1 : 0;

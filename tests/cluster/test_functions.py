@@ -10,6 +10,7 @@ from regions import RegionCluster
 from test_backup import Folder
 from test_collected_backups import collect, kinds, restore, run
 from test_replacing import wipe
+from test_old_data import SETTINGS as OLD_SETTINGS, stopped_cluster
 
 SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "busy-reply-threshold": 0}
 
@@ -43,18 +44,20 @@ def awaits_old_member(node):
     return False
 
 
+def test_the_first_library_waits_for_a_member_that_may_run_0_2_0():
+    with stopped_cluster("0.1.0.tar.xz", OLD_SETTINGS) as cluster:
+        first, *others, _ = cluster.nodes
+        for node in (first, *others):
+            node.start()
+        wait_until(lambda: awaits_old_member(first), "the first library waits for a member of unknown release")
+        for node in others:
+            node.kill()
+        assert reply(first, "FUNCTION", "FLUSH") == "OK"
+
+
 def test_libraries_survive_faults_and_membership_changes():
     with Cluster(3, room=1, settings=SETTINGS) as cluster:
         first, second, third = cluster.nodes
-        third.kill()
-        first.kill()
-        first.start()
-        wait_until(lambda: awaits_old_member(first), "the first library waits for a member of unknown release")
-        second.kill()
-        assert reply(first, "FUNCTION", "FLUSH") == "OK"
-        second.start()
-        third.start()
-        cluster.wait_ready()
         for version in range(6):
             load(cluster.nodes[version % 3], "f", f"return {version}")
             assert {found for found in results(cluster.nodes, "f")

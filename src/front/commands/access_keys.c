@@ -23,7 +23,7 @@ static size_t list_keys(struct view table, struct buffer *reply) {
 
 static bool are_all_reachable(const struct shard *core) {
     const struct cluster_view cluster = core_cluster(core);
-    for (struct member_index member = {0}; member.value < ring_member_count(cluster.ring); member.value++) {
+    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(cluster.ring); member.value++) {
         if (member.value != cluster.self.value && ring_is_present(cluster.ring, member) &&
             !core_member(core, member).is_reachable) {
             return false;
