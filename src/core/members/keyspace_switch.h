@@ -33,8 +33,7 @@ const char *keyspace_switch_problem(const struct shard *shard);
 /* Call it after everyone_begin(). */
 void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *during,
                            const struct keyspace_table *final_table);
-/* Publishes the table once every replica has synced with the others since any absence. Call it after everyone_begin().
- */
+/* Publishes the table once every replica has synced since its last absence. Call it after everyone_begin(). */
 void keyspace_switch_begin_catch_up(struct shard *shard, const struct keyspace_table *final_table);
 bool keyspace_switch_is_running(const struct shard *shard);
 /* `all_agree` matters only for the questions that can be answered with no. */

@@ -33,7 +33,7 @@ struct shipping_progress {
 struct shipping_progress shipping_progress_to(const struct shard *shard, struct region region);
 /* Whether all other regions have every write that this shard answers for, up to that instant. */
 bool shipping_is_done_until(const struct shard *shard, struct instant until);
-/* The same, up to `ms` ago. */
+/* Whether they have every such write that is older than `ms`. */
 bool shipping_lags_less(const struct shard *shard, uint64_t ms);
 /* The partitions that this shard still has to copy to regions that are being added. */
 uint32_t shipping_partitions_to_fill(const struct shard *shard);

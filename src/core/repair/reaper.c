@@ -24,8 +24,7 @@
 
 enum {
     ENTRIES_AT_ONCE = 64, /* of one vector, to be pruned: the next pass takes the rest */
-    /* Expired fields are reclaimed DUE_MARGIN_MS after their expiry. A renewal is older than this by then, by any
-       clock. */
+    /* When an expired field is reclaimed, a renewal of its TTL is older than this, whichever clock made it. */
     SHIPPING_LAG_MS_MAX = (DUE_MARGIN_MS - CLOCK_SKEW_LIMIT_MS) / 4,
     QUEUED_WORK_MAX = 8192, /* a pass waits while this many collections do; the scrub pauses sooner */
 };

@@ -35,8 +35,7 @@ struct sync_requests {
 enum sync_request_flag {
     REQUEST_MUTUAL = 1,
     REQUEST_FRESH = 2, /* a sync that is running already is not enough */
-    /* It follows a sync whose eviction horizons this replica has adopted. Every key that has arrived since knows them.
-     */
+    /* It follows a sync whose eviction horizons this replica has adopted, so all newer keys know them. */
     REQUEST_HAS_HORIZONS = 4,
 };
 
