@@ -72,11 +72,11 @@ void addition_replaces(struct account_key *key, struct stamp_record *stamp, cons
 /* The delta of a redo record is being merged. Its lock holder may never have assigned its dot. */
 void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
                       const struct object *delta);
-/* Transactions that commit as a group write only the last of their sums. The account learns the others from drafts. */
 /* The node has folded the counters that it `held`. The final sum shows whether it has done so correctly. */
 void counter_folded(struct account *account, struct account_key *key, const struct held *held,
                     const struct trace_record *record);
 bool counter_is_known_fold(const struct stamp_record *stamp, const struct value *value);
+/* Transactions that commit as a group write only the last of their sums. The account learns the others from drafts. */
 void counter_drafted(struct account_key *key, struct dot dot, const struct object *object);
 /* Adds the increments of the group that ends with `last`, except that one. Returns the latest, or NULL if none is new.
  */

@@ -78,15 +78,13 @@ static void open_snapshots(const struct cut_plan *plan) {
     }
 }
 
+/* A node that answers INFO with an error stays in the backup. Only a lost connection leaves it out. */
 static bool may_have_evicted_keys(const struct cut_plan *plan, struct cut_node *node) {
-    const struct resp_reply *reply;
-    if (!client_ask(node->client, WORDS(VIEW("INFO"), VIEW("everything")), timeout_ms(plan), &reply)) {
-        node->state = CUT_NODE_DISCONNECTED;
+    struct buffer info = {0};
+    if (!information_ask(node->client, "everything", timeout_ms(plan), &info)) {
+        node->state = node->client->descriptor < 0 ? CUT_NODE_DISCONNECTED : node->state;
         return false;
     }
-    struct buffer info = {0};
-    buffer_append_view(&info, reply->text);
-    write_u8(&info, 0);
     const char *text = (const char *)buffer_view(&info).data;
     const bool may_have = information_number(text, "gramme_cache_budget_bytes", 0) > 0 &&
                           information_number(text, "gramme_health_partitions_met", 0) <

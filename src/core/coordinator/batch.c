@@ -21,9 +21,9 @@
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "wire/limit_errors.h"
-#include "replica/due.h"
 #include "replica/cache_index.h"
 #include "replica/collections.h"
+#include "replica/due.h"
 #include "replica/informed.h"
 
 enum {

@@ -11,6 +11,10 @@
  *
  * An eviction horizon covers only the keys that a replica lacks. A target that needs the source's horizons therefore
  * accepts a sync only if it had no cache key that the source lacked, and has gained no cache key since its request.
+ * Otherwise it adopts the horizons, and requests a second sync, which ignores the keys that it has gained since:
+ *
+ *      first sync --no such key--> counts
+ *          +------otherwise--> second sync --the source has all the earlier keys--> counts
  *
  * A partition has one request at a time, so the second source finds little left to send. */
 #ifndef GRAMME_CORE_REPAIR_SYNC_REQUESTS_H

@@ -15,11 +15,10 @@
 #include "replica/parking.h"
 #include "version/object_codec.h"
 
+struct fold;
 struct request;
 
 /* What a partition is to this shard. */
-struct fold;
-
 enum replica_role {
     ROLE_FALLBACK, /* it may keep hints of it */
     ROLE_HOLDER,   /* this node is an owner, in the placement that reads ask or in the other */
