@@ -94,13 +94,15 @@ def test_publish_counts_listeners(pair):
             by_pattern.command("PSUBSCRIBE", "ne*")
             assert ask(node.port, [["SET", "n", "0"]])
             replies = [ask(node.port, commands)[-1] for commands in publishers]
-            heard = [by_name.read_reply() for _ in publishers]
-            return replies, heard, by_name.command("PING")
+            heard = [listener.read_reply() for listener in (by_name, by_pattern) for _ in publishers]
+            # Closing has no reply, so this node could still count these two when the next round publishes.
+            return replies, heard, by_name.command("UNSUBSCRIBE"), by_pattern.command("PUNSUBSCRIBE")
 
     wanted = run(pair.redis.nodes[0])
     assert wanted[0][0] == 2
     for node in pair.gramme.nodes:
-        assert run(node) == wanted
+        found = run(node)
+        assert found == wanted, (found, wanted)
 
 
 if __name__ == "__main__":
