@@ -81,7 +81,7 @@ def upgrade(cluster, order):
         assert cart >= set(orders) and int(node.ask("GET", "total")) == sum(cart)
         assert 8000 < node.ask("TTL", "cart") <= 9000
         assert list(map(int, node.ask_all([("GET", f"order:{number}") for number in orders]))) == orders
-        assert "protocol=11" in node.log_text() and "event=refused" not in node.log_text()
+        assert "protocol=12" in node.log_text() and "event=refused" not in node.log_text()
     print(f"{len(orders)} of {orders[-1]} orders were acknowledged")
 
 
