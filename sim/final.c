@@ -368,13 +368,17 @@ static void check_key(struct cluster *cluster, const struct key_record *key, str
 struct contents final_contents_of(struct cluster *cluster, const struct account *account,
                                   const struct key_record *key) {
     const struct view name = view_of_string(key->name);
-    const struct member_index *list = ring_preference(cluster->ring, ring_partition_of_key(cluster->ring, name));
-    const struct node *node = cluster_node_of_member(cluster, list[0]);
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    const uint32_t count = ring_all_replicas(cluster->ring, ring_partition_of_key(cluster->ring, name), replicas);
     const struct hybrid_time floor = surviving_flush(cluster, account, name);
-    struct object object = final_durable_object(cluster, node, name);
-    struct contents contents;
-    object = floor.value == 0 ? object : object_above(&object, floor, &cluster->world->scratch);
-    (void)contents_read(node, name, &object, &contents);
+    struct contents contents = {0};
+    bool is_complete = false;
+    for (uint32_t place = 0; !is_complete && place < count; place++) {
+        const struct node *node = cluster_node_of_member(cluster, replicas[place]);
+        struct object object = final_durable_object(cluster, node, name);
+        object = floor.value == 0 ? object : object_above(&object, floor, &cluster->world->scratch);
+        is_complete = contents_read(node, name, &object, &contents);
+    }
     contents_flush(&contents, floor);
     return contents;
 }

@@ -44,7 +44,8 @@ bool final_is_home(struct cluster *cluster, const struct node *owner, struct vie
 /* `is_agreed` has an entry for each key. An entry stays true only if all owners durably hold the same records of the
  * key, and no other node holds a record or a hint of it. */
 void final_keep_agreed(struct cluster *cluster, const struct history *history, bool *is_agreed);
-/* The key as its first owner's disk has it, without what flushes have deleted. It lives in scratch memory. */
+/* The contents of a key whose replicas have equal records, without what flushes have deleted. They come from the first
+ * replica that has lost no tree node of the key, and live in scratch memory. */
 struct contents final_contents_of(struct cluster *cluster, const struct account *account, const struct key_record *key);
 
 /* Whether all keys have converged, and nothing is left that a purge or a sweep could remove now. */

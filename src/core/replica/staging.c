@@ -106,6 +106,16 @@ void staging_list_generations(const struct shard *shard, struct buffer *generati
     }
 }
 
+void staging_list_parts(const struct shard *shard, struct view key, struct buffer *parts) {
+    for (const struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+        if (view_equal(blob_view(&tree->key), key)) {
+            const struct collection_part part = {
+                .form = PART_HEADER, .generation = tree->generation, .bytes = blob_view(&tree->header)};
+            buffer_append(parts, &part, sizeof(part));
+        }
+    }
+}
+
 /* ---- appending ---- */
 
 /* The view has an environment of its own, so that damage in it is not taken for damage in the key's tree. */

@@ -36,6 +36,8 @@ enum storage_status staging_install(struct collection_access *access, uint64_t i
 void staging_on_stored(struct shard *shard, uint64_t generation);
 /* Appends the generation of each staged tree, as a uint64_t. */
 void staging_list_generations(const struct shard *shard, struct buffer *generations);
+/* Appends each staged tree of the key, as a struct collection_part that is valid until the next step. */
+void staging_list_parts(const struct shard *shard, struct view key, struct buffer *parts);
 /* Sets the entry of each partition that has a staged tree. */
 void staging_mark_partitions(const struct shard *shard, bool *has_staged);
 

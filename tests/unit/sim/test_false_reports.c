@@ -5,6 +5,7 @@
 #include "shared/shard_state.h"
 #include "sim/divergence.h"
 #include "sim/features/cache_budget.h"
+#include "sim/final.h"
 #include "sim/parts.h"
 #include "transactions/redo.h"
 
@@ -71,6 +72,17 @@ static void equal_headers_do_not_hide_missing_elements(void **state) {
     assert_string_equal(cluster_divergence(&run->cluster), "G5: a tree node stays missing or damaged");
 }
 
+static void the_expected_elements_come_from_an_intact_replica(void **state) {
+    struct run *run = start(state, EVICT_NOTHING, 0);
+    struct cluster *cluster = &run->cluster;
+    const struct partition partition = ring_partition_of_key(cluster->ring, VIEW("from"));
+    struct node *first = cluster_node_of_member(cluster, ring_preference(cluster->ring, partition)[0]);
+    fill_set(run, "from", 10);
+    disk_watch_forget_written(&first->disk_watch);
+    lose_record(first, true);
+    assert_int_equal(final_contents_of(cluster, &run->account, &run->history.keys[0]).count, 10);
+}
+
 /* ---- cache budgets ---- */
 
 /* Shrinks the budget that the checker knows, and makes each node claim that it has nothing left to evict. */
@@ -105,7 +117,6 @@ static void a_full_cache_must_not_keep_a_key_with_a_ttl(void **state) {
 /* Starts a RENAME that takes about 20 s, and lets the workload's client wait for it. */
 static struct client *await_slow_rename(struct run *run) {
     struct client *client = &run->workload.clients[0];
-    fill_set(run, "from", 100);
     run->cluster.network.faults.delay_least_ns = 100 * NS_PER_MS;
     idle_run_send(run, 0, "RENAME from to");
     idle_run_pass_ms(run, 3000);
@@ -119,16 +130,29 @@ static struct client *await_slow_rename(struct run *run) {
 
 static void a_client_waits_for_a_transfer_only_while_the_copy_grows(void **state) {
     struct run *run = start(state, EVICT_NOTHING, 0);
+    fill_set(run, "from", 100);
     struct client *client = await_slow_rename(run);
     idle_run_pass_ms(run, 2 * (uint64_t)CLIENT_TIMEOUT_MS);
     assert_false(run->world.failed);
-    /* The transaction goes on, and moves its deadline, but the disks are as they were at the client's last look. */
+    /* The transaction goes on, and moves its deadline, but the copy is as it was at the client's last look. */
     idle_run_pass_ms(run, 1000);
     (void)transfer_watch_look(&client->transfers, &run->cluster, &run->history,
                               &run->history.operations[client->operation]);
     client->progressed = (struct instant){0};
     client->timeout.happen(&run->world, &client->timeout);
     assert_true(run->world.failed);
+}
+
+static void a_copy_that_fits_into_its_root_grows_too(void **state) {
+    struct run *run = start(state, EVICT_NOTHING, 0);
+    fill_set(run, "from", 100);
+    for (uint32_t i = 0; i < run->cluster.node_count; i++) {
+        run->cluster.nodes[i].shards[0].shard->options.tree_limits = (struct forest_limits){65536, 65536, 65536};
+    }
+    struct client *client = await_slow_rename(run);
+    idle_run_pass_ms(run, 2 * (uint64_t)CLIENT_TIMEOUT_MS);
+    assert_false(run->world.failed);
+    node_session_close(&client->session);
 }
 
 static void a_growing_key_is_no_transfer(void **state) {
@@ -172,9 +196,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_RUN(equal_merkle_trees_do_not_hide_a_missing_key),
         WITH_RUN(equal_headers_do_not_hide_missing_elements),
+        WITH_RUN(the_expected_elements_come_from_an_intact_replica),
         WITH_RUN(keys_without_a_ttl_may_exceed_a_volatile_budget),
         WITH_RUN(a_full_cache_must_not_keep_a_key_with_a_ttl),
         WITH_RUN(a_client_waits_for_a_transfer_only_while_the_copy_grows),
+        WITH_RUN(a_copy_that_fits_into_its_root_grows_too),
         WITH_RUN(a_growing_key_is_no_transfer),
         WITH_RUN(an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt),
         WITH_RUN(a_redo_record_may_be_unseen_only_if_no_running_node_can_store_it),
