@@ -15,6 +15,11 @@
  * would have gaps where the other took dots. The bits leave the actor's run tag as it is. */
 #define WRITER_BITS UINT64_C(0x00007f4a7c15e379)
 
+/* The conversion of counters has a writer that ends in this mark, so that a replica can tell when it has missed one.
+ * Another writer that has the mark by chance only makes a read ask more replicas. */
+#define CONVERSION_MARK UINT64_C(0xc0de5b)
+#define CONVERSION_MASK UINT64_C(0xffffff)
+
 /* The coordinator has done any long sweep in earlier steps (replica/collections.h), so this loop is short. */
 static struct orset *open_prepared(const struct object *object, const struct apply_env *env) {
     struct orset *set = part_open(object, env->trees, env->arena);
@@ -117,6 +122,20 @@ struct element_write collection_sum_counters(const struct object *object, const 
     return write;
 }
 
+bool collection_lacks_conversion(const struct object *object, struct arena *arena) {
+    struct orset_header header;
+    if (object->collection == NULL || object->context.reset_count == 0 ||
+        !orset_header_decode(object->collection->bytes, arena, &header)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < header.state.partial.count; i++) {
+        if ((header.state.partial.runs[i].actor & CONVERSION_MASK) == CONVERSION_MARK) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- effects ---- */
 
 /* A write that replaces the key clears even an empty part. Another replica may have missed what emptied it. */
@@ -153,6 +172,11 @@ struct dot collection_next_dot(const struct orset *set, uint64_t local_actor) {
         last = run->last;
     }
     return (struct dot){actor, last + 1};
+}
+
+static struct dot first_dot_of(const struct effect *effect, const struct orset *set, uint64_t local_actor) {
+    const uint64_t converter = (local_actor & ~CONVERSION_MASK) | CONVERSION_MARK;
+    return collection_next_dot(set, effect->kind == EFFECT_COUNTERS ? converter ^ WRITER_BITS : local_actor);
 }
 
 static void restore(struct orset_write *write, const struct effect *effect) {
@@ -219,7 +243,7 @@ bool collection_apply_effect(struct draft *draft, struct effect *effect, const s
     time.value = time.value > greatest.value ? time.value : greatest.value + 1;
     /* A transaction's version is assigned when it locks the key, which is before it runs. */
     struct wall_time born = env->now.ms < hybrid_time_wall(time).ms ? env->now : hybrid_time_wall(time);
-    struct orset_write write = orset_write_begin(set, collection_next_dot(set, stamp->dot.actor), born);
+    struct orset_write write = orset_write_begin(set, first_dot_of(effect, set, stamp->dot.actor), born);
     /* An earlier command of this draft has changed the values, as a DEL does. Other replicas move their values into a
      * part before they merge the delta, so the delta must carry that change. */
     if (object->collection == NULL && draft->has_changed_values) {

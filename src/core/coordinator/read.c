@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/batch.h"
+#include "apply/apply_collection.h"
 #include "apply/field_read.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/lifecycle.h"
@@ -373,6 +374,20 @@ static void refuse_unreadable(struct shard *shard, struct request *request) {
                            VIEW("IOERR this node cannot read its copy of the key"));
 }
 
+/* A copy that has missed the conversion of its counters lacks increments that its replicas have acknowledged
+ * (upgrade/conversion.h), so R copies are not enough. Returns false if the read can use the merged copy. */
+static bool require_another_copy(struct shard *shard, struct request *request, const struct copy *merged) {
+    if (!collection_lacks_conversion(&merged->object, &shard->scratch) ||
+        request_has(request, OPERATION_MAY_SKIP_READ)) {
+        return false;
+    }
+    struct quorum *quorum = &request->quorum;
+    if (quorum->read_quorum <= quorum->copies) {
+        quorum->read_quorum = (uint8_t)(quorum->copies + 1);
+    }
+    return !quorum_read_is_over(quorum, false, false);
+}
+
 static void end_phase(struct shard *shard, struct request *request) {
     struct copy copy;
     enum storage_status status = load_merged(shard, request, &copy);
@@ -387,6 +402,11 @@ static void end_phase(struct shard *shard, struct request *request) {
     }
     if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         refuse_unreadable(shard, request);
+        return;
+    }
+    if (status == STORAGE_FOUND && require_another_copy(shard, request, &copy)) {
+        schedule_hedge(shard, request);
+        read_continue(shard, request);
         return;
     }
     timers_cancel(&shard->timers, &request->hedge.timer);

@@ -19,6 +19,7 @@
  * - No command uses a paged collection before its part has all pages (routing/old_formats.h).
  * - A key with counters is served throughout. One write removes the counters and adds their sums to the part.
  * - No replica drops a counter for that write before W nodes have its sum.
+ * - No read uses a copy that has dropped its counters and lacks their sums, unless all replicas lack them.
  * - No conversion begins while the redo record of an earlier one of its key can be replayed. A record holds back the
  *   epoch, so the converter waits for two more after a restart, a membership change or a conversion in doubt. */
 #ifndef GRAMME_CORE_UPGRADE_CONVERSION_H
