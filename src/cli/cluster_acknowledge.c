@@ -1,4 +1,4 @@
-/* gramme cluster acknowledge-loss: ends the report that every replica of some partitions lost its data. */
+/* gramme cluster acknowledge-loss: ends the findings data-lost and majority-lost. */
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
 #include "cli/findings.h"
@@ -13,7 +13,7 @@ static int acknowledge_at(struct cluster_state *state, bool *was_reported) {
     size_t index;
     json_t *finding;
     json_array_foreach(cluster_list(state, "findings"), index, finding) {
-        has_loss = has_loss || finding_is(finding, FINDING_DATA_LOST);
+        has_loss = has_loss || finding_is(finding, FINDING_DATA_LOST) || finding_is(finding, FINDING_MAJORITY_LOST);
     }
     *was_reported = *was_reported || has_loss;
     return has_loss ? cluster_state_ask(state, words, sizeof(words) / sizeof(words[0]), NULL) : EXIT_CODE_OK;

@@ -4,6 +4,7 @@
  * unreachable members are exactly one region. */
 #include "cli/cluster_call.h"
 #include "cli/cluster_state.h"
+#include "cli/findings.h"
 #include "cli/units.h"
 #include "server/clock.h"
 
@@ -86,6 +87,17 @@ static void print_last_lags(const struct cluster_state *state) {
     }
 }
 
+static void print_lost_majority(const struct cluster_state *state) {
+    size_t index;
+    json_t *finding;
+    json_array_foreach(cluster_list(state, "findings"), index, finding) {
+        if (finding_is(finding, FINDING_NO_MAJORITY)) {
+            puts("  WARNING: linearizable keys and tables have no majority without these members. They can go back to\n"
+                 "  earlier values, so ids and locks can be granted again.");
+        }
+    }
+}
+
 static void print_preview(const struct cluster_call *call, const struct cluster_state *state, const struct loss *loss) {
     print_members("These members would be removed for good:", loss->lost);
     print_members("These members would remain, and need disk space for all the data:", loss->remaining);
@@ -101,6 +113,7 @@ static void print_preview(const struct cluster_call *call, const struct cluster_
         }
     }
     print_last_lags(state);
+    print_lost_majority(state);
     printf("  Writes, deletes and changes of users that reached only the removed members are lost, even if they\n"
            "  were acknowledged. These are the last ones before the failure, and any that the remaining members\n"
            "  had not caught up on.\n"

@@ -89,6 +89,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_PARCEL] = {.of_several = filling_receive},
     [MESSAGE_REPLICA_STATES] = {.of_several = recovery_receive},
     [MESSAGE_PARTITIONS_LOST] = {.of_several = recovery_receive},
+    [MESSAGE_MAJORITY_NEWS] = {.of_several = recovery_receive},
     [MESSAGE_REFILL] = {.of_several = recovery_receive},
     [MESSAGE_REFILLED] = {.of_several = recovery_receive},
     [MESSAGE_MEMBERSHIP] = {.of_one = roster_receive},

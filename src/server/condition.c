@@ -1,6 +1,7 @@
 #include "server/condition.h"
 
 #include "core/health.h"
+#include "members/data_loss.h"
 #include "members/troubles.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
@@ -84,6 +85,15 @@ static void log_data_loss(struct condition *condition, const struct loop *loop, 
     }
 }
 
+static void log_majority_loss(struct condition *condition, const struct loop *loop) {
+    const uint64_t lost_ms = core_majority_lost_ms(loop->shard);
+    if (lost_ms != condition->logged_majority_loss_ms && data_loss_majority_is_open(loop->shard)) {
+        condition->logged_majority_loss_ms = lost_ms;
+        log_event(CONFIG_LOG_ERROR, "majority-lost", "meaning=\"the cluster %s\"",
+                  finding_template(FINDING_MAJORITY_LOST));
+    }
+}
+
 static void tell_readiness(struct condition *condition, const struct node *node) {
     enum readiness_state state = probe_state(node);
     enum readiness_state told = condition->told_readiness;
@@ -122,6 +132,7 @@ void condition_look(struct loop *loop) {
     uint64_t own = troubles_own(loop->shard);
     atomic_store_explicit(&node->troubles, own, memory_order_relaxed);
     log_data_loss(condition, loop, own);
+    log_majority_loss(condition, loop);
     tell_readiness(condition, node);
     if (condition->looks++ % CONDITION_COMPARE_LOOKS == 0) {
         log_what_was_compared(condition, loop, own);

@@ -26,7 +26,8 @@ struct condition {
     uint32_t other_secret_looks;
     bool has_told_of_empty_folder;
     enum readiness_state told_readiness; /* STARTING: nothing was logged yet */
-    uint32_t loss_looks;                 /* since the open loss was first seen; 0: there is none */
+    uint64_t logged_majority_loss_ms;
+    uint32_t loss_looks; /* since the open loss was first seen; 0: there is none */
 };
 
 /* Each HOUSEKEEPING_MS, on the first loop's thread. */

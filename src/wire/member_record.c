@@ -52,13 +52,18 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_varint(buffer, record->condition.troubles);
     write_u64(buffer, record->condition.secret);
     write_u64(buffer, record->condition.secret_before);
-    bool has_health = !health_report_is_empty(&record->health);
+    bool has_majorities = record->condition.majority_loss.found_ms != 0 || record->condition.is_catching_up;
+    bool has_health = has_majorities || !health_report_is_empty(&record->health);
     if (has_health || record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
         write_varint(buffer, record->condition.hints);
         loss_report_encode(buffer, record->condition.loss);
     }
     if (has_health) {
         health_report_encode(buffer, &record->health);
+    }
+    if (has_majorities) {
+        loss_report_encode(buffer, record->condition.majority_loss);
+        write_u8(buffer, record->condition.is_catching_up ? 1 : 0);
     }
 }
 
@@ -73,7 +78,9 @@ static void read_condition(struct reader *reader, struct member_condition *condi
     uint64_t hints = read_varint(&tail);
     if (hints <= UINT32_MAX && loss_report_decode(&tail, &condition->loss)) {
         condition->hints = hints;
-        (void)health_report_decode(&tail, health);
+        if (health_report_decode(&tail, health) && loss_report_decode(&tail, &condition->majority_loss)) {
+            condition->is_catching_up = read_u8(&tail) == 1;
+        }
     }
 }
 

@@ -20,7 +20,7 @@ struct member_addresses {
 
 /* Milliseconds of civil time, 0 for never (members/data_loss.h). */
 struct loss_report {
-    uint64_t found_ms;        /* the latest loss of every replica of a partition */
+    uint64_t found_ms;        /* the latest loss */
     uint64_t acknowledged_ms; /* the `found_ms` of the latest loss that an operator acknowledged */
 };
 
@@ -34,11 +34,14 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report);
 
 /* How it is with the member (members/troubles.h); zeros from one of before this was told. */
 struct member_condition {
-    uint64_t troubles;      /* wire/troubles.h */
-    uint64_t secret;        /* the mark of its cluster-secret, */
-    uint64_t secret_before; /* and of the one that it still takes; 0: none */
-    uint64_t hints;         /* how many it holds for other members, at most UINT32_MAX */
-    struct loss_report loss;
+    uint64_t troubles;       /* wire/troubles.h */
+    uint64_t secret;         /* the mark of its cluster-secret, */
+    uint64_t secret_before;  /* and of the one that it still takes; 0: none */
+    uint64_t hints;          /* how many it holds for other members, at most UINT32_MAX */
+    struct loss_report loss; /* of every replica of a partition */
+    /* These two are zero in a cluster that has never had linearizable keys. */
+    struct loss_report majority_loss;
+    bool is_catching_up; /* some of its replicas cannot vote */
 };
 
 struct member_record {

@@ -13,7 +13,7 @@ bool message_next_replica_state(struct reader *list, struct replica_state_entry 
     }
     struct partition partition = {read_u16(list)};
     uint8_t state = read_u8(list);
-    if (list->failed || (state != REPLICA_UNVERIFIED && state != REPLICA_LOST)) {
+    if (list->failed || state == REPLICA_COMPLETE || state > REPLICA_REFILLING) {
         list->failed = true;
         return false;
     }

@@ -14,14 +14,20 @@ enum recovery_message_kind {
     /* Between regions: an id (8 bytes), a partition (2 bytes), and 1 if the answering replica is lost too (1 byte). */
     MESSAGE_REFILL = 122,
     MESSAGE_REFILLED = 123,
+    /* Within a node. To its first shard: an enum majority_news (1 byte). From it: when a majority was last lost (8
+     * bytes). */
+    MESSAGE_MAJORITY_NEWS = 124,
 };
 
-enum { PROTOCOL_WITH_REFILLS = 11 };
+enum { PROTOCOL_WITH_REFILLS = 11, PROTOCOL_WITH_REFILLING_STATE = 12 };
+
+enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST };
 
 enum replica_state {
     REPLICA_COMPLETE,   /* it has kept its data, or has got it back */
     REPLICA_UNVERIFIED, /* it began empty, and the node does not know yet whether it had data before */
     REPLICA_LOST,       /* it lost data, and has not been found equal to a complete replica since */
+    REPLICA_REFILLING,  /* only in messages: COMPLETE, but it has not met all replicas since its loss */
 };
 
 struct replica_state_entry {

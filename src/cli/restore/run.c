@@ -42,11 +42,17 @@ void restore_show_progress(struct restore_run *run) {
     }
 }
 
+static bool is_linearizable(const struct restore_run *run, struct view stored) {
+    const struct keyspace_table *keyspaces = backup_reader_keyspaces(run->reader);
+    return keyspaces != NULL && keyspace_is_linearizable(keyspace_of_key(keyspaces, page_owner(stored)));
+}
+
 bool restore_next_key(struct restore_run *run, struct backup_key *ret_key) {
     while (backup_reader_next(run->reader, ret_key)) {
         restore_show_progress(run);
         if (selects(&run->options, ret_key->name)) {
             backup_coverage_check_key(run->coverage, ret_key);
+            run->has_linearizable_keys |= is_linearizable(run, ret_key->name);
             run->keys += restore_is_key(ret_key) ? 1 : 0;
             return true;
         }
@@ -149,6 +155,18 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
     return is_sent;
 }
 
+/* A counter that was created after the backup starts again too, so a whole restore warns even without such a key. */
+static void warn_of_repeated_ids(struct restore_run *run) {
+    const struct keyspace_table *keyspaces = backup_reader_keyspaces(run->reader);
+    const bool has_keyspace = !is_filtered(&run->options) && keyspaces != NULL && keyspace_table_has_leaders(keyspaces);
+    if (has_keyspace || run->has_linearizable_keys || run->restored_tables > 0) {
+        (void)restore_report_add(
+            &run->report, FINDING_NOTE, "linearizable-keys",
+            "restored linearizable keys and tables lack all writes since the backup, so ids, fencing tokens and locks "
+            "can be granted again; raise your counters before clients use them");
+    }
+}
+
 static bool write_keys_and_tables(struct restore_run *run, bool is_same_cluster) {
     const bool has_one_table = run->options.table.size > 0;
     run->coverage = backup_coverage_new(run->reader, &run->report, MEMBERS_LOCAL);
@@ -157,6 +175,7 @@ static bool write_keys_and_tables(struct restore_run *run, bool is_same_cluster)
         is_sent = restore_tables(run);
     }
     backup_coverage_free(run->coverage);
+    warn_of_repeated_ids(run);
     if (is_sent && !is_filtered(&run->options) && run->keys == run->left_out && run->tables == 0) {
         (void)restore_report_add(&run->report, FINDING_NOTE, "no-keys",
                                  "the backup has no keys; if it was taken after a flush, name an earlier one");

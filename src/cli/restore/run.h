@@ -28,7 +28,8 @@ struct restore_run {
     struct restore_report report;
     struct restore sender;
     bool shows_progress;
-    bool is_checked; /* the cluster supports the barrier, and all of wire/restore_message.h */
+    bool has_linearizable_keys; /* among those that the options select */
+    bool is_checked;            /* the cluster supports the barrier, and all of wire/restore_message.h */
 
     uint64_t keys;     /* that the options select */
     uint64_t left_out; /* deleted or expired in the backup */

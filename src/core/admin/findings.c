@@ -1,8 +1,10 @@
 #include "admin/findings.h"
 
+#include "admin/majorities.h"
 #include "wire/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"
+#include "members/data_loss.h"
 #include "members/member_records.h"
 #include "members/region_reports.h"
 #include "members/rules.h"
@@ -127,16 +129,9 @@ static uint32_t larger_quorum(const struct keyspace *keyspace) {
     return keyspace->read_quorum > keyspace->write_quorum ? keyspace->read_quorum : keyspace->write_quorum;
 }
 
-/* The first serving region stands in for a home that does not serve. */
 static bool is_home(const struct ring *ring, struct region region, const char *name) {
     struct region home;
-    if (!ring_find_region(ring, view_of_string(name), &home) || ring_region_state(ring, home) != REGION_SERVING) {
-        home.value = 0;
-        while (home.value < region.value && ring_region_state(ring, home) != REGION_SERVING) {
-            home.value++;
-        }
-    }
-    return name[0] != '\0' && home.value == region.value;
+    return name[0] != '\0' && ring_find_home(ring, view_of_string(name), &home) && home.value == region.value;
 }
 
 static bool fails_without(const struct survey *survey, const struct keyspace *keyspace, struct region region) {
@@ -231,6 +226,17 @@ static void check_quorums(struct survey *survey) {
     if (unavailable > 0) {
         append_fraction(&survey->detail, unavailable, ring_partition_count(ring));
         emit(survey, FINDING_PARTITIONS_UNAVAILABLE, address_of(survey, survey->shard->self), VIEW(""));
+    }
+}
+
+static void check_majorities(struct survey *survey) {
+    const uint32_t unavailable = majorities_count_unavailable(survey->shard, &survey->reachable);
+    if (unavailable > 0) {
+        append_fraction(&survey->detail, unavailable, ring_partition_count(survey->shard->ring));
+        emit(survey, FINDING_NO_MAJORITY, address_of(survey, survey->shard->self), VIEW(""));
+    }
+    if (data_loss_majority_is_open(survey->shard)) {
+        emit(survey, FINDING_MAJORITY_LOST, VIEW(""), VIEW(""));
     }
 }
 
@@ -352,6 +358,7 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
         survey.regions[region.value] = region_members_of(shard, region);
     }
     check_quorums(&survey);
+    check_majorities(&survey);
     check_regions(&survey);
     check_required_regions(&survey);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {

@@ -1,5 +1,6 @@
 #include "admin/forced_removal.h"
 
+#include "admin/majorities.h"
 #include "links/detection.h"
 #include "members/council.h"
 #include "members/data_loss.h"
@@ -195,6 +196,9 @@ static void append_entry(struct shard *shard) {
     }
     if (lost_partitions > 0) {
         data_loss_found(shard, lost_partitions);
+    }
+    if (majorities_count_lost(shard, &shard->forced_removal->excluded) > 0) {
+        data_loss_majority_found(shard);
     }
     struct buffer entry;
     buffer_init(&entry);

@@ -14,31 +14,68 @@ static bool reports_equal(struct loss_report a, struct loss_report b) {
     return a.found_ms == b.found_ms && a.acknowledged_ms == b.acknowledged_ms;
 }
 
+static void merge_report(struct loss_report *report, struct loss_report other) {
+    report->found_ms = later(report->found_ms, other.found_ms);
+    report->acknowledged_ms = later(report->acknowledged_ms, other.acknowledged_ms);
+}
+
 void data_loss_init(struct shard *shard) {
     struct data_loss *loss = shard->data_loss;
     struct reader reader = reader_of(shard->options.data_loss);
     if (shard_is_first(shard) && reader_left(&reader) > 0 && loss_report_decode(&reader, &loss->report)) {
         loss->stored = loss->report;
         shard->records->of[shard->self.value].condition.loss = loss->report;
+        if (loss_report_decode(&reader, &loss->majority)) {
+            loss->stored_majority = loss->majority;
+        }
     }
     shard->options.data_loss = (struct view){0};
 }
 
-/* Stores and gossips the report if it has changed. If storage refuses it, the next heartbeat tries again. */
-static void publish(struct shard *shard) {
+/* If storage refuses the reports, the next tick tries again. */
+static void store(struct shard *shard) {
     struct data_loss *loss = shard->data_loss;
     struct storage *storage = &shard->options.storage;
-    struct member_condition *own = &shard->records->of[shard->self.value].condition;
-    if (!reports_equal(loss->stored, loss->report)) {
-        buffer_clear(&shard->encoded);
-        loss_report_encode(&shard->encoded, loss->report);
-        struct view record = buffer_view(&shard->encoded);
-        if (storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_DATA_LOSS, record, 0) != STORAGE_ERROR) {
-            loss->stored = loss->report;
-        }
+    buffer_clear(&shard->encoded);
+    loss_report_encode(&shard->encoded, loss->report);
+    if (loss->majority.found_ms != 0) {
+        loss_report_encode(&shard->encoded, loss->majority);
     }
-    if (!reports_equal(own->loss, loss->report)) {
+    struct view record = buffer_view(&shard->encoded);
+    if (storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_DATA_LOSS, record, 0) != STORAGE_ERROR) {
+        loss->stored = loss->report;
+        loss->stored_majority = loss->majority;
+    }
+}
+
+static void tell_other_shards(struct shard *shard) {
+    for (uint32_t index = 1; index < shard->options.shard_count; index++) {
+        struct buffer *output = mail_output(shard, index);
+        size_t begun = frame_begin(output, MESSAGE_MAJORITY_NEWS);
+        write_u64(output, shard->data_loss->majority.found_ms);
+        frame_end(output, begun);
+    }
+}
+
+/* Stores and gossips what has changed. */
+static void publish(struct shard *shard) {
+    const struct data_loss *loss = shard->data_loss;
+    struct member_condition *own = &shard->records->of[shard->self.value].condition;
+    bool is_catching_up = false;
+    for (uint32_t index = 0; index < shard->options.shard_count; index++) {
+        is_catching_up |= loss->is_catching_up[index];
+    }
+    if (!reports_equal(loss->stored, loss->report) || !reports_equal(loss->stored_majority, loss->majority)) {
+        store(shard);
+    }
+    if (own->majority_loss.found_ms != loss->majority.found_ms) {
+        tell_other_shards(shard);
+    }
+    if (!reports_equal(own->loss, loss->report) || !reports_equal(own->majority_loss, loss->majority) ||
+        own->is_catching_up != is_catching_up) {
         own->loss = loss->report;
+        own->majority_loss = loss->majority;
+        own->is_catching_up = is_catching_up;
         advance_report_soon(shard);
     }
 }
@@ -52,8 +89,8 @@ void data_loss_beat(struct shard *shard) {
     bool has_all_records = true;
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         const struct member_facts *facts = &shard->records->of[index];
-        report->found_ms = later(report->found_ms, facts->condition.loss.found_ms);
-        report->acknowledged_ms = later(report->acknowledged_ms, facts->condition.loss.acknowledged_ms);
+        merge_report(report, facts->condition.loss);
+        merge_report(&loss->majority, facts->condition.majority_loss);
         if (index != shard->self.value && facts->generation == 0 &&
             peer_is_alive(shard, (struct member_index){(uint16_t)index})) {
             has_all_records = false;
@@ -62,6 +99,10 @@ void data_loss_beat(struct shard *shard) {
     if (loss->is_provisional) {
         report->found_ms = later(report->found_ms, report->acknowledged_ms + 1);
         loss->is_provisional = !has_all_records;
+    }
+    if (loss->has_new_majority_loss) {
+        loss->majority.found_ms = later(shard_wall(shard).ms, loss->majority.found_ms + 1);
+        loss->has_new_majority_loss = !has_all_records;
     }
     if (!data_loss_is_open(shard)) {
         loss->partitions_found = 0;
@@ -92,13 +133,60 @@ void data_loss_receive(struct shard *shard, struct view body) {
     }
 }
 
+static void tell_first_shard(struct shard *shard, enum majority_news news) {
+    struct buffer *output = mail_output(shard, 0);
+    size_t begun = frame_begin(output, MESSAGE_MAJORITY_NEWS);
+    write_u8(output, (uint8_t)news);
+    frame_end(output, begun);
+}
+
+void data_loss_majority_found(struct shard *shard) {
+    if (!shard_is_first(shard)) {
+        tell_first_shard(shard, NEWS_MAJORITY_LOST);
+        return;
+    }
+    shard->data_loss->has_new_majority_loss = true;
+    data_loss_beat(shard);
+}
+
+void data_loss_set_catching_up(struct shard *shard, bool is_catching_up) {
+    bool *known = &shard->data_loss->is_catching_up[shard->options.shard_index];
+    if (*known != is_catching_up && !shard_is_first(shard)) {
+        tell_first_shard(shard, is_catching_up ? NEWS_CATCHING_UP : NEWS_IN_SYNC);
+    }
+    *known = is_catching_up;
+}
+
+void data_loss_receive_news(struct shard *shard, uint32_t from_shard, struct view body) {
+    struct reader reader = reader_of(body);
+    if (!shard_is_first(shard)) {
+        shard->data_loss->majority.found_ms = read_u64(&reader);
+        return;
+    }
+    const uint8_t news = read_u8(&reader);
+    if (news == NEWS_MAJORITY_LOST) {
+        data_loss_majority_found(shard);
+    } else {
+        shard->data_loss->is_catching_up[from_shard] = news == NEWS_CATCHING_UP;
+    }
+}
+
+uint64_t core_majority_lost_ms(const struct shard *shard) {
+    return shard->data_loss->majority.found_ms;
+}
+
 bool data_loss_is_open(const struct shard *shard) {
     return loss_report_is_open(shard->data_loss->report);
+}
+
+bool data_loss_majority_is_open(const struct shard *shard) {
+    return loss_report_is_open(shard->data_loss->majority);
 }
 
 void data_loss_acknowledge(struct shard *shard) {
     struct data_loss *loss = shard->data_loss;
     loss->report.acknowledged_ms = loss->report.found_ms;
+    loss->majority.acknowledged_ms = loss->majority.found_ms;
     loss->is_provisional = false;
     publish(shard);
 }

@@ -7,10 +7,14 @@
  *
  * Invariant: an acknowledgement covers only losses that were found before it, whatever the clocks say. A new loss is
  * stamped above every timestamp that the node knows. A node that has just started may not know the latest ones, so it
- * keeps its new loss above what it hears until it has the record of every reachable member. */
+ * keeps its new loss above what it hears until it has the record of every reachable member.
+ *
+ * A second report of the same form says that linearizable keys have lost a majority of their replicas
+ * (repair/majority_watch.h). One acknowledgement covers both. */
 #ifndef GRAMME_CORE_MEMBERS_DATA_LOSS_H
 #define GRAMME_CORE_MEMBERS_DATA_LOSS_H
 
+#include "base/limits.h"
 #include "wire/member_record.h"
 
 struct shard;
@@ -20,6 +24,11 @@ struct data_loss {
     struct loss_report stored; /* the last report that storage accepted */
     bool is_provisional;       /* the latest loss was stamped before every reachable member's record had arrived */
     uint32_t partitions_found; /* by this process, since the last acknowledgement */
+
+    struct loss_report majority; /* the other shards get its `found_ms` */
+    struct loss_report stored_majority;
+    bool has_new_majority_loss; /* it is stamped at each tick, until every reachable member's record has arrived */
+    bool is_catching_up[LIMIT_SHARDS]; /* the other shards know only their own */
 };
 
 void data_loss_init(struct shard *shard);
@@ -30,8 +39,16 @@ void data_loss_found(struct shard *shard, uint32_t partitions);
 /* MESSAGE_PARTITIONS_LOST, from another shard of this node. */
 void data_loss_receive(struct shard *shard, struct view body);
 
+/* Any shard: some linearizable keys have lost a majority of their replicas. */
+void data_loss_majority_found(struct shard *shard);
+/* Any shard: whether some of its replicas cannot vote. The node gossips that, for admin/majorities.h. */
+void data_loss_set_catching_up(struct shard *shard, bool is_catching_up);
+/* MESSAGE_MAJORITY_NEWS. */
+void data_loss_receive_news(struct shard *shard, uint32_t from_shard, struct view body);
+
 /* First shard only. */
 bool data_loss_is_open(const struct shard *shard);
+bool data_loss_majority_is_open(const struct shard *shard);
 void data_loss_acknowledge(struct shard *shard);
 
 #endif

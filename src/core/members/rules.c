@@ -163,13 +163,22 @@ static bool empties_region(const struct shard *shard, const struct membership *a
 
 #define SET_HOME_OF_TABLES "run GRAMME.KEYSPACE SET " TABLES_KEYSPACE_NAME " home-region NAME"
 
-/* Only a switch may move the leaders of a linearizable keyspace to another region (keyspace_switch.h). */
+/* Replacing a member of a region that was declared dead makes that region serve again. */
+static bool makes_region_serve(const struct ring *ring, const struct membership_event *event) {
+    struct region region;
+    if (event->kind == MEMBERSHIP_JOIN && ring_region_of_zone(ring, event->member.zone, &region)) {
+        return ring_region_state(ring, region) != REGION_SERVING;
+    }
+    return event->kind == MEMBERSHIP_REGION && !ring_has_serving_region(ring, view_of_string(event->member.zone));
+}
+
+/* Only a switch may move the leaders of a linearizable keyspace to another region (keyspace_switch.h). That also holds
+ * for a region that stands in for a lost home. */
 static const char *homes_problem(const struct shard *shard, const struct membership *asked) {
     const struct keyspace_table *table = shard->options.keyspaces;
     bool adds_region = false;
     for (const struct membership_event *event = asked->events; event < asked->events + asked->count; event++) {
-        adds_region = adds_region || (event->kind == MEMBERSHIP_REGION &&
-                                      !ring_has_serving_region(shard->ring, view_of_string(event->member.zone)));
+        adds_region = adds_region || makes_region_serve(shard->ring, event);
     }
     for (size_t index = 0; index < table->count && ring_has_regions(shard->ring); index++) {
         const struct view name = view_of_string(table->keyspaces[index].regions.home);
@@ -184,8 +193,7 @@ static const char *homes_problem(const struct shard *shard, const struct members
                        : "a linearizable keyspace needs a home-region before there are several regions; set one with "
                          "GRAMME.KEYSPACE SET";
         }
-        if (ring_has_serving_region(shard->ring, name) && ring_find_region(shard->ring, name, &home) &&
-            empties_region(shard, asked, home)) {
+        if (ring_find_home(shard->ring, name, &home) && empties_region(shard, asked, home)) {
             return has_tables
                        ? "the region is the home of the DynamoDB tables; first " SET_HOME_OF_TABLES
                        : "the region is the home of a linearizable keyspace; first give that another home-region with "

@@ -35,6 +35,9 @@ bool recovery_is_owned(const struct shard *shard, struct partition partition) {
 void recovery_set_state(struct shard *shard, struct partition partition, enum replica_state state) {
     struct recovery *recovery = shard->recovery;
     uint8_t *current = &recovery->states[partition.value];
+    if (state == REPLICA_LOST) {
+        majority_watch_lost(shard, partition);
+    }
     if (*current != state) {
         recovery->incomplete_count -= *current != REPLICA_COMPLETE ? 1 : 0;
         recovery->incomplete_count += state != REPLICA_COMPLETE ? 1 : 0;
@@ -46,8 +49,11 @@ void recovery_set_state(struct shard *shard, struct partition partition, enum re
 static void set_origin(struct shard *shard, enum store_origin origin, enum replica_state of_unverified) {
     shard->recovery->origin = origin;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        const struct partition partition = {(uint16_t)index};
         if (shard->recovery->states[index] == REPLICA_UNVERIFIED) {
-            recovery_set_state(shard, (struct partition){(uint16_t)index}, of_unverified);
+            recovery_set_state(shard, partition, of_unverified);
+        } else if (origin == ORIGIN_REPLACEMENT) {
+            majority_watch_lost(shard, partition);
         }
     }
 }
@@ -95,10 +101,14 @@ void recovery_init(struct shard *shard) {
     memset(recovery->states, 0, partitions);
     recovery->peers = ARENA_ARRAY(&shard->permanent, struct peer_replicas, partitions);
     memset(recovery->peers, 0, sizeof(*recovery->peers) * partitions);
-    /* The operator who accepts older data knows what it lacks, so that is not reported as a loss. */
+    /* The operator who accepts older data knows what it lacks, so that is not reported as a loss of all replicas. */
     bool is_older = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
     recovery->has_survived = ARENA_ARRAY(&shard->permanent, bool, partitions);
     memset(recovery->has_survived, is_older, partitions);
+    majority_watch_init(shard);
+    for (uint32_t index = 0; is_older && index < partitions; index++) {
+        majority_watch_lost(shard, (struct partition){(uint16_t)index});
+    }
     region_recovery_adopt(shard, NULL);
     if (!shard->options.is_refilling || (is_older && !recovery_has_regions(shard))) {
         return;
@@ -144,6 +154,7 @@ static bool has_missed_a_phase(const struct shard *shard, const struct ring *bef
 
 void recovery_adopt(struct shard *shard, const struct ring *before) {
     struct recovery *recovery = shard->recovery;
+    majority_watch_adopt(shard, has_missed_a_phase(shard, before));
     if (has_missed_a_phase(shard, before) && ring_is_awaited(shard->ring, shard->self)) {
         distrust_store(shard);
     }
@@ -162,18 +173,24 @@ void recovery_adopt(struct shard *shard, const struct ring *before) {
 
 /* ---- the peers' replicas ---- */
 
-enum replica_state recovery_state_of(const struct shard *shard, struct partition partition,
-                                     struct member_index member) {
+enum replica_state recovery_reported_state(const struct shard *shard, struct partition partition,
+                                           struct member_index peer) {
     const struct peer_replicas *replicas = &shard->recovery->peers[partition.value];
-    if (member_index_equal(member, shard->self)) {
-        return (enum replica_state)shard->recovery->states[partition.value];
-    }
     for (size_t i = 0; i < LIMIT_REPLICAS; i++) {
-        if (replicas->states[i] != REPLICA_COMPLETE && member_index_equal(replicas->members[i], member)) {
+        if (replicas->states[i] != REPLICA_COMPLETE && member_index_equal(replicas->members[i], peer)) {
             return (enum replica_state)replicas->states[i];
         }
     }
     return REPLICA_COMPLETE;
+}
+
+enum replica_state recovery_state_of(const struct shard *shard, struct partition partition,
+                                     struct member_index member) {
+    if (member_index_equal(member, shard->self)) {
+        return (enum replica_state)shard->recovery->states[partition.value];
+    }
+    const enum replica_state state = recovery_reported_state(shard, partition, member);
+    return state == REPLICA_REFILLING ? REPLICA_COMPLETE : state;
 }
 
 /* Takes a free entry, or else that of a member that is no longer an owner. */
@@ -210,6 +227,10 @@ static void forget_peer_states(struct shard *shard, const struct lane *lane) {
     }
 }
 
+static bool tells_refilling(const struct shard *shard, const struct link *link) {
+    return shard->has_leaders && !shard->recovery->majorities.is_idle && link->version >= PROTOCOL_WITH_REFILLING_STATE;
+}
+
 static void tell_states(struct shard *shard, struct link *link) {
     const struct member_index peer = link->lane->peer->member;
     const bool is_neighbour = recovery_has_regions(shard) && ring_is_local(shard->ring, peer);
@@ -217,6 +238,10 @@ static void tell_states(struct shard *shard, struct link *link) {
     size_t begun = frame_begin(&link->output, MESSAGE_REPLICA_STATES);
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct replica_state_entry entry = {{(uint16_t)index}, (enum replica_state)shard->recovery->states[index]};
+        if (entry.state == REPLICA_COMPLETE && shard->recovery->majorities.of[index].is_refilling &&
+            tells_refilling(shard, link)) {
+            entry.state = REPLICA_REFILLING;
+        }
         if (entry.state != REPLICA_COMPLETE && is_for_lane(shard, link->lane, entry.partition) &&
             (is_neighbour || ring_is_holder(shard->ring, entry.partition, peer))) {
             message_add_replica_state(&link->output, entry);
@@ -256,7 +281,7 @@ void recovery_link_up(struct shard *shard, struct link *link) {
     }
     if (shard->recovery->has_untold_changes) {
         recovery_tell_changes(shard);
-    } else if (shard->recovery->incomplete_count > 0 || expects_list) {
+    } else if (shard->recovery->incomplete_count > 0 || expects_list || tells_refilling(shard, link)) {
         tell_states(shard, link);
     }
 }
@@ -271,6 +296,7 @@ bool recovery_lacks(const struct shard *shard, struct partition partition, struc
 }
 
 void recovery_met(struct shard *shard, struct partition partition, struct member_index peer) {
+    majority_watch_note_peer(shard, partition, peer);
     if (!recovery_lacks(shard, partition, peer)) {
         return;
     }
@@ -325,6 +351,7 @@ static void report_lost_partitions(struct shard *shard) {
 void recovery_beat(struct shard *shard) {
     struct recovery *recovery = shard->recovery;
     verify_origin(shard);
+    majority_watch_review(shard);
     report_lost_partitions(shard);
     if (recovery->incomplete_count > 0 || shard->informed->withheld_count > 0) {
         review_regions(shard);
@@ -345,6 +372,7 @@ static void take_peer_states(struct shard *shard, const struct lane *lane, struc
             note_peer_state(shard, lane->peer->member, entry);
         }
     }
+    majority_watch_review(shard);
     report_lost_partitions(shard);
     if (body.size > 0 || shard->informed->withheld_count > 0) {
         review_regions(shard);
@@ -356,6 +384,8 @@ void recovery_receive(struct shard *shard, const struct source *source, uint8_t 
         take_peer_states(shard, source->lane, body);
     } else if (kind == MESSAGE_PARTITIONS_LOST && source->lane == NULL) {
         data_loss_receive(shard, body);
+    } else if (kind == MESSAGE_MAJORITY_NEWS && source->lane == NULL) {
+        data_loss_receive_news(shard, source->shard, body);
     } else if ((kind == MESSAGE_REFILL || kind == MESSAGE_REFILLED) && source->lane != NULL) {
         region_recovery_receive(shard, source->lane->peer->member, kind, body);
     }

@@ -29,6 +29,7 @@
 #define GRAMME_CORE_REPAIR_RECOVERY_H
 
 #include "base/limits.h"
+#include "repair/majority_watch.h"
 #include "repair/region_recovery.h"
 #include "wire/recovery_message.h"
 
@@ -63,6 +64,7 @@ struct recovery {
     bool has_untold_changes;
     struct instant told_at;
     struct region_recovery regions;
+    struct majority_watch majorities;
 };
 
 void recovery_init(struct shard *shard);
@@ -88,11 +90,13 @@ bool recovery_awaits_unknown_members(const struct shard *shard);
 /* Whether the node started less than RECOVERY_CONNECT_MS ago. */
 bool recovery_is_connecting(const struct shard *shard);
 
-/* ---- for region_recovery.h ---- */
+/* ---- for region_recovery.h and majority_watch.h ---- */
 
 bool recovery_has_regions(const struct shard *shard);
 bool recovery_is_owned(const struct shard *shard, struct partition partition);
-/* The member may be this node. */
+enum replica_state recovery_reported_state(const struct shard *shard, struct partition partition,
+                                           struct member_index peer);
+/* The member may be this node. A replica that is REFILLING counts as COMPLETE. */
 enum replica_state recovery_state_of(const struct shard *shard, struct partition partition, struct member_index member);
 void recovery_set_state(struct shard *shard, struct partition partition, enum replica_state state);
 

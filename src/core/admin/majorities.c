@@ -1,0 +1,81 @@
+#include "admin/majorities.h"
+
+#include "members/member_records.h"
+#include "ring/regions.h"
+#include "shared/shard_state.h"
+
+typedef bool partition_test(const struct shard *shard, const struct ring *home, struct partition partition,
+                            const struct member_set *members);
+
+static bool is_home(const struct shard *shard, struct region region) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
+        struct region home;
+        if (keyspace_is_linearizable(keyspace) &&
+            ring_find_home(shard->ring, view_of_string(keyspace->regions.home), &home) && home.value == region.value) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* With several homes, it returns the largest count. */
+static uint32_t count_partitions(const struct shard *shard, partition_test *test, const struct member_set *members) {
+    uint32_t count_max = 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        if (!is_home(shard, region)) {
+            continue;
+        }
+        struct ring *home = ring_seen_from(shard->ring, region);
+        uint32_t count = 0;
+        for (uint32_t i = 0; i < ring_partition_count(home); i++) {
+            count += test(shard, home, (struct partition){(uint16_t)i}, members) ? 1 : 0;
+        }
+        ring_free(home);
+        count_max = count > count_max ? count : count_max;
+    }
+    return count_max;
+}
+
+/* During a move, a round also needs a majority of the other placement, which need not be in sync. */
+static bool is_unavailable(const struct shard *shard, const struct ring *home, struct partition partition,
+                           const struct member_set *reachable) {
+    const struct member_index *replicas = ring_preference(home, partition);
+    bool has_unreachable = false;
+    uint32_t votes = 0;
+    for (uint32_t i = 0; i < ring_replica_count(home); i++) {
+        if (!member_set_has(reachable, replicas[i])) {
+            has_unreachable = true;
+        } else if (!shard->records->of[replicas[i].value].condition.is_catching_up) {
+            votes++;
+        }
+    }
+    uint32_t other_count;
+    uint32_t other_votes = 0;
+    const struct member_index *others = ring_other_owners(home, partition, &other_count);
+    for (uint32_t i = 0; i < other_count; i++) {
+        other_votes += member_set_has(reachable, others[i]) ? 1 : 0;
+    }
+    return (has_unreachable && 2 * votes <= ring_replica_count(home)) ||
+           (other_count > 0 && 2 * other_votes <= other_count);
+}
+
+uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable) {
+    return member_set_count(reachable) < ring_present_count(shard->ring)
+               ? count_partitions(shard, is_unavailable, reachable)
+               : 0;
+}
+
+static bool is_lost(const struct shard *shard, const struct ring *home, struct partition partition,
+                    const struct member_set *lost) {
+    const struct member_index *replicas = ring_preference(home, partition);
+    uint32_t dead = 0;
+    for (uint32_t i = 0; i < ring_replica_count(home); i++) {
+        dead += member_set_has(lost, replicas[i]) || !ring_is_awaited(shard->ring, replicas[i]) ? 1 : 0;
+    }
+    return 2 * dead > ring_replica_count(home);
+}
+
+uint32_t majorities_count_lost(const struct shard *shard, const struct member_set *lost) {
+    return count_partitions(shard, is_lost, lost);
+}

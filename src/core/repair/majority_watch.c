@@ -1,0 +1,122 @@
+#include "repair/majority_watch.h"
+
+#include "consensus/leader.h"
+#include "links/lane.h"
+#include "members/data_loss.h"
+#include "members/roster.h"
+#include "repair/recovery.h"
+#include "replica/informed.h"
+#include "replica/replica.h"
+#include "shared/shard_state.h"
+
+enum { KEYSPACES_ARRIVE_MS = 1000 }; /* after all members have connected */
+
+static struct majority_watch *watch_of(const struct shard *shard) {
+    return &shard->recovery->majorities;
+}
+
+void majority_watch_init(struct shard *shard) {
+    const uint32_t count = ring_partition_count(shard->ring);
+    watch_of(shard)->of = ARENA_ARRAY(&shard->permanent, struct watched_replica, count);
+    memset(watch_of(shard)->of, 0, count * sizeof(struct watched_replica));
+}
+
+/* Under a new ring, a refilling replica meets all its peers again. */
+void majority_watch_adopt(struct shard *shard, bool has_missed_move) {
+    struct majority_watch *watch = watch_of(shard);
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        watch->of[i].lost_peers = 0;
+        watch->of[i].has_lost_majority = watch->of[i].has_lost_majority && !has_missed_move;
+    }
+    if (has_missed_move) {
+        watch->unreported_until = (struct instant){0};
+    }
+    watch->is_idle = false;
+}
+
+void majority_watch_lost(struct shard *shard, struct partition partition) {
+    watch_of(shard)->of[partition.value].is_refilling = true;
+    watch_of(shard)->is_idle = false;
+}
+
+/* An empty store notes its peers too, because it may find out only later that it has replaced another. */
+void majority_watch_note_peer(struct shard *shard, struct partition partition, struct member_index peer) {
+    if (!replica_is_informed(shard, NULL, partition) && informed_lacks(shard, partition, peer) &&
+        recovery_reported_state(shard, partition, peer) != REPLICA_COMPLETE) {
+        watch_of(shard)->of[partition.value].lost_peers |= ring_replica_bit(shard->ring, partition, peer);
+    }
+}
+
+static uint32_t count_lost_replicas(struct shard *shard, struct partition partition) {
+    const struct watched_replica *own = &watch_of(shard)->of[partition.value];
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    uint32_t lost = 0;
+    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
+        const bool is_self = member_index_equal(replicas[place], shard->self);
+        if (!is_self && peer_is_reachable(shard, replicas[place], partition)) {
+            majority_watch_note_peer(shard, partition, replicas[place]);
+        }
+        const bool has_lost = own->is_refilling && (is_self || (own->lost_peers >> place & 1) != 0);
+        lost += has_lost || !ring_is_awaited(shard->ring, replicas[place]) ? 1 : 0;
+    }
+    return lost;
+}
+
+/* Returns whether this shard has a replica of the partition that is not in sync. */
+static bool review_partition(struct shard *shard, struct partition partition) {
+    struct watched_replica *own = &watch_of(shard)->of[partition.value];
+    const bool is_owned = recovery_is_owned(shard, partition);
+    const bool has_lost_majority =
+        is_owned && 2 * count_lost_replicas(shard, partition) > ring_replica_count(shard->ring);
+    if (has_lost_majority && !own->has_lost_majority) {
+        watch_of(shard)->unreported_until = instant_after_ms(shard_now(shard), KEYSPACES_ARRIVE_MS);
+    }
+    own->has_lost_majority = has_lost_majority;
+    if (is_owned && !replica_is_informed(shard, NULL, partition)) {
+        return true;
+    }
+    if (own->is_refilling) {
+        own->has_lost_majority = false;
+        shard->recovery->has_untold_changes |= shard->has_leaders;
+    }
+    own->is_refilling = false;
+    own->lost_peers = 0;
+    return false;
+}
+
+static bool is_home_of_linearizable_keys(const struct shard *shard) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    for (size_t i = 0; i < table->count; i++) {
+        if (keyspace_is_linearizable(&table->keyspaces[i]) && leaders_are_local(shard, &table->keyspaces[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void report_loss(struct shard *shard) {
+    struct majority_watch *watch = watch_of(shard);
+    const bool knows_ring =
+        roster_has_heard(shard) && (ring_member_count(shard->ring) > 1 || !recovery_awaits_unknown_members(shard));
+    if (knows_ring && is_home_of_linearizable_keys(shard)) {
+        data_loss_majority_found(shard);
+        watch->unreported_until = (struct instant){0};
+    } else if (!knows_ring || !lanes_reach_all(shard)) {
+        watch->unreported_until = instant_after_ms(shard_now(shard), KEYSPACES_ARRIVE_MS);
+    } else if (shard_now(shard).ns >= watch->unreported_until.ns) {
+        watch->unreported_until = (struct instant){0};
+    }
+}
+
+void majority_watch_review(struct shard *shard) {
+    struct majority_watch *watch = watch_of(shard);
+    bool is_catching_up = false;
+    for (uint32_t i = 0; !watch->is_idle && i < ring_partition_count(shard->ring); i++) {
+        is_catching_up |= review_partition(shard, (struct partition){(uint16_t)i});
+    }
+    watch->is_idle = !is_catching_up;
+    data_loss_set_catching_up(shard, is_catching_up && shard->has_leaders);
+    if (watch->unreported_until.ns != 0) {
+        report_loss(shard);
+    }
+}

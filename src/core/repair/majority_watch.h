@@ -1,0 +1,41 @@
+/* Notices when a majority of a partition's replicas have lost their data, or were declared dead. Such a majority may
+ * have had the only copies of a linearizable write. The replicas still get in sync and serve again, so the operator has
+ * to be told (members/data_loss.h).
+ *
+ * A replica is *refilling* from a loss until it has met all other replicas. It can be COMPLETE (recovery.h) before
+ * that, but the one replica that it has copied may have been behind.
+ *
+ * Invariant: of two replicas that are refilling at the same time, the first to meet the other knows that both are,
+ * because a peer's states precede its anti-entropy messages. */
+#ifndef GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
+#define GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
+
+#include "ring/ring.h"
+
+struct shard;
+
+struct watched_replica {
+    bool is_refilling;
+    bool has_lost_majority; /* as of the last review, so that one loss is reported once */
+    uint8_t lost_peers;     /* a bit for each replica that lacked its data when this one needed it */
+};
+
+struct majority_watch {
+    struct watched_replica *of; /* by partition */
+    bool is_idle;               /* all replicas are in sync, and the ring has not changed since the last review */
+    /* A node with a new disk does not know the keyspaces yet, so a loss waits for them. 0: no loss is waiting. */
+    struct instant unreported_until;
+};
+
+void majority_watch_init(struct shard *shard);
+/* The shard has a new ring. If it `has_missed_move`, it has judged by a placement that was long out of date. */
+void majority_watch_adopt(struct shard *shard, bool has_missed_move);
+/* At each tick, and when a peer has sent its states. */
+void majority_watch_review(struct shard *shard);
+
+/* This shard's replica has lost data. */
+void majority_watch_lost(struct shard *shard, struct partition partition);
+/* Call it before a comparison with the peer counts. */
+void majority_watch_note_peer(struct shard *shard, struct partition partition, struct member_index peer);
+
+#endif
