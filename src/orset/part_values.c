@@ -61,6 +61,26 @@ static bool is_converted(const struct object *object, const struct value *value,
            value->dot.n < DOT_NUMBER_MAX;
 }
 
+/* A replica that has missed the TTL takes each value's timestamp for its birth, and a fast clock can have put that
+ * after the deadline. The cutoff covers such values too, but none that the TTL spares. */
+static struct wall_time cutoff_of_values(const struct object *object, struct expiry ttl) {
+    uint64_t cutoff_ms = ttl.at.ms;
+    uint64_t spared_ms = UINT64_MAX;
+    for (uint32_t i = 0; ttl.at.ms != 0 && i < object->value_count; i++) {
+        const struct value *value = &object->values[i];
+        const uint64_t written_ms = hybrid_time_wall(value->time).ms;
+        if (!is_converted(object, value, ttl) || written_ms < ttl.at.ms) {
+            continue;
+        }
+        if (value_expiry(value, ttl).at.ms == 0) {
+            spared_ms = written_ms < spared_ms ? written_ms : spared_ms;
+        } else if (value->time.value <= ttl.stamp.value && written_ms >= cutoff_ms) {
+            cutoff_ms = written_ms + 1;
+        }
+    }
+    return (struct wall_time){cutoff_ms < spared_ms ? cutoff_ms : spared_ms};
+}
+
 static struct piece piece_of_values(const struct object *object, struct registers *registers, struct arena *arena) {
     struct piece_entry *entries = ARENA_ARRAY(arena, struct piece_entry, object->value_count);
     struct expiry hour = object_hour(object);
@@ -74,7 +94,7 @@ static struct piece piece_of_values(const struct object *object, struct register
         }
     }
     if (!object->is_split && hour.stamp.value != 0) {
-        registers->ttl = (struct ttl){hour.stamp, hour.at, hour.at};
+        registers->ttl = (struct ttl){hour.stamp, hour.at, cutoff_of_values(object, hour)};
     } else if (!object->is_split && object_latest(object) != NULL) {
         /* A DEL or SET has ended the TTL, which a replica that missed it still has. */
         registers->ttl = (struct ttl){.stamp = object_latest(object)->time};
