@@ -20,7 +20,6 @@ enum {
     BATCH_BYTES_MOST = 4 * 1024 * 1024,
     YOUNG_TABLES_MOST = 24,
     PROBE_MS = 1000,
-    RESUME_WAIT_MS = 6000, /* after ENOSPC, RocksDB looks for space itself every five seconds */
 };
 
 _Static_assert(SEAL_BYTES + PATCH_RECORD_BYTES_MAX < LARGE_VALUE_BYTES, "a patched record is never a large value");
@@ -42,7 +41,32 @@ static struct leaf_entry next_entry(const struct sorted_list *list, uint32_t ind
     return generation_entry(list->generation, list->offsets[index]);
 }
 
+static char *no_space(void) {
+    return strdup(strerrordesc_np(ENOSPC));
+}
+
+/* Takes the result of a call that writes to the database. No success counts once RocksDB has stopped (room.h). */
+static char *note_database_error(struct rocksdb_leaf *leaf, char *error) {
+    if (error != NULL) {
+        atomic_store(&leaf->must_reopen, true);
+    }
+    return error == NULL && atomic_load(&leaf->must_reopen) ? no_space() : error;
+}
+
 /* ---- large values ---- */
+
+/* Running out of space inside RocksDB costs a restart, so a disk that is nearly full is tested first. */
+static bool large_values_fit(struct rocksdb_leaf *leaf, const struct sorted_list *list) {
+    if (!rocksdb_leaf_is_full(leaf)) {
+        return true;
+    }
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        const size_t size = generation_entry(list->generation, list->offsets[i]).value.size;
+        bytes += size >= LARGE_VALUE_BYTES ? size : 0;
+    }
+    return bytes == 0 || room_is_available(leaf->path, bytes + BATCH_BYTES_MOST);
+}
 
 static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch) {
     char *error = NULL;
@@ -53,6 +77,9 @@ static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch)
 
 /* The journal is their log until RocksDB's memory is in files, which this waits for. */
 static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
+    if (atomic_load(&leaf->must_reopen) || !large_values_fit(leaf, list)) {
+        return no_space();
+    }
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
     char *error = NULL;
     size_t bytes = 0;
@@ -73,7 +100,8 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
     }
     error = error == NULL && bytes > 0 ? write_batch(leaf, batch) : error;
     rocksdb_writebatch_destroy(batch);
-    return error == NULL && has_any ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error;
+    error = error == NULL && has_any ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error;
+    return note_database_error(leaf, error);
 }
 
 /* ---- the rest ---- */
@@ -121,6 +149,9 @@ static void read_back(const char *path) {
 }
 
 static char *take_in(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path) {
+    if (atomic_load(&leaf->must_reopen)) {
+        return no_space();
+    }
     char *error = NULL;
     const char *const files[] = {path};
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
@@ -128,7 +159,7 @@ static char *take_in(struct rocksdb_leaf *leaf, enum leaf_family family, const c
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
     rocksdb_ingest_external_file_cf(leaf->database, leaf->families[family], files, 1, options, &error);
     rocksdb_ingestexternalfileoptions_destroy(options);
-    return error;
+    return note_database_error(leaf, error);
 }
 
 static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
@@ -159,7 +190,7 @@ static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, co
 static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
     char *error = NULL;
     if (!rocksdb_leaf_sync(leaf)) {
-        return strdup(strerrordesc_np(ENOSPC));
+        return no_space();
     }
     struct pace pace = {.leisure_ns = journal_leisure_ms(&leaf->journal, volume) * NS_PER_MS};
     pthread_mutex_lock(&leaf->flush_mutex);
@@ -186,12 +217,15 @@ static bool has_background_error(struct rocksdb_leaf *leaf) {
     return has_error;
 }
 
-/* Tables that wait to be merged make reading dear: there are no more of them than this for long. */
+/* Tables that wait to be merged make reading dear: there are no more of them than this for long. A compaction that
+ * fails without stopping RocksDB has found no space. */
 static void wait_for_compaction(struct rocksdb_leaf *leaf) {
+    const uint64_t errors_before = rocksdb_leaf_error_count(leaf);
     while (rocksdb_leaf_young_tables(leaf) > YOUNG_TABLES_MOST && !atomic_load(&leaf->gives_up) &&
            !atomic_load(&leaf->failed) && !has_background_error(leaf)) {
         rocksdb_leaf_resume_compactions(leaf);
         atomic_store(&leaf->is_behind, true);
+        atomic_store(&leaf->flush_lacks_room, rocksdb_leaf_error_count(leaf) != errors_before);
         room_pause();
     }
     atomic_store(&leaf->is_behind, false);
@@ -211,29 +245,37 @@ static void tidy_memory(void) {
     (void)mallctl(purge, NULL, NULL, NULL, 0);
 }
 
-/* Retries for as long as there is no space, and finds out when RocksDB has halted for good (rocksdb/room.h). */
+/* The next start must be able to flush all segments, or the node would restart again and again. */
+static void halt_when_there_is_room(struct rocksdb_leaf *leaf) {
+    struct instant next_probe = instant_after_ms(instant_now(), PROBE_MS);
+    while (!atomic_load(&leaf->gives_up)) {
+        room_pause();
+        if (instant_now().ns < next_probe.ns) {
+            continue;
+        }
+        if (room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST)) {
+            atomic_store(&leaf->is_halted, true);
+            journal_give_up(&leaf->journal); /* a backup that waits for this flush would hold up the restart */
+            return;
+        }
+        next_probe = instant_after_ms(instant_now(), PROBE_MS);
+    }
+}
+
+/* Retries for as long as there is no space, unless RocksDB has stopped (rocksdb/room.h). */
 static char *flush_when_there_is_room(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
-    struct instant next_probe = instant_now();
-    bool had_room = false;
     char *error = flush_volume(leaf, volume);
     while (error != NULL && room_is_lacking(leaf->path, error) && !atomic_load(&leaf->gives_up)) {
-        atomic_store(&leaf->lacks_room, true);
-        if (instant_now().ns >= next_probe.ns) {
-            bool has_room = has_background_error(leaf) &&
-                            room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST);
-            if (has_room && had_room) {
-                atomic_store(&leaf->is_halted, true);
-                journal_give_up(&leaf->journal); /* a backup that waits for this flush would hold up the restart */
-                return error;
-            }
-            had_room = has_room;
-            next_probe = instant_after_ms(instant_now(), has_room ? RESUME_WAIT_MS : PROBE_MS);
+        atomic_store(&leaf->flush_lacks_room, true);
+        if (atomic_load(&leaf->must_reopen)) {
+            halt_when_there_is_room(leaf);
+            return error;
         }
         rocksdb_free(error);
         room_pause();
         error = flush_volume(leaf, volume);
     }
-    atomic_store(&leaf->lacks_room, false);
+    atomic_store(&leaf->flush_lacks_room, false);
     return error;
 }
 

@@ -75,7 +75,9 @@ struct rocksdb_leaf {
     atomic_bool failed;
     atomic_bool is_full;    /* little room is left on the disk */
     atomic_bool lacks_room; /* a write has found none */
-    atomic_bool is_behind;  /* more young tables wait to be merged than reading can bear */
+    atomic_bool flush_lacks_room;
+    atomic_bool must_reopen; /* RocksDB has stopped writing (room.h) */
+    atomic_bool is_behind;   /* more young tables wait to be merged than reading can bear */
     atomic_bool defers_compactions;
     atomic_bool gives_up;
     atomic_bool is_damaged; /* noted: the next opening mends it */
@@ -193,6 +195,8 @@ void rocksdb_use_table_options(rocksdb_options_t *options, rocksdb_block_based_t
 
 /* Of a number that RocksDB tells of each family. */
 uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property);
+/* How many of RocksDB's flushes and compactions have failed. */
+uint64_t rocksdb_leaf_error_count(const struct rocksdb_leaf *leaf);
 /* Cancels a compaction that rocksdb_leaf_reclaim_space() has started, and waits for its thread. */
 void rocksdb_leaf_stop_reclaiming(struct rocksdb_leaf *leaf);
 /* The size of all tables and blob files. */

@@ -180,8 +180,7 @@ static int count_families(const struct rocksdb_leaf *leaf) {
     return families;
 }
 
-/* A deletion can need a mark, so a mark may use the reserve of a full disk. It must not run out of space, because
- * an error while it is written fails the store. */
+/* A deletion can need a mark, so a mark may use the reserve of a full disk. */
 static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
     enum { MARK_BYTES_MAX = 1024 * 1024 };
     return !rocksdb_leaf_is_full(leaf) || room_is_available(leaf->path, MARK_BYTES_MAX);
@@ -204,8 +203,10 @@ bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format
         is_marked = leaf->families[mark] != NULL;
     }
     pthread_mutex_unlock(&leaf->trees_mutex);
-    if (error != NULL) {
+    if (error != NULL && !room_is_lacking(leaf->path, error)) {
         rocksdb_leaf_fail(leaf, error);
+    } else {
+        rocksdb_free(error);
     }
     return is_marked;
 }
@@ -314,7 +315,8 @@ static char *raise_doubt(struct rocksdb_leaf *leaf) {
     metadata_doubt_raise(&doubt, 0);
     rocksdb_put_cf(leaf->database, leaf->write_synced, leaf->families[LEAF_METADATA], (const char *)doubt.key,
                    sizeof(doubt.key), (const char *)doubt.value, sizeof(doubt.value), &error);
-    return error;
+    /* The flush frees the space that RocksDB has reserved for its own log. */
+    return error == NULL ? rocksdb_leaf_flush_memtable(leaf, leaf->families[LEAF_METADATA]) : error;
 }
 
 /* The journal is flushed before the doubt is written: it may hold an older deletion of that record, which would win. */
@@ -729,9 +731,14 @@ char *rocksdb_leaf_background_error(struct rocksdb_leaf *leaf) {
     return error;
 }
 
-void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf) {
+uint64_t rocksdb_leaf_error_count(const struct rocksdb_leaf *leaf) {
     uint64_t errors = 0;
     rocksdb_property_int_cf(leaf->database, leaf->families[DEFAULT_FAMILY], "rocksdb.background-errors", &errors);
+    return errors;
+}
+
+void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf) {
+    const uint64_t errors = rocksdb_leaf_error_count(leaf);
     if (errors == leaf->errors_seen || atomic_load(&leaf->failed)) {
         return;
     }
@@ -739,13 +746,14 @@ void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf) {
     char *error = rocksdb_leaf_background_error(leaf);
     if (error != NULL && !room_is_lacking(leaf->path, error)) {
         rocksdb_leaf_fail(leaf, error);
-    } else {
+    } else if (error != NULL) {
+        atomic_store(&leaf->must_reopen, true);
         rocksdb_free(error);
     }
 }
 
 bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf) {
-    return atomic_load(&leaf->is_full) || atomic_load(&leaf->lacks_room);
+    return atomic_load(&leaf->is_full) || atomic_load(&leaf->lacks_room) || atomic_load(&leaf->flush_lacks_room);
 }
 
 bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf) {

@@ -53,19 +53,6 @@ bool room_is_available(const char *folder, uint64_t bytes) {
     return is_available;
 }
 
-/* What is in memory goes into tables, and the logs that have it too are deleted. Nobody waits for it. */
-static void free_logs(struct rocksdb_leaf *leaf) {
-    rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
-    rocksdb_flushoptions_set_wait(options, 0);
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        char *error = NULL;
-        rocksdb_flush_cf(leaf->database, options, leaf->families[i], &error);
-        rocksdb_free(error);
-    }
-    rocksdb_flushoptions_destroy(options);
-    journal_end_volume(&leaf->journal);
-}
-
 void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf) {
     struct statvfs disk;
     if (statvfs(leaf->path, &disk) != 0) {
@@ -80,6 +67,6 @@ void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf) {
     bool is_full = left < (was_full ? wanted + reserve / 2 : wanted);
     atomic_store(&leaf->is_full, is_full);
     if (is_full && !was_full) {
-        free_logs(leaf);
+        journal_end_volume(&leaf->journal); /* its tables are smaller than the segment */
     }
 }

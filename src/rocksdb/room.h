@@ -10,8 +10,13 @@
  * acknowledged, and it is tried again until there is some. What fails is a write; when a *sync* finds no space nobody
  * knows what became of the pages, and the store has failed.
  *
- * An exhausted quota counts as a full disk. But when one of RocksDB's own threads meets it, RocksDB refuses all writes
- * until it is reopened. The node then restarts itself once there is space again (rocksdb_leaf_is_halted()). */
+ * An exhausted quota counts as a full disk.
+ *
+ * RocksDB retries a compaction that got ENOSPC. If its flush or its MANIFEST finds no space, or any of its writes meets
+ * a quota, it stops writing. After ENOSPC it resumes by itself, but version 7.8 then stays marked as stopped: a flush
+ * reports success before it has ended, and an ingestion aborts the process. So nothing more is flushed once RocksDB has
+ * stopped, and the node restarts itself when there is space again (rocksdb_leaf_is_halted()). RocksDB waits a second
+ * after a failed job, so rocksdb_leaf_look_for_errors() sees the error before it is cleared. */
 #ifndef GRAMME_ROCKSDB_ROOM_H
 #define GRAMME_ROCKSDB_ROOM_H
 

@@ -4,6 +4,7 @@
  *      eio          fsync and fdatasync fail
  *      enospc       what is written to files finds no space
  *      tables N     what is written to RocksDB's tables fails with errno N; the journal works
+ *      only TEXT    files with TEXT in their names find no space, and so does the node's probe for space
  *      full         it says that it has no room
  *      tight        it says that 1 GiB of its 10 GiB is free
  *      slow         fsync and fdatasync take 50 ms longer
@@ -65,6 +66,10 @@ static int write_error(int file) {
     read_state(state);
     if (sscanf(state, "tables %d", &number) == 1) {
         return is_table(path) ? number : 0;
+    }
+    if (strncmp(state, "only ", 5) == 0) {
+        const char *name = strrchr(path, '/');
+        return strstr(name, state + 5) || strstr(name, "space-probe") ? ENOSPC : 0;
     }
     return strncmp(state, "enospc", 6) == 0 ? ENOSPC : 0;
 }

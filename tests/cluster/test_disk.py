@@ -106,6 +106,14 @@ def test_a_full_disk_stops_one_node_until_there_is_room():
         print(f"     through all three {counts}")
 
 
+def takes_values(node):
+    try:
+        with node.connect() as connection:
+            return connection.command("SET", "later", "v") == "OK"
+    except (OSError, ReplyError):
+        return False
+
+
 def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
     """A backup makes the node write tables. RocksDB writes those of large values on a thread of its own, and does not
     resume after an exhausted quota."""
@@ -118,13 +126,6 @@ def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
         def logged(event):
             return node.log_text().count(f"event={event}")
 
-        def takes_values():
-            try:
-                with node.connect() as connection:
-                    return connection.command("SET", "later", "v") == "OK"
-            except (OSError, ReplyError):
-                return False
-
         for turn, (number, size) in enumerate([(errno.ENOSPC, 10), (errno.EDQUOT, 10), (errno.EDQUOT, 100000)]):
             with node.connect() as connection:
                 assert connection.command("SET", f"key{turn}", "v" * size) == "OK"
@@ -134,10 +135,40 @@ def test_words_in_the_path_do_not_decide_whether_the_disk_is_full():
                 disk.does("work")
                 assert not logged("store-failed"), node.log_text()
                 connection.read_reply(errors_raise=False)
-            wait_until(takes_values, "the node takes values again")
+            wait_until(lambda: takes_values(node), "the node takes values again")
             assert logged("starting-again") == (size > 10), node.log_text()
             with node.connect() as connection:
                 assert connection.command("GET", f"key{turn}") == b"v" * size
+
+
+def test_any_file_of_rocksdb_can_meet_the_full_disk():
+    """The node reads meanwhile. Afterwards it writes tables again, which RocksDB 7.8 cannot after its own recovery."""
+    with Cluster(1, settings={"replicas": 1}, start=False) as cluster:
+        node = cluster.nodes[0]
+        disk = FailingDisk(cluster, node)
+        cluster.start()
+        written = {}
+
+        def write(connection, name):
+            for size in (10, 100000):
+                assert connection.command("SET", f"{name}:{size}", "v" * size) == "OK"
+                written[f"{name}:{size}"] = b"v" * size
+
+        for name in ("flushed.", ".blob", ".sst", "MANIFEST"):
+            with node.connect() as backup, node.connect() as connection:
+                write(connection, name)
+                disk.does(f"only {name}")
+                backup.send(encode("GRAMME.BACKUP", os.path.join(cluster.folder, f"during{name}")))
+                wait_until(lambda: not takes_values(node), f"the node refuses writes without space for {name}")
+                assert node.info()["gramme_store"] == "full", node.log_text()
+                assert connection.command("MGET", *written) == list(written.values())
+                disk.does("work")
+                backup.read_reply(errors_raise=False)
+            wait_until(lambda: takes_values(node), "the node takes values again")
+            with node.connect() as connection:
+                write(connection, f"after{name}")
+                connection.command("GRAMME.BACKUP", os.path.join(cluster.folder, f"after{name}"))
+                assert connection.command("MGET", *written) == list(written.values())
 
 
 def test_a_slow_disk_fails_nothing():
