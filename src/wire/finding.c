@@ -154,6 +154,9 @@ static const struct {
          "its nodes; if it is gone for good, run 'gramme cluster region remove $ --lost'"},
     [FINDING_REGION_BEHIND] = {"region-behind", SEVERITY_WARNING,
                                "is behind @ $: check the link between them, and the lag in 'gramme cluster status'"},
+    [FINDING_KEYSPACE_SWITCHING] =
+        {"keyspace-switching", SEVERITY_CRITICAL,
+         "has a keyspace whose keys answer BUSY (see GRAMME.KEYSPACES), because its switch waits for $"},
     [FINDING_REGION_REQUIRED] = {"region-required", SEVERITY_CRITICAL,
                                  "has no reachable quorum, so commands fail in the keyspaces that need it: see "
                                  "write-scope and home-region in GRAMME.KEYSPACES"},

@@ -7,8 +7,8 @@
 struct shard;
 
 #define SWITCHING_ERROR                                                                                                \
-    "BUSY the key's keyspace is changing its consistency or its home region; nothing was done. Retry shortly, or "     \
-    "repeat an interrupted GRAMME.KEYSPACE command"
+    "BUSY the key's keyspace is changing its consistency or its home region; nothing was done. Retry shortly, and "    \
+    "run 'gramme cluster check' if this lasts"
 
 /* Returns the operation with OPERATION_LINEARIZABLE set or cleared, by this shard's table of keyspaces. A transaction
  * on several keys gets no flag, because it may run anywhere and only its locks need a leader. */

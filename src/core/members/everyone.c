@@ -40,6 +40,7 @@ bool everyone_begin(struct shard *shard, struct instant deadline, const struct o
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, unreached);
         return false;
     }
+    keyspace_switch_suspend(shard);
     everyone->attempt = shard->next_request++;
     everyone->origin = *origin;
     everyone->ends = deadline;

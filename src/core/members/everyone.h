@@ -58,8 +58,9 @@ struct everyone {
 };
 
 void everyone_init(struct shard *shard);
+/* A resumed switch has no client, and gives way to any other change. */
 static inline bool everyone_is_busy(const struct everyone *everyone) {
-    return everyone->attempt != 0;
+    return everyone->attempt != 0 && everyone->origin.kind != ORIGIN_NOBODY;
 }
 /* False, with an answer given, when something else is under way or a member is out of reach: nothing was done. */
 bool everyone_begin(struct shard *shard, struct instant deadline, const struct origin *origin);

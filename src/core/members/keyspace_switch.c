@@ -4,10 +4,11 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/everyone.h"
+#include "members/keyspaces.h"
 #include "shared/shard_state.h"
 #include "wire/vote_message.h"
 
-enum { SWITCH_MS_MAX = 60000 };
+enum { SWITCH_MS_MAX = 60000, SLOW_SWITCH_MS = 10000 };
 
 const char *keyspace_switch_problem(const struct shard *shard) {
     if (!lanes_all_surely_speak(shard, PROTOCOL_WITH_LEADERS)) {
@@ -47,6 +48,7 @@ static void begin(struct shard *shard, enum switch_step step, const struct keysp
     *state->final_table = *final_table;
     state->final_table->version = version;
     state->step = step;
+    state->announced = (struct digest){0};
     state->ring_version = ring_version(shard->ring);
     state->gives_up_at = instant_after_ms(shard_now(shard), SWITCH_MS_MAX);
 }
@@ -64,6 +66,7 @@ void keyspace_switch_begin(struct shard *shard, const struct keyspace_table *dur
     announced.version =
         present->version + (digest_equal(keyspace_table_digest(during), keyspace_table_digest(present)) ? 0 : 1);
     begin(shard, SWITCH_ANNOUNCES, final_table, announced.version);
+    shard->keyspace_switch->announced = keyspace_table_digest(during);
     publish(shard, &announced);
 }
 
@@ -76,8 +79,8 @@ void keyspace_switch_give_up(struct shard *shard) {
         shard->keyspace_switch->step == SWITCH_CATCHES_UP
             ? "BUSY the eviction policy cannot change until all members are in sync; nothing was done. Run 'gramme "
               "cluster wait-healthy', and repeat the command"
-            : "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. Repeat the command when "
-              "all members are running";
+            : "INDOUBT the switch has not finished, and the keyspace's keys may answer BUSY. It continues when all "
+              "members are running; check the result with GRAMME.KEYSPACES";
     shard->keyspace_switch->step = SWITCH_NONE;
     everyone_finish(shard, OUTCOME_REFUSED, error);
 }
@@ -99,8 +102,67 @@ void keyspace_switch_all_answered(struct shard *shard, bool all_agree) {
     }
 }
 
+void keyspace_switch_suspend(struct shard *shard) {
+    shard->keyspace_switch->step = SWITCH_NONE;
+}
+
+static bool has_switching_keyspace(const struct keyspace_table *table) {
+    for (size_t i = 0; i < table->count; i++) {
+        if (table->keyspaces[i].is_switching) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool may_resume(const struct shard *shard) {
+    return shard_is_first(shard) && member_index_equal(keyspaces_leader(shard), shard->self) && !shard->is_leaving &&
+           !keyspace_switch_is_running(shard) && keyspace_switch_problem(shard) == NULL;
+}
+
+/* The steps cover all keys, so they finish the switches of all keyspaces at once. */
+static void resume(struct shard *shard) {
+    const struct keyspace_switch *state = shard->keyspace_switch;
+    const struct keyspace_table *present = shard->options.keyspaces;
+    const struct origin nobody = {.kind = ORIGIN_NOBODY};
+    if (!everyone_begin(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms), &nobody)) {
+        return;
+    }
+    const bool remembers_goal = state->final_table != NULL && state->final_table->version == present->version &&
+                                digest_equal(state->announced, keyspace_table_digest(present));
+    struct keyspace_table *final_table = ARENA_ARRAY(&shard->scratch, struct keyspace_table, 1);
+    *final_table = remembers_goal ? *state->final_table : *present;
+    for (size_t i = 0; i < final_table->count; i++) {
+        final_table->keyspaces[i].is_switching = false;
+    }
+    keyspace_switch_begin(shard, present, final_table);
+}
+
+const char *keyspace_switch_obstacle(const struct shard *shard) {
+    const struct instant since = shard->keyspace_switch->switching_since;
+    if (since.ns == 0) {
+        return NULL;
+    }
+    if (!lanes_reach_all(shard)) {
+        return "unreachable members: start them, or declare them dead";
+    }
+    if (ring_phase(shard->ring) != RING_REST) {
+        return "the membership change: let it finish, or abort it";
+    }
+    return shard_now(shard).ns >= instant_after_ms(since, SLOW_SWITCH_MS).ns
+               ? "all replicas to store the same data: look for a member with a full or slow disk, or a bad link"
+               : NULL;
+}
+
 void keyspace_switch_tick(struct shard *shard) {
     struct keyspace_switch *state = shard->keyspace_switch;
+    if (!has_switching_keyspace(shard->options.keyspaces)) {
+        state->switching_since = (struct instant){0};
+    } else if (state->switching_since.ns == 0) {
+        state->switching_since = shard_now(shard);
+    } else if (may_resume(shard)) {
+        resume(shard);
+    }
     if (state->step == SWITCH_NONE || state->is_asking) {
         return;
     }

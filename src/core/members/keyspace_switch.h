@@ -8,7 +8,9 @@
  *
  * Invariant: when the keys are served again, all their replicas are equal, and nothing else can still reach them.
  *
- * A switch that is interrupted leaves the keyspace switching. The next change of that keyspace takes all steps again.
+ * A switch that is interrupted leaves the keyspace switching, and the first member takes all steps again as soon as it
+ * can. The stored table has the new settings, so that needs no other state. The exception is a keyspace that is being
+ * removed: it stays as it was if the first member has restarted, or the table has changed meanwhile.
  *
  * A change that protects a cache's keys from eviction has a single step, CATCHES_UP, while the keys are served. A node
  * that has just returned may have old copies of evicted keys, which the new policy would keep. */
@@ -25,6 +27,8 @@ struct keyspace_switch {
     bool is_asking;
     uint64_t ring_version;
     struct instant gives_up_at;
+    struct instant switching_since;     /* 0 if no keyspace is switching */
+    struct digest announced;            /* of the switching table that `final_table` follows */
     struct keyspace_table *final_table; /* its version is that of the switching table, until the last step */
 };
 
@@ -39,6 +43,10 @@ bool keyspace_switch_is_running(const struct shard *shard);
 /* `all_agree` matters only for the questions that can be answered with no. */
 void keyspace_switch_all_answered(struct shard *shard, bool all_agree);
 void keyspace_switch_give_up(struct shard *shard);
+/* Stops a resumed switch, because another change needs the members' answers. A later tick resumes it again. */
+void keyspace_switch_suspend(struct shard *shard);
 void keyspace_switch_tick(struct shard *shard);
+/* What a switch that is blocked or slow waits for, as a phrase for the operator. NULL if there is no such switch. */
+const char *keyspace_switch_obstacle(const struct shard *shard);
 
 #endif

@@ -112,6 +112,16 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
 
 /* ---- a change ---- */
 
+struct member_index keyspaces_leader(const struct shard *shard) {
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        struct member_index member = ring_nth_by_id(shard->ring, nth);
+        if (ring_is_awaited(shard->ring, member)) {
+            return member;
+        }
+    }
+    return shard->self;
+}
+
 static uint32_t count_regions(const struct ring *ring) {
     uint32_t count = 0;
     for (struct region region = {0}; ring_has_regions(ring) && region.value < ring_region_count(ring); region.value++) {

@@ -33,6 +33,8 @@ struct keyspaces {
 };
 
 void keyspaces_init(struct shard *shard);
+/* The member that makes all changes: the one with the lowest id that was not declared dead. */
+struct member_index keyspaces_leader(const struct shard *shard);
 /* OPERATION_KEYSPACES, at the first member's first shard: its value is a change (ring/keyspace.h). */
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void keyspaces_asked(struct shard *shard, uint64_t id, struct view table);

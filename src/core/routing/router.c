@@ -11,6 +11,7 @@
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "members/keyspaces.h"
 #include "regions/shipping.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
@@ -64,20 +65,10 @@ void router_ask_member(struct shard *shard, const struct operation *operation, c
     relay_to_member(shard, operation, origin, way, member);
 }
 
-static struct member_index first_awaited(const struct shard *shard) {
-    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
-        struct member_index member = ring_nth_by_id(shard->ring, nth);
-        if (ring_is_awaited(shard->ring, member)) {
-            return member;
-        }
-    }
-    return shard->self;
-}
-
 /* The keyspaces are changed at the first member, and everything else at the node that was asked. */
 static void route_in_first_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
                                  bool hopped) {
-    const struct member_index first = operation->kind == OPERATION_KEYSPACES ? first_awaited(shard) : shard->self;
+    const struct member_index first = operation->kind == OPERATION_KEYSPACES ? keyspaces_leader(shard) : shard->self;
     if (member_index_equal(shard->self, first)) {
         shard->up.serve(shard, operation, origin);
     } else if (hopped || !peer_is_reachable(shard, first, (struct partition){0})) {
