@@ -72,7 +72,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /health/ready, port: http}
+            httpGet: {path: /health/serving, port: http}
             periodSeconds: 2
             timeoutSeconds: 2
           lifecycle:
@@ -113,7 +113,7 @@ spec:
   ports:
     - {name: peers, port: 17001}
 ---
-# Clients connect here, and reach only pods that are ready.
+# Clients connect here, and reach only pods that are ready and not isolated.
 apiVersion: v1
 kind: Service
 metadata:

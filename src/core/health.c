@@ -1,6 +1,8 @@
 #include "core/health.h"
 
+#include "coordinator/region_choice.h"
 #include "core/shard.h"
+#include "links/lane.h"
 #include "members/advance.h"
 #include "members/data_loss.h"
 #include "members/region_reports.h"
@@ -29,6 +31,30 @@ static struct instant shipped_until(const struct shard *shard) {
     return (struct instant){until_ns == UNSHIPPED_SINCE_UNKNOWN ? 0 : until_ns};
 }
 
+/* Quorums above a majority are ignored, because they fail on every node alike. */
+static uint32_t replicas_to_serve(const struct shard *shard, const struct ring *ring) {
+    const struct keyspace *usual = &shard->options.keyspaces->keyspaces[0];
+    const uint32_t majority = ring_replica_count(ring) / 2 + 1;
+    const uint32_t quorum = usual->read_quorum > usual->write_quorum ? usual->read_quorum : usual->write_quorum;
+    return shard->has_leaders || quorum > majority ? majority : quorum;
+}
+
+/* If requests fail over to another region, the replicas of that region count. */
+static bool lacks_most_quorums(const struct shard *shard) {
+    const struct ring *ring = region_choose_for_scan(shard);
+    const uint32_t needed = replicas_to_serve(shard, ring);
+    uint32_t lacking = 0;
+    for (uint32_t i = 0; i < ring_partition_count(ring); i++) {
+        const struct member_index *replicas = ring_preference(ring, (struct partition){(uint16_t)i});
+        uint32_t reachable = 0;
+        for (uint32_t place = 0; place < ring_replica_count(ring); place++) {
+            reachable += peer_is_alive(shard, replicas[place]) ? 1 : 0;
+        }
+        lacking += reachable < needed ? 1 : 0;
+    }
+    return 2 * lacking > ring_partition_count(ring);
+}
+
 struct shard_health shard_health(const struct shard *shard) {
     const struct trees *trees = shard->trees;
     const struct region_members local = region_members_of(shard, ring_home(shard->ring));
@@ -43,6 +69,7 @@ struct shard_health shard_health(const struct shard *shard) {
         .requests = shard_requests_under_way(shard),
         .shipped_until = shipped_until(shard),
         .readiness = shard->readiness->state,
+        .is_isolated = 2 * local.reachable <= local.awaited && lacks_most_quorums(shard),
     };
 }
 

@@ -275,6 +275,7 @@ static void publish_health(struct loop *loop) {
     atomic_store_explicit(&figures->requests, health.requests, memory_order_relaxed);
     atomic_store_explicit(&figures->unshipped_since_ns, health.shipped_until.ns, memory_order_relaxed);
     atomic_store_explicit(&figures->readiness, health.readiness, memory_order_relaxed);
+    atomic_store_explicit(&figures->is_isolated, health.is_isolated, memory_order_relaxed);
 }
 
 void information_publish(struct loop *loop) {

@@ -52,6 +52,7 @@ struct loop_figures {
     _Atomic uint64_t members_missing, uninformed, trees_in_doubt, owned, met, hints_uncounted, hints_held, requests;
     _Atomic uint64_t unshipped_since_ns;
     _Atomic uint32_t readiness; /* enum readiness_state */
+    atomic_bool is_isolated;
 };
 
 struct loop {

@@ -62,6 +62,20 @@ def test_documents():
         assert ring["members"] == [node.id] and ring["owners"] == [[0]] * 64
 
 
+def test_an_isolated_node_stays_ready_but_fails_the_check_for_load_balancers():
+    with Cluster(3) as cluster:
+        node, second, third = cluster.nodes
+        wait_until(lambda: ask(node, "/health/serving").status == 200, "the node serves")
+        third.kill()
+        node.wait_reachable(2)
+        assert ask(node, "/health/serving").status == 200
+        second.kill()
+        wait_until(lambda: ask(node, "/health/serving").status == 503, "the node is isolated")
+        assert ask(node, "/health/ready").status == 200
+        second.start()
+        wait_until(lambda: ask(node, "/health/serving").status == 200, "the node serves again")
+
+
 def test_a_node_serves_without_its_page():
     """Its port may be another node's, whose clients' port is 1000 above."""
     with Cluster(1, start=False, settings=MEMORY) as cluster:

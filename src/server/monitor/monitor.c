@@ -185,7 +185,8 @@ static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
 
 /* False: it is about something else. */
 static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
-    bool is_ready = view_equal(visitor->request.path, VIEW("/health/ready"));
+    const bool needs_quorums = view_equal(visitor->request.path, VIEW("/health/serving"));
+    bool is_ready = needs_quorums || view_equal(visitor->request.path, VIEW("/health/ready"));
     if (!is_ready && !view_equal(visitor->request.path, VIEW("/health/live"))) {
         return false;
     }
@@ -201,6 +202,8 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
         char text[256];
         (void)snprintf(text, sizeof(text), "The node %s.\n", probe_explanation(state));
         say(monitor, visitor, 503, text);
+    } else if (needs_quorums && probe_is_isolated(monitor->node)) {
+        say(monitor, visitor, 503, "The node reaches too few other members to serve most keys.\n");
     } else {
         say(monitor, visitor, 200, "ok\n");
     }
@@ -229,7 +232,7 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
         say(monitor, visitor, 421,
             "This node does not answer to that host name. Use its address, or set the name with 'listen-http'.\n");
     } else if (!is_document && page == NULL) {
-        say(monitor, visitor, 404, "Not found. Try /, /metrics, /health/live or /health/ready.\n");
+        say(monitor, visitor, 404, "Not found. Try /, /metrics, /health/live, /health/ready or /health/serving.\n");
     } else if (page != NULL && (!is_document || !serves(node))) {
         answer_page(monitor, visitor, page); /* nothing in it is secret: what it shows, it asks for */
     } else if (!serves(node)) {

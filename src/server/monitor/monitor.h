@@ -4,6 +4,7 @@
  *      /state.json    what the page polls; /ring.json who owns what
  *      /metrics       for Prometheus
  *      /health/live   the process runs; /health/ready it takes clients and has caught up. For anybody
+ *      /health/serving  it is ready, and not isolated from the other members. For anybody
  *
  * A thread of its own answers, a few visitors at a time: the oldest who says nothing gives way to the newest. Shards
  * are asked through server/monitor/watch.h and wait for nobody. Who may see what: server/monitor/admission.h. */
