@@ -34,6 +34,7 @@
 #include "repair/sync_source.h"
 #include "replica/cache_usage.h"
 #include "replica/catch_ups.h"
+#include "replica/missed_writes.h"
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
@@ -42,6 +43,7 @@
 #include "wire/fence_message.h"
 #include "wire/handover_message.h"
 #include "wire/lease_message.h"
+#include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
 #include "wire/stage_message.h"
@@ -146,6 +148,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_PUT] = {.of_one = replica_on_put},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},
+    [MESSAGE_MISSED] = {.of_one = missed_writes_on_notice},
     [MESSAGE_READ] = {.of_one = coordinator_on_read},
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
     [MESSAGE_COMPARE] = {.of_one = coordinator_on_compare},

@@ -71,6 +71,7 @@
 #include "replica/informed.h"
 #include "replica/label.h"
 #include "replica/long_tasks.h"
+#include "replica/missed_writes.h"
 #include "replica/replica.h"
 #include "replica/sync_answers.h"
 #include "replica/trees.h"
@@ -93,6 +94,7 @@ static void peer_lost(struct shard *shard, struct member_index member) {
     hints_peer_lost(shard, member);
     watchers_on_peer_lost(shard, member);
     equalizing_peer_lost(shard, member);
+    missed_writes_peer_lost(shard, member);
     read_batches_peer_lost(shard);
     coordinator_peer_lost(shard, member);
     router_peer_lost(shard, member);
@@ -138,6 +140,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     update_leaders(shard);
+    missed_writes_adopt(shard);
     exchange_adopt(shard);
     filling_adopt(shard);
     moves_adopt(shard);

@@ -50,6 +50,7 @@
 #include "replica/replica_answers.h"
 #include "replica/staging.h"
 #include "replica/tree_nodes.h"
+#include "replica/missed_writes.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
@@ -93,6 +94,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     advance_beat(shard);
     records_beat(shard);
     farewell_beat(shard);
+    missed_writes_tick(shard);
     lanes_heartbeat(shard);
     load_beat(shard);
     hints_beat(shard);

@@ -76,13 +76,8 @@ def check_everywhere(cluster, workloads, nodes=None):
                     assert reply == value, f"node {node.index}: {key} is {reply}, not {value}"
 
 
-def quorums_for(nodes):
-    """Beyond three nodes there are fallback nodes, and only strict quorums promise that no read is stale (G7)."""
-    return {"primary-read-quorum": 2, "primary-write-quorum": 2} if nodes > 3 else {}
-
-
 def one_killed(nodes):
-    with Cluster(nodes, settings=quorums_for(nodes)) as cluster:
+    with Cluster(nodes) as cluster:
         victim = cluster.nodes[-1]
         workloads = start_workloads(cluster.nodes[:-1])
         let_pass(workloads, 40)

@@ -5,6 +5,7 @@
 #include "front/session.h"
 #include "links/lane.h"
 #include "replica/hint_record.h"
+#include "replica/informed.h"
 #include "replica/label.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
@@ -298,6 +299,12 @@ static void make_ring(struct rig *rig) {
     assert_int_equal(ring_new(&rig->birth, options, &rig->ring), RING_OK);
 }
 
+void rig_assume_current(struct rig *rig) {
+    for (uint32_t i = 0; i < PARTITIONS; i++) {
+        rig->shard->informed->missed.partitions[i].behind = 0;
+    }
+}
+
 static void start_shard(struct rig *rig, struct shard_options options) {
     struct summaries summaries = {0};
     struct buffer *entries = rig->options.summary_entries;
@@ -312,6 +319,7 @@ static void start_shard(struct rig *rig, struct shard_options options) {
     const struct front_driver driver = {.self = rig, .session_wake = rig_session_wake};
     assembly_init(&rig->assembly, &options, front, &driver, &(struct dynamodb_options){.serves = false}, rig->moment);
     rig->shard = rig->assembly.core;
+    rig_assume_current(rig);
     summaries_release(&summaries);
 }
 

@@ -204,6 +204,8 @@ struct rig {
 /* Zeros mean the defaults. The peers are linked when this returns. */
 struct rig *rig_new(struct rig_options options);
 void rig_free(struct rig *rig);
+/* Makes the shard believe that it has missed no write. A new rig begins like that. */
+void rig_assume_current(struct rig *rig);
 
 /* Makes the alias stand for a new key whose preference list begins with these members, and whose partition belongs to
  * this shard of the node (the rig's own is 0). */

@@ -17,6 +17,7 @@
 #include "wire/eviction_message.h"
 #include "wire/region_message.h"
 #include "wire/region_report.h"
+#include "wire/missed_message.h"
 #include "wire/moving_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
@@ -155,6 +156,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_STORES_BEFORE:
     case MESSAGE_REGION_REPORT:
     case MESSAGE_ENTRY_VOTE:
+    case MESSAGE_MISSED:
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:

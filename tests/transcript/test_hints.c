@@ -170,6 +170,7 @@ static void a_read_starts_again_when_its_hint_is_delivered(void **state) {
     assert_true(was_said(rig, "disk: remove h"));
     rig_forget(rig);
     answer(rig, 'E', "same");
+    answer(rig, 'B', "same");
     assert_null(last_reply(rig, 0));
     assert_true(was_said(rig, "B: read h"));
     rig_free(rig);

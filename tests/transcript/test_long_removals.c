@@ -99,6 +99,7 @@ static void a_deletion_resets_all_counters_that_it_saw(void **state) {
     assert_true(owes_writes(group_rig(group, 'B')));
     group_run(group, 1000);
     assert_false(owes_writes(group_rig(group, 'B')));
+    rig_assume_current(group_rig(group, 'A'));
     for (int field = 0; field < ELEMENTS; field++) {
         assert_string_equal(group_ask(group, 'A', "HINCRBY k %d 1", field), ":41");
     }

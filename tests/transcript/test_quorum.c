@@ -2,6 +2,8 @@
  * was done (NOREPLICAS, NOQUORUM); after it a write may have landed (INDOUBT), and nobody says that it didn't. */
 #include "core_harness.h"
 
+#include "links/lane.h"
+
 static void without_w_in_reach_nothing_is_stamped(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -96,6 +98,7 @@ static void a_set_waits_for_names_beyond_w(void **state) {
 static void a_conditional_write_without_w_in_reach_does_nothing(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
+    pass_ms(rig, RELINK_MS);
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     client(rig, "SET k v NX");

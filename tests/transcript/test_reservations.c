@@ -3,6 +3,7 @@
 #include "core_harness.h"
 #include "front/session.h"
 #include "shared/shard_state.h"
+#include "wire/missed_message.h"
 
 enum { MEMORY_LIMIT = 256 << 20, PART_BYTES = 100000, BACKLOG_BYTES = MEMORY_LIMIT / 7 };
 
@@ -139,12 +140,15 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
         for (size_t i = 0; i < 3; i++) {
             assembly_input(&rig->assembly, rig->sessions[0], words[i], rig->moment);
         }
+        struct buffer notice = {0};
+        message_encode_missed(&notice, ring_partition_of_key(rig->ring, words[1]));
         int sent_count = 0;
         for (int i = 0; i < slow_count; i++) {
             buffer_consume(outputs[i], BACKLOG_BYTES);
-            sent_count += buffer_size(outputs[i]) > 0 ? 1 : 0;
+            sent_count += view_equal(buffer_view(outputs[i]), buffer_view(&notice)) ? 0 : 1;
         }
-        const char receiver = buffer_size(outputs[0]) > 0 ? 'B' : 'C';
+        const char receiver = buffer_size(outputs[0]) > buffer_size(&notice) ? 'B' : 'C';
+        buffer_release(&notice);
         step_end(rig);
         assert_int_equal(sent_count, slow_count - 1);
         disk_done(rig);

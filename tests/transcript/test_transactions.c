@@ -286,6 +286,7 @@ static struct rig *alone_with_quorums(uint8_t read_quorum, uint8_t write_quorum)
     rig_key(rig, "j", "ABC");
     disk_holds(rig, "k", "b1=x");
     disk_holds(rig, "j", "b1=y");
+    pass_ms(rig, RELINK_MS);
     peer_dies(rig, 'B');
     peer_dies(rig, 'C');
     return rig;

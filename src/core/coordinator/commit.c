@@ -15,6 +15,7 @@
 #include "replica/cache_index.h"
 #include "replica/collection_work.h"
 #include "replica/hint_count.h"
+#include "replica/missed_writes.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
 
@@ -181,6 +182,7 @@ static void send_put(struct shard *shard, struct request *request, struct partic
     }
     if (output == NULL || (is_backed_up(shard, output) && others_suffice(shard, request, participant, object.size))) {
         participant->state = PARTICIPANT_FAILED;
+        missed_writes_notify(shard, request->partition, member);
         return;
     }
     struct message_put put =
@@ -538,6 +540,7 @@ void commit_merged(struct shard *shard, struct request *request, struct copy *co
 
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {
     struct quorum *quorum = &request->quorum;
+    timers_cancel(&shard->timers, &request->hedge.timer);
     await_own_write(shard, request, status);
     send_to_regions(shard, request, blob_view(&request->write.whole), request->begun);
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
@@ -563,6 +566,17 @@ static void begin_second_round(struct shard *shard, struct request *request) {
     }
 }
 
+/* A replica whose disk hangs stays reachable, so a round with a fallback gives it only half of the time that is left.
+ */
+static void limit_wait_for_replicas(struct shard *shard, struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    if (quorum->count > quorum->replica_count && !quorum->is_overdue && !timer_is_scheduled(&request->hedge.timer)) {
+        const uint32_t left_ms = request_left_ms(shard, request, request->operation.deadline_ms);
+        const uint32_t limit_ms = left_ms < shard->options.deadline_ms ? left_ms : shard->options.deadline_ms;
+        timers_schedule(&shard->timers, &request->hedge.timer, instant_after_ms(shard_now(shard), limit_ms / 2));
+    }
+}
+
 void commit_advance(struct shard *shard, struct request *request) {
     if (request->wait != WAIT_NONE) {
         return; /* the request looks at all answers when it continues */
@@ -573,6 +587,7 @@ void commit_advance(struct shard *shard, struct request *request) {
     }
     switch (quorum_judge_write(&request->quorum, second_round_check(request))) {
     case QUORUM_PENDING:
+        limit_wait_for_replicas(shard, request);
         break;
     case QUORUM_SUCCEEDED:
         shard->coordinator->puts++;

@@ -407,6 +407,8 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
         request->origin.requester->resume(shard, request->origin.token, true);
     } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {
         request_leave(shard, request);
+    } else if (request->state == REQUEST_READING && read_can_settle(request)) {
+        read_on_deadline(shard, request, may_outlive_deadline(shard, request));
     } else if (may_outlive_deadline(shard, request)) {
         /* It may still need a version, for its first round or a second one. */
         if ((request->write.round > 0 || request->state == REQUEST_APPLYING) && request_is_local(request)) {
@@ -440,6 +442,9 @@ static void on_hedge(struct shard *shard, struct alarm *alarm) {
         read_on_hedge(shard, request);
     } else if (request->state == REQUEST_PROPOSED) {
         optimistic_on_hedge(shard, request);
+    } else if (request->state == REQUEST_COMMITTING) {
+        request->quorum.is_overdue = true;
+        commit_advance(shard, request);
     } else if (request->state == REQUEST_QUEUED) {
         request_end_commit_wait(shard, request);
     }

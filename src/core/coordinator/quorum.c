@@ -56,6 +56,8 @@ void quorum_clear(struct quorum *quorum) {
     quorum->replica_count = 0;
     quorum->copies = 0;
     quorum->primary_copies = 0;
+    quorum->preferred_copies = 0;
+    quorum->is_overdue = false;
     quorum->sibling_reports = 0;
 }
 
@@ -101,12 +103,12 @@ static uint32_t count_replicas(const struct quorum *quorum, enum placement_kind 
     return count;
 }
 
-/* The replicas of the read placement that have neither failed nor fallen silent. */
-static uint32_t count_available(const struct quorum *quorum) {
+/* The replicas that have neither failed nor fallen silent. */
+static uint32_t count_available(const struct quorum *quorum, enum placement_kind placement) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
         const struct participant *replica = &quorum->participants[i];
-        count += is_in(replica, PLACEMENT_READ) && !participant_is_missing(replica) ? 1 : 0;
+        count += is_in(replica, placement) && !participant_is_missing(replica) ? 1 : 0;
     }
     return count;
 }
@@ -129,13 +131,37 @@ bool quorum_has_read(const struct quorum *quorum) {
     return quorum->copies >= quorum->read_quorum && primary_copies_missing(quorum) == 0;
 }
 
+/* N-W+1 replicas overlap every write quorum. With W=N, a fallback may have stood in for the coordinator. */
+uint8_t quorum_overlapping_copies(const struct keyspace *keyspace, uint32_t replicas) {
+    const uint32_t written = keyspace_is_linearizable(keyspace) ? replicas / 2 + 1 : keyspace->write_quorum;
+    return least(greatest(replicas + 1 - least(written, replicas), 2), replicas);
+}
+
+bool quorum_prefers_more(const struct quorum *quorum) {
+    return !quorum->is_overdue && quorum->primary_copies < quorum->preferred_copies;
+}
+
+static uint32_t preferred_copies_to_come(const struct quorum *quorum) {
+    if (!quorum_prefers_more(quorum)) {
+        return 0;
+    }
+    uint32_t pending = 0;
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        const struct participant *replica = &quorum->participants[i];
+        const bool may_be_asked = replica->state == PARTICIPANT_IDLE && !replica->is_replaced;
+        pending += may_be_asked || (replica->state == PARTICIPANT_ASKED && !replica->is_late) ? 1 : 0;
+    }
+    return least(pending, (uint32_t)(quorum->preferred_copies - quorum->primary_copies));
+}
+
 uint32_t quorum_copies_wanted(const struct quorum *quorum, bool asks_all) {
     if (MUTANT(READ_ONE)) {
         return 1;
     }
     /* A copy from a fallback, or from a replica that is catching up, leaves a strict quorum as short as before. */
-    uint32_t wanted = greatest(quorum->read_quorum, quorum->copies + primary_copies_missing(quorum));
-    return asks_all ? greatest(count_available(quorum), wanted) : wanted;
+    const uint32_t missing = greatest(primary_copies_missing(quorum), preferred_copies_to_come(quorum));
+    uint32_t wanted = greatest(quorum->read_quorum, quorum->copies + missing);
+    return asks_all ? greatest(count_available(quorum, PLACEMENT_READ), wanted) : wanted;
 }
 
 bool quorum_read_is_over(const struct quorum *quorum, bool asks_all, bool awaits_fallbacks) {
@@ -193,7 +219,7 @@ static uint32_t count_reported(const struct quorum *quorum) {
 /* Fewer reports do when fewer replicas are available. Once all N have reported, no sibling can be unknown, even if none
  * of them is in sync, as in a new cluster. */
 static bool lacks_reports(const struct quorum *quorum) {
-    return quorum->sibling_reports < least(reports_needed(quorum), count_available(quorum)) &&
+    return quorum->sibling_reports < least(reports_needed(quorum), count_available(quorum, PLACEMENT_READ)) &&
            count_reported(quorum) < quorum->placements[PLACEMENT_READ].replica_count;
 }
 
@@ -215,6 +241,12 @@ static uint32_t count_written(const struct quorum *quorum, enum placement_kind p
     return count;
 }
 
+static bool awaits_replicas(const struct quorum *quorum, enum placement_kind kind) {
+    return quorum->count > quorum->replica_count && !quorum->is_overdue &&
+           count_replicas(quorum, kind, PARTICIPANT_ANSWERED) <
+               least(quorum->placements[kind].write_quorum, count_available(quorum, kind));
+}
+
 static bool has_written(const struct quorum *quorum, enum placement_kind kind) {
     const struct placement_quorum *placement = &quorum->placements[kind];
     if (placement->replica_count == 0 || (MUTANT(JOINT_WRITES_ONE) && kind == PLACEMENT_OTHER)) {
@@ -225,7 +257,8 @@ static bool has_written(const struct quorum *quorum, enum placement_kind kind) {
     if (MUTANT(COUNT_SELF_TWICE) && quorum->participants[quorum->self].state == PARTICIPANT_ANSWERED) {
         copies++;
     }
-    return copies >= placement->write_quorum && primary_copies >= placement->primary_write_quorum;
+    return copies >= placement->write_quorum && primary_copies >= placement->primary_write_quorum &&
+           !awaits_replicas(quorum, kind);
 }
 
 static bool may_yet_write(const struct quorum *quorum, enum placement_kind kind) {
@@ -244,7 +277,7 @@ static bool may_yet_succeed(const struct quorum *quorum) {
 
 enum quorum_verdict quorum_judge_write(const struct quorum *quorum, enum sibling_check check) {
     if (check != SIBLINGS_IGNORED && lacks_reports(quorum)) {
-        if (count_reported(quorum) < count_available(quorum) && may_yet_succeed(quorum)) {
+        if (count_reported(quorum) < count_available(quorum, PLACEMENT_READ) && may_yet_succeed(quorum)) {
             return QUORUM_PENDING;
         }
         /* A strict quorum promises that the write replaced all earlier ones, and too few replicas can confirm that. */

@@ -3,7 +3,8 @@
  *
  * The participants of a phase are the key's replicas, followed by fallback nodes. A fallback stands in for one replica
  * that is unreachable or has failed, which makes the quorum sloppy. PR and PW say how many of the R and W answers must
- * come from replicas.
+ * come from replicas. Two quorums with fallbacks need not overlap, so a phase waits for the replicas that can still
+ * answer, even if fallbacks have answered first. Once the phase is *overdue*, any R or W answers are enough.
  *
  * A partition that is moving has two placements (ring/membership.h). Reads use one of them. A write needs its W and PW
  * in both: a replica that is in both counts in both, and a fallback counts where its replica would.
@@ -55,11 +56,13 @@ struct quorum {
     struct placement_quorum placements[PLACEMENT_KINDS];
     uint8_t read_quorum;
     uint8_t primary_read_quorum;
-    uint8_t count;                                     /* of participants */
-    uint8_t replica_count;                             /* the first so many participants are replicas */
-    uint8_t self;                                      /* the coordinator's index */
-    uint8_t copies;                                    /* copies that count towards R */
-    uint8_t primary_copies;                            /* copies that count towards PR */
+    uint8_t count;            /* of participants */
+    uint8_t replica_count;    /* the first so many participants are replicas */
+    uint8_t self;             /* the coordinator's index */
+    uint8_t copies;           /* copies that count towards R */
+    uint8_t primary_copies;   /* copies that count towards PR */
+    uint8_t preferred_copies; /* from replicas in sync; at least R, and 0 outside a read */
+    bool is_overdue;
     uint8_t sibling_reports;                           /* replicas that are in sync and have reported their siblings */
     struct participant participants[PARTICIPANTS_MAX]; /* last, because only the first `count` are initialised */
 };
@@ -100,7 +103,12 @@ static inline bool participant_is_missing(const struct participant *participant)
 void quorum_count_copy(struct quorum *quorum, const struct participant *participant, bool is_in_sync);
 /* Whether R and PR are met. */
 bool quorum_has_read(const struct quorum *quorum);
-/* How many copies a read wants: enough for R and PR, or with `asks_all` one from every replica that is not missing. */
+/* How many replicas a read needs to find a write that its coordinator has missed. */
+uint8_t quorum_overlapping_copies(const struct keyspace *keyspace, uint32_t replicas);
+/* Whether the read is not overdue, and lacks some of its preferred copies. */
+bool quorum_prefers_more(const struct quorum *quorum);
+/* How many copies a read wants: enough for R, PR and the preferred copies that it can still get, or with `asks_all` one
+ * from every replica that is not missing. */
 uint32_t quorum_copies_wanted(const struct quorum *quorum, bool asks_all);
 /* Whether the read has the copies that it wants, or every replica has answered. With `awaits_fallbacks` it also waits
  * for the fallbacks that were asked, because a recent write may exist only as their hints. */

@@ -22,9 +22,10 @@
 #include "types/type_call.h"
 #include "replica/catch_ups.h"
 #include "replica/key_version.h"
+#include "replica/missed_writes.h"
 #include "replica/unsynced_batches.h"
 
-enum { OWN_OBJECT_BYTES_MAX = 1024 };
+enum { OWN_OBJECT_BYTES_MAX = 1024, RECONNECT_POLL_MS = 20 };
 
 /* ---- asking ---- */
 
@@ -48,9 +49,25 @@ static bool ask(struct shard *shard, struct request *request, struct participant
     return true;
 }
 
+/* A leader knows for itself whether it is current, and a client that is about to block has just read the key. */
+static uint8_t preferred_copies(const struct shard *shard, const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    if (request_is_linearizable(request) || operation_is(&request->operation, TRAIT_SLEEPS)) {
+        return quorum->read_quorum;
+    }
+    const uint8_t overlapping = quorum_overlapping_copies(request->keyspace, quorum->replica_count);
+    return quorum->read_quorum < overlapping && missed_writes_are_possible(shard, request->partition)
+               ? overlapping
+               : quorum->read_quorum;
+}
+
+static bool is_widened(const struct request *request) {
+    return request->quorum.preferred_copies > request->quorum.read_quorum;
+}
+
 static bool must_hear_from(const struct shard *shard, const struct request *request,
                            const struct participant *participant) {
-    return operation_is_read(&request->operation) &&
+    return operation_is_read(&request->operation) && request->quorum.read_quorum > 1 &&
            commit_waits_need(shard, request->ring, request->partition, participant->member);
 }
 
@@ -69,6 +86,9 @@ static struct participant *best_idle_replica(const struct shard *shard, struct r
             return replica;
         }
         uint64_t latency = read_latency_class(&shard->peers[replica->member.value]);
+        if (is_widened(request) && missed_writes_may_be_at(shard, request->partition, replica->member)) {
+            latency += UINT32_MAX; /* it may be the one that was away, and its link is then busy with repairs */
+        }
         if (latency < best_latency) {
             best_latency = latency;
             best = replica;
@@ -433,6 +453,38 @@ static bool is_over(const struct request *request, bool wants_all) {
     return quorum_read_is_over(&request->quorum, wants_all, !request->read.is_overdue);
 }
 
+/* A replica that has just returned is most likely behind, and has no connections yet. It keeps trying the others. */
+static bool awaits_reconnection(const struct shard *shard, const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    if (!is_widened(request) || !quorum_prefers_more(quorum) || !missed_writes_expect_peers(shard)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        if (i != quorum->self && quorum->participants[i].state == PARTICIPANT_ANSWERED) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void retry_replicas(struct shard *shard, struct request *request) {
+    struct quorum *quorum = &request->quorum;
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        if (quorum->participants[i].state == PARTICIPANT_FAILED) {
+            quorum->participants[i].state = PARTICIPANT_IDLE;
+        }
+    }
+    (void)ask_one_more(shard, request);
+}
+
+static void end_unless_reconnecting(struct shard *shard, struct request *request) {
+    if (awaits_reconnection(shard, request)) {
+        timers_schedule(&shard->timers, &request->hedge.timer, instant_after_ms(shard_now(shard), RECONNECT_POLL_MS));
+    } else {
+        end_phase(shard, request);
+    }
+}
+
 /* Asks as many more nodes as are needed, or ends the phase. */
 static void advance(struct shard *shard, struct request *request) {
     struct quorum *quorum = &request->quorum;
@@ -448,7 +500,7 @@ static void advance(struct shard *shard, struct request *request) {
     bool wants_all = asks_all(shard, request);
     ask_fallbacks(shard, request);
     if (is_over(request, wants_all)) {
-        end_phase(shard, request);
+        end_unless_reconnecting(shard, request);
         return;
     }
     uint32_t wanted = quorum_copies_wanted(quorum, wants_all);
@@ -462,7 +514,7 @@ static void advance(struct shard *shard, struct request *request) {
         return;
     }
     if (quorum_has_read(quorum) || is_over(request, wants_all)) {
-        end_phase(shard, request);
+        end_unless_reconnecting(shard, request);
     } else {
         give_up(shard, request);
     }
@@ -544,6 +596,7 @@ void read_begin(struct shard *shard, struct request *request) {
         request->quorum.primary_read_quorum = 1;
     }
     participants_begin_read(shard, request);
+    request->quorum.preferred_copies = preferred_copies(shard, request);
     quorum_self(&request->quorum)->state = PARTICIPANT_ASKED;
     read_own_copy_and_ask(shard, request);
 }
@@ -564,18 +617,41 @@ void read_replace_missing(struct shard *shard, struct request *request) {
 void read_on_hedge(struct shard *shard, struct request *request) {
     struct coordinator *coordinator = shard->coordinator;
     bool has_credit = coordinator->hedge_credit >= HEDGE_COST;
+    const bool is_free = shard_now(shard).ns >= free_hedge_time(request).ns;
     request->read.is_overdue = true;
-    if (!has_credit && shard_now(shard).ns < free_hedge_time(request).ns) {
-        timers_schedule(&shard->timers, &request->hedge.timer, free_hedge_time(request));
-    } else if (ask_one_more(shard, request)) {
+    if (awaits_reconnection(shard, request)) {
+        retry_replicas(shard, request);
+    }
+    if ((has_credit || is_free) && ask_one_more(shard, request)) {
         coordinator->hedges++;
         coordinator->hedge_credit -= has_credit ? HEDGE_COST : 0;
         schedule_hedge(shard, request);
+    } else if (!is_free) {
+        timers_schedule(&shard->timers, &request->hedge.timer, free_hedge_time(request));
+    } else if (!is_widened(request) || !operation_is_read(&request->operation)) {
+        request->quorum.is_overdue = true; /* a widened read waits until its deadline, unless a write must follow */
     }
     ask_again_after_fetch(shard, request);
-    if (is_over(request, asks_all(shard, request))) {
+    if (is_over(request, asks_all(shard, request)) || is_widened(request)) {
         advance(shard, request);
     }
+}
+
+bool read_can_settle(const struct request *request) {
+    return operation_is_read(&request->operation) && quorum_prefers_more(&request->quorum) &&
+           quorum_has_read(&request->quorum);
+}
+
+void read_on_deadline(struct shard *shard, struct request *request, bool makes_progress) {
+    if (request_is_local(request) && !request->read.has_second_deadline &&
+        (makes_progress || missed_writes_expect_peers(shard))) {
+        request->read.has_second_deadline = true;
+        request_set_deadline(shard, request, request->operation.deadline_ms, 0);
+        return;
+    }
+    request->quorum.is_overdue = true;
+    request_schedule_progress_check(shard, request); /* the answer may have to wait for the disk */
+    advance(shard, request);
 }
 
 /* ---- answers ---- */
@@ -770,7 +846,8 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     bool is_behind = outcome == TAKE_AFTER_CATCH_UP;
     /* A replica that is out of memory or disk space discards what a catch-up fetches, so waiting would not help. */
     bool stays_behind = is_behind && !request_writes_hint(shard, request) && !load_takes_put(shard);
-    if (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key))) {
+    const bool cannot_merge = outcome == TAKE_REFUSED && shard->has_failed_store && is_widened(request);
+    if (cannot_merge || (is_behind && (stays_behind || catch_ups_are_slow(shard, request->operation.key)))) {
         if (request_is_linearizable(request)) {
             leader_step_aside(shard, request->partition); /* the end of the term routes the request again */
             return;

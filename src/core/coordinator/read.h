@@ -5,6 +5,9 @@
  * A copy counts if it has a value. An absence counts only from a replica that is in sync: a fallback, or a replica that
  * is catching up, may simply not have received the key.
  *
+ * If R is too small to overlap every write and this replica may be behind (replica/missed_writes.h), the read is
+ * *widened*: it prefers enough copies for that overlap, but still succeeds with R if it cannot get them.
+ *
  * The question carries the digest of this node's copy, and a replica with the same copy only says so. One that differs
  * and has large values answers with an outline, which is its object without their bytes. Missing bytes are fetched from
  * one replica at a time.
@@ -38,6 +41,10 @@ void read_continue(struct shard *shard, struct request *request);
 /* A participant has failed or is late. */
 void read_replace_missing(struct shard *shard, struct request *request);
 void read_on_hedge(struct shard *shard, struct request *request);
+/* Whether the read has its quorum, and waits only for copies that it would prefer. */
+bool read_can_settle(const struct request *request);
+/* For a read that can settle. It ends with the copies that it has, or gets one more deadline if others seem near. */
+void read_on_deadline(struct shard *shard, struct request *request, bool makes_progress);
 /* `body` is the encoded answer, which is parked if this node's copy must come from the disk. */
 void read_on_answer(struct shard *shard, const struct source *source, struct view body);
 

@@ -1,6 +1,7 @@
 #include "queries/census.h"
 
 #include "base/mutant.h"
+#include "coordinator/quorum.h"
 #include "coordinator/region_choice.h"
 #include "queries/barriers.h"
 #include "routing/router.h"
@@ -140,6 +141,17 @@ static uint32_t owners_needed(const struct shard *shard, const struct census *ce
         return 1;
     }
     return needed < owners ? needed : owners;
+}
+
+/* Any replica may be behind, so the first round asks enough of them to overlap every write, even if R is smaller. */
+static uint32_t replicas_asked_first(const struct shard *shard, const struct census *census) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    uint32_t count = owners_needed(shard, census);
+    for (size_t i = 0; i < table->count && !MUTANT(CENSUS_ASKS_ONE); i++) {
+        const uint32_t overlapping = quorum_overlapping_copies(&table->keyspaces[i], ring_replica_count(census->ring));
+        count = overlapping > count ? overlapping : count;
+    }
+    return census->question == SHARE_COUNT ? LIMIT_REPLICAS : count;
 }
 
 static bool speaks(const struct shard *shard, struct member_index member, uint16_t protocol) {
@@ -483,6 +495,7 @@ static void refuse_short(struct shard *shard, struct census *census) {
 /* Asks whoever is needed; puts the answers together when nobody is. */
 static void go_on(struct shard *shard, struct census *census) {
     uint32_t needed = owners_needed(shard, census);
+    const uint32_t asked_first = replicas_asked_first(shard, census);
     bool is_first = census->waiting == 0 && buffer_size(&census->answers) == 0;
     uint32_t members = (uint32_t)ring_member_count(census->ring);
     struct questions questions = {.of = ARENA_ARRAY(&shard->scratch, uint8_t *, members)};
@@ -491,10 +504,9 @@ static void go_on(struct shard *shard, struct census *census) {
     memset(questions.of, 0, members * sizeof(*questions.of));
     for (uint32_t index = 0; index < census->window; index++) {
         uint32_t missing = owners_missing(census, &tallies, index, needed);
-        bool asks_all = census->question == SHARE_COUNT && is_first;
         is_short = is_short || missing > 0;
         if (missing > 0) {
-            choose_owners(shard, census, &questions, index, asks_all ? LIMIT_REPLICAS : missing);
+            choose_owners(shard, census, &questions, index, is_first ? asked_first : missing);
         }
     }
     if (!is_short) {

@@ -64,6 +64,12 @@ void exchange_met(struct shard *shard, struct partition partition, struct member
     }
 }
 
+static void found_equal(struct shard *shard, struct partition partition, struct member_index peer,
+                        struct horizon_report horizons) {
+    missed_writes_synced(shard, partition, peer, shard_now(shard));
+    exchange_met(shard, partition, peer, horizons);
+}
+
 void exchange_ask_anew(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     exchange->losses++;
@@ -161,7 +167,7 @@ static void met_shared(struct shard *shard, struct member_index peer, uint32_t p
                        struct horizon_report horizons) {
     struct partition partition;
     for (uint32_t from = 0; next_shared(shard, peer, peer_shard, from, &partition); from = partition.value + 1u) {
-        exchange_met(shard, partition, peer, horizons);
+        found_equal(shard, partition, peer, horizons);
     }
 }
 
@@ -451,7 +457,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
             continue;
         }
         if (message.your_losses == shard->exchange->losses) {
-            exchange_met(shard, root.partition, peer, message.horizons);
+            found_equal(shard, root.partition, peer, message.horizons);
         }
         if (root.wants_answer) {
             if (has_horizon) {
@@ -481,7 +487,7 @@ void exchange_on_same(struct shard *shard, struct member_index peer, struct view
     }
     while (reader_left(&same) > 0 && message_next_partition(&same, &partition)) {
         if (exchange_is_comparable(shard, peer, partition)) {
-            exchange_met(shard, partition, peer, (struct horizon_report){0});
+            found_equal(shard, partition, peer, (struct horizon_report){0});
         }
     }
 }

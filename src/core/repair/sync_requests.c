@@ -33,6 +33,7 @@ struct sync_request {
     uint64_t id;    /* 0: it has not been sent */
     struct instant sent_at;
     /* When it was first sent, or with REQUEST_HAS_HORIZONS when the sync before it was: */
+    struct instant begun;
     uint32_t losses;
     uint32_t new_cache_keys;
     bool was_withheld;
@@ -117,6 +118,7 @@ static bool send_request(struct shard *shard, struct sync_request *request) {
 }
 
 static void note_standing(const struct shard *shard, struct sync_request *request) {
+    request->begun = shard_now(shard);
     request->losses = shard->exchange->losses;
     request->new_cache_keys = shard->replica->new_cache_keys[request->partition.value];
     request->was_withheld = informed_is_withheld(shard, request->partition);
@@ -248,6 +250,7 @@ static enum sync_proof conclude(struct shard *shard, const struct sync_request *
         horizons_adopt(shard, partition, end->horizons);
         return NEEDS_SECOND_SYNC;
     }
+    missed_writes_synced(shard, partition, request->peer, request->begun);
     return PROVES_ALL;
 }
 
