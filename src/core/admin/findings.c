@@ -5,6 +5,7 @@
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "members/data_loss.h"
+#include "members/keyspace_switch.h"
 #include "members/member_records.h"
 #include "members/region_reports.h"
 #include "members/rules.h"
@@ -240,6 +241,14 @@ static void check_majorities(struct survey *survey) {
     }
 }
 
+static void check_switch(struct survey *survey) {
+    const char *obstacle = keyspace_switch_obstacle(survey->shard);
+    if (obstacle != NULL) {
+        buffer_append_view(&survey->detail, view_of_string(obstacle));
+        emit(survey, FINDING_KEYSPACE_SWITCHING, VIEW(""), VIEW(""));
+    }
+}
+
 static void check_placement(struct survey *survey) {
     const struct ring *ring = survey->shard->ring;
     if (ring_replica_count(ring) < ring_configured_replica_count(ring)) {
@@ -359,6 +368,7 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
     }
     check_quorums(&survey);
     check_majorities(&survey);
+    check_switch(&survey);
     check_regions(&survey);
     check_required_regions(&survey);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
