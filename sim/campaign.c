@@ -61,6 +61,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s%s", options->is_combined ? " --combined" : "", options->has_functions ? " --functions" : "");
     printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
+    printf("%s", options->has_bad_machines ? " --bad-machines" : "");
     printf("%s%s", options->checks_events ? " --events" : "", options->has_tables ? " --dynamodb" : "");
     printf("%s%s", options->is_linearizable ? " --linearizable" : "",
            options->is_linearizable ? switches[options->switches] : "");

@@ -78,6 +78,10 @@ struct node {
     bool is_up;
     bool is_paused;
     bool memory_is_short;
+    bool disk_is_full; /* these four are set by sim/machine_faults.h */
+    uint64_t disk_delay_ns;
+    uint32_t bytes_per_ms;
+    struct instant repaired;
     bool refuses_clients; /* open connections stay */
     struct memory_budget memory_budget;
     struct instant started;  /* last */
@@ -146,6 +150,7 @@ struct cluster {
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
     uint16_t old_protocol;   /* of the nodes that have not been upgraded yet */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
+    bool trusts_own_clocks;  /* see struct shard_options */
     bool delays_trees;       /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
     uint32_t replicas_min;   /* the operator switches N between these two, and keeps this many members */

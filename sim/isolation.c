@@ -133,6 +133,8 @@ void isolation_watch(struct isolation *isolation, const struct trace_record *rec
     case TRACE_PEER_LEAVING:
     case TRACE_MEMBERSHIP:
     case TRACE_STORE_FAILED:
+    case TRACE_IMPAIRED:
+    case TRACE_RECOVERED:
     case TRACE_CLOCK_OFF:
         isolation_look_again(isolation);
         break;

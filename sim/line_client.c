@@ -35,7 +35,9 @@ static void on_ended(struct sim_session *session) {
 
 static void on_next(struct world *world, struct world_event *event) {
     struct line_client *client = CONTAINER_OF(event, struct line_client, next);
-    struct node *node = &client->cluster->nodes[rng_below(client->rng, client->cluster->node_count)];
+    struct node *node = client->only_node != NULL
+                            ? client->only_node
+                            : &client->cluster->nodes[rng_below(client->rng, client->cluster->node_count)];
     struct buffer request = {0};
     line_client_stop(client);
     line_client_start(client);

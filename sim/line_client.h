@@ -5,11 +5,12 @@
 #include "sim/cluster.h"
 #include "wire/resp_reader.h"
 
-/* The owner sets the first five members, and leaves the others zero. */
+/* The owner sets the members before `session`, and leaves the others zero. */
 struct line_client {
     struct cluster *cluster;
     struct rng *rng;
     uint32_t avoided_regions; /* a bit for each region whose nodes it does not use */
+    struct node *only_node;   /* NULL: any */
     /* Appends the next request. Each of its commands ends with a newline. */
     void (*ask)(struct line_client *client, struct buffer *request);
     /* Gets the reply to the last of those commands, or NULL if none came or it is INDOUBT. */

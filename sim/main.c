@@ -57,7 +57,9 @@ static const char *const usage_text =
     "  --no-hashes, --no-guests, --no-transactions, --no-scenarios, --no-bank, --no-groups\n"
     "                   leave out that workload, whatever the seed chooses\n"
     "  --basic          use fewer commands, and let the seed choose no scenarios, bank, outage, upgrade, R=1 or N=1\n"
-    "\n"
+    "\n";
+
+static const char features_text[] =
     "Features, which run together in place of the workloads above:\n"
     "  --cache          caches with tiny budgets\n"
     "  --client-caches  clients that use CLIENT TRACKING\n"
@@ -71,6 +73,7 @@ static const char *const usage_text =
     "  --linearizable   a linearizable keyspace, whose history must be strictly serializable under all faults but\n"
     "                   forget and restore. With --serial, that checker uses such a keyspace instead\n"
     "  --switches       with --linearizable: switch the keyspace to eventual and back (1/4); or --no-switches\n"
+    "  --bad-machines   after the faults, break machines: a majority must serve, and the status be true\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -162,6 +165,7 @@ enum option_code {
     OPTION_SERIAL,
     OPTION_LINEARIZABLE,
     OPTION_DYNAMODB,
+    OPTION_BAD_MACHINES,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -229,6 +233,7 @@ static const struct option long_options[] = {
     {"combined", no_argument, NULL, OPTION_COMBINED},
     {"serial", required_argument, NULL, OPTION_SERIAL},
     {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
+    {"bad-machines", no_argument, NULL, OPTION_BAD_MACHINES},
     {"dynamodb", no_argument, NULL, OPTION_DYNAMODB},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
@@ -297,6 +302,7 @@ static bool take_feature_option(struct run_options *run, int option) {
         [OPTION_FUNCTIONS] = &run->has_functions,
         [OPTION_COMBINED] = &run->is_combined,
         [OPTION_LINEARIZABLE] = &run->is_linearizable,
+        [OPTION_BAD_MACHINES] = &run->has_bad_machines,
         [OPTION_DYNAMODB] = &run->has_tables,
     };
     if (switches[option] != NULL) {
@@ -502,14 +508,18 @@ int main(int count, char **arguments) {
         return usage_error("--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events",
                            NULL);
     }
-    if (run_has_linearizable_keys(run) && (run->has_upgrade || run->reads_one)) {
-        return usage_error("--linearizable and --dynamodb cannot be used with --upgrade or --read-one", NULL);
+    if (run_has_linearizable_keys(run) && run->reads_one) {
+        return usage_error("--linearizable, --dynamodb and --bad-machines cannot be used with --read-one", NULL);
+    }
+    if (run->has_bad_machines && (run->has_regions || run->is_combined || run->has_one_replica)) {
+        return usage_error("--bad-machines needs one region with three replicas, and cannot be used with --combined",
+                           NULL);
     }
     if (run->switches == SWITCHES_SOME && (!run->is_linearizable || run->serial_workloads != 0)) {
         return usage_error("--switches needs --linearizable, and cannot be used with --serial", NULL);
     }
     if (command.helps) {
-        printf("%s%s", usage_text, running_text);
+        printf("%s%s%s", usage_text, features_text, running_text);
         return EXIT_SUCCESS;
     }
     if (command.lists) {

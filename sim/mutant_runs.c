@@ -27,6 +27,7 @@ enum workload_kind {
     SERIAL_ORDER,
     LINEARIZABLE,
     SERIAL_LINEARIZABLE,
+    BAD_MACHINES,
     DYNAMODB
 };
 
@@ -53,6 +54,10 @@ static const struct mutant_run {
     uint8_t traits;
 } runs[MUTANT_COUNT] = {
     [MUTANT_ACTOR_PER_REPLICA] = {2, STRINGS, 0, 0, 0},
+    [MUTANT_REWIND_REVIVES] = {1, BAD_MACHINES, NO_FAULTS, 3, 0},
+    [MUTANT_TIME_STAYS_AHEAD] = {1, BAD_MACHINES, NO_FAULTS, 3, 0},
+    [MUTANT_FAULT_UNANNOUNCED] = {9, BAD_MACHINES, NO_FAULTS, 3, 0},
+    [MUTANT_FAILURES_UNREPORTED] = {7, BAD_MACHINES, NO_FAULTS, 3, 0},
     [MUTANT_ERROR_IS_ABSENCE] = {1, STRINGS, FAULT_BIT(READ_ERROR) | FAULT_BIT(CORRUPT), 3, 0},
     [MUTANT_SKIP_SECOND_ROUND] = {13, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_SECOND_FORGETS_FIRST] = {2, STRINGS, MISSED_WRITES, 3, 0},
@@ -235,6 +240,9 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_READ_PASSES_LOCK] = "tests/scenarios/linearizable/read_waits_for_the_outcome.scenario",
     [MUTANT_INTENT_RETIRES_EARLY] = "tests/scenarios/linearizable/intent_stays_until_stored.scenario",
     [MUTANT_INTENT_RELEASES_EPOCH] = "tests/scenarios/linearizable/switch_waits_for_intents.scenario",
+    [MUTANT_CLOCK_UNCORRECTED] = "tests/scenarios/clocks/one_wrong_clock.scenario",
+    [MUTANT_TTL_FROM_SENDER] = "tests/scenarios/clocks/ttl_counts_at_the_leader.scenario",
+    [MUTANT_FULL_NODE_LEADS] = "tests/scenarios/bad_machines/full_disk.scenario",
     [MUTANT_EXPIRY_BY_OWN_CLOCK] = "tests/scenarios/linearizable/expired_key_stays_expired.scenario",
     [MUTANT_EXPIRY_TIME_UNSAVED] = "tests/scenarios/linearizable/expired_key_stays_expired.scenario",
     [MUTANT_PREPARED_EXPIRES] = "tests/scenarios/linearizable/participant_waits_for_the_outcome.scenario",
@@ -301,6 +309,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
         workload == SERIAL_ORDER || workload == SERIAL_LINEARIZABLE ? (1U << SERIAL_WORKLOADS) - 1 : 0;
     run.is_linearizable = workload == LINEARIZABLE || workload == SERIAL_LINEARIZABLE;
     run.has_tables = workload == DYNAMODB;
+    run.has_bad_machines = workload == BAD_MACHINES;
     run.switches = SWITCHES_NONE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
     run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;

@@ -2,6 +2,7 @@
 
 #include "base/codec.h"
 #include "sim/final.h"
+#include "sim/machine_faults.h"
 #include "sim/parts.h"
 #include "sim/redo_check.h"
 #include "store/object_buffer.h"
@@ -10,13 +11,15 @@ enum { LEAVE_POLL_MS = 5 };
 
 const char *fault_text(enum fault_class fault) {
     static const char *const texts[FAULT_CLASSES] = {
-        "loss", "pieces",     "slow", "partition", "crash",  "crash-all", "stop",   "pause",   "clock",
-        "disk", "read-error", "wipe", "corrupt",   "forget", "restore",   "memory", "members", "move"};
+        "loss",    "pieces", "slow",       "partition", "crash",     "crash-all", "stop",    "pause",
+        "clock",   "disk",   "read-error", "wipe",      "corrupt",   "forget",    "restore", "memory",
+        "members", "move",   "far-clock",  "full-disk", "hung-disk", "narrow"};
     return texts[fault];
 }
 
 static void mend(struct world *world, struct world_event *event);
 static void strike(struct world *world, struct world_event *event);
+static void strike_machine(struct world *world, struct world_event *event);
 static void leave_on(struct world *world, struct world_event *event);
 
 void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
@@ -25,8 +28,10 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
     nemesis->world = world;
     nemesis->cluster = cluster;
     nemesis->rng = rng;
+    nemesis->machine_rng = rng_split(&rng);
+    nemesis->next_machine_fault.happen = strike_machine;
     for (int fault = 0; fault < FAULT_CLASSES; fault++) {
-        bool is_drawn = rng_chance(&nemesis->rng, 500000);
+        bool is_drawn = fault < FAULT_BASIC_CLASSES && rng_chance(&nemesis->rng, 500000);
         nemesis->enabled[fault] = faults == 0 ? is_drawn : (faults >> fault & 1) != 0;
     }
     if (cluster_copies_min(cluster) == 1) { /* no other copy could make up for a loss */
@@ -67,6 +72,12 @@ void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *
     steward_init(&nemesis->steward, world, cluster, rng_split(&nemesis->rng));
 }
 
+void nemesis_draw_machine_faults(struct nemesis *nemesis) {
+    for (int fault = FAULT_BASIC_CLASSES; fault < FAULT_CLASSES; fault++) {
+        nemesis->enabled[fault] = rng_chance(&nemesis->machine_rng, 250000);
+    }
+}
+
 void nemesis_release(struct nemesis *nemesis) {
     steward_stop(&nemesis->steward);
     memory_leaf_free(nemesis->copy);
@@ -94,6 +105,7 @@ void nemesis_start(struct nemesis *nemesis) {
         nemesis_start_steward(nemesis);
     }
     world_schedule(nemesis->world, &nemesis->next, rng_below(&nemesis->rng, nemesis->interval_ns) + 1);
+    world_schedule(nemesis->world, &nemesis->next_machine_fault, rng_below(&nemesis->machine_rng, NS_PER_S) + 1);
 }
 
 static struct node *some_node(struct nemesis *nemesis) {
@@ -473,7 +485,11 @@ static bool strike_with(struct nemesis *nemesis, enum fault_class fault) {
         return fail_sync(nemesis, some_node(nemesis));
     case FAULT_MOVE:
         return move(nemesis);
-    case FAULT_MEMBERS: /* the steward has a time of its own */
+    case FAULT_MEMBERS: /* these five have schedules of their own */
+    case FAULT_FAR_CLOCK:
+    case FAULT_FULL_DISK:
+    case FAULT_HUNG_DISK:
+    case FAULT_NARROW:
     case FAULT_LOSS:
     case FAULT_PIECES:
     case FAULT_READ_ERROR:
@@ -485,11 +501,48 @@ static bool strike_with(struct nemesis *nemesis, enum fault_class fault) {
 
 static void strike(struct world *world, struct world_event *event) {
     struct nemesis *nemesis = CONTAINER_OF(event, struct nemesis, next);
-    enum fault_class fault = (enum fault_class)rng_below(&nemesis->rng, FAULT_CLASSES);
+    enum fault_class fault = (enum fault_class)rng_below(&nemesis->rng, FAULT_BASIC_CLASSES);
     if (nemesis->enabled[fault]) {
         nemesis->fired[fault] += strike_with(nemesis, fault) ? 1 : 0;
     }
-    world_schedule(world, event, rng_below(&nemesis->rng, 2 * nemesis->interval_ns / FAULT_CLASSES * 2) + 1);
+    world_schedule(world, event, rng_below(&nemesis->rng, 2 * nemesis->interval_ns / FAULT_BASIC_CLASSES * 2) + 1);
+}
+
+static void break_machine(struct nemesis *nemesis, enum fault_class fault) {
+    struct cluster *cluster = nemesis->cluster;
+    struct rng *rng = &nemesis->machine_rng;
+    struct node *node = &cluster->nodes[rng_below(rng, cluster->options.node_count)];
+    const bool is_severe = rng_chance(rng, 500000);
+    if (fault == FAULT_FULL_DISK) {
+        node_set_disk_full(node, true);
+    } else if (fault == FAULT_HUNG_DISK) {
+        node_set_disk_delay(node, is_severe ? DISK_HANGS : rng_between(rng, 50, 1500) * NS_PER_MS);
+    } else if (fault == FAULT_NARROW) {
+        node_set_bandwidth(node, (uint32_t)rng_between(rng, 5, is_severe ? 30 : 300));
+    } else {
+        const int64_t offset_ms = far_clock_offset_ms(rng);
+        for (struct node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
+            if (is_severe || other == node) {
+                node_set_clock(other, offset_ms, other->clock_drift_ppm);
+            }
+        }
+    }
+}
+
+/* Most faults are repaired before the next one strikes. */
+static void strike_machine(struct world *world, struct world_event *event) {
+    struct nemesis *nemesis = CONTAINER_OF(event, struct nemesis, next_machine_fault);
+    struct rng *rng = &nemesis->machine_rng;
+    const enum fault_class fault = (enum fault_class)rng_between(rng, FAULT_BASIC_CLASSES, FAULT_CLASSES - 1);
+    const bool repairs = rng_chance(rng, 800000);
+    for (uint32_t index = 0; repairs && index < nemesis->cluster->node_count; index++) {
+        node_repair(&nemesis->cluster->nodes[index]);
+    }
+    if (nemesis->enabled[fault]) {
+        break_machine(nemesis, fault);
+        nemesis->fired[fault]++;
+    }
+    world_schedule(world, event, rng_between(rng, 100, nemesis->enabled[fault] ? 7000 : 3000) * NS_PER_MS);
 }
 
 bool nemesis_tries(const struct nemesis *nemesis, const struct node *node) {
@@ -531,6 +584,7 @@ void nemesis_heal(struct nemesis *nemesis) {
     struct cluster *cluster = nemesis->cluster;
     world_trace(nemesis->world, "everything heals");
     world_cancel(nemesis->world, &nemesis->next);
+    world_cancel(nemesis->world, &nemesis->next_machine_fault);
     nemesis->steward.is_resting = true;
     network_heal(&cluster->network);
     cluster->disk.slow_per_million = 0;
@@ -541,6 +595,7 @@ void nemesis_heal(struct nemesis *nemesis) {
         struct nemesis_leave *leave = &nemesis->leave[index];
         node->fails_next_sync = false;
         node_set_memory(node, false);
+        node_repair(node);
         world_cancel(nemesis->world, &leave->event);
         if (leave->node != NULL && node->is_up && node->runs == leave->runs) {
             stop_now(nemesis, node);

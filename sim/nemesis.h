@@ -25,8 +25,15 @@ enum fault_class {
     FAULT_MEMORY,     /* a node's memory is short: it takes no values for a while */
     FAULT_MEMBERS,    /* nodes join, leave, are replaced and weigh more or less */
     FAULT_MOVE,       /* a node crashes and starts again at another address, of which only it knows */
+    /* These are in sim/machine_faults.h. They have a random stream and a schedule of their own. */
+    FAULT_FAR_CLOCK, /* of one node or all, until it is corrected */
+    FAULT_FULL_DISK,
+    FAULT_HUNG_DISK, /* or a very slow one */
+    FAULT_NARROW,
     FAULT_CLASSES
 };
+
+enum { FAULT_BASIC_CLASSES = FAULT_FAR_CLOCK };
 
 /* Sets of classes have a bit for each. */
 #define FAULT_BIT(name) (UINT32_C(1) << FAULT_##name)
@@ -74,6 +81,8 @@ struct nemesis {
     uint64_t interval_ns;
     struct steward steward;
     struct world_event next;
+    struct rng machine_rng;
+    struct world_event next_machine_fault;
     struct nemesis_mend mend[SIM_NODES_MOST];
     struct nemesis_leave leave[SIM_NODES_MOST];
     /* A node's memory is gone, or it is there again: the account must know. */
@@ -92,6 +101,8 @@ void nemesis_release(struct nemesis *nemesis);
 /* Draws the classes, unless `faults` has some, and sets the network's and disks' knobs. */
 void nemesis_init(struct nemesis *nemesis, struct world *world, struct cluster *cluster, uint32_t faults,
                   struct rng rng);
+/* Adds the classes of sim/machine_faults.h that the seed draws, for a run that names no classes. */
+void nemesis_draw_machine_faults(struct nemesis *nemesis);
 void nemesis_start(struct nemesis *nemesis);
 /* For a run that changes its members without the fault class `members`. */
 void nemesis_start_steward(struct nemesis *nemesis);

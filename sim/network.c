@@ -195,11 +195,33 @@ static void deliver(struct world *world, struct world_event *event) {
     delivery_free(network, delivery);
 }
 
-/* On a narrow link the bytes queue behind the earlier ones. The queue is bounded, so that a run can heal in time. */
+/* The queues of narrow links are bounded, so that a run can heal in time. */
+enum { QUEUE_S_MAX = 5 };
+
+/* All connections of a node share its bandwidth. */
+static uint64_t through_interface(struct network *network, uint32_t node, uint64_t *busy_until_ns, size_t bytes,
+                                  uint64_t due_ns) {
+    const uint32_t bytes_per_ms = network->cluster->nodes[node].bytes_per_ms;
+    const uint64_t now_ns = network->world->now.ns;
+    if (bytes_per_ms == 0) {
+        return due_ns;
+    }
+    const uint64_t queued_ns =
+        (*busy_until_ns > now_ns ? *busy_until_ns - now_ns : 0) + bytes * NS_PER_MS / bytes_per_ms;
+    *busy_until_ns = now_ns + (queued_ns < QUEUE_S_MAX * NS_PER_S ? queued_ns : QUEUE_S_MAX * NS_PER_S);
+    note_wait(network, *busy_until_ns);
+    return due_ns > *busy_until_ns ? due_ns : *busy_until_ns;
+}
+
+/* On a narrow link the bytes queue behind the earlier ones. */
 static uint64_t after_transmission(struct network *network, const struct delivery *delivery, uint64_t due_ns) {
     const uint32_t *nodes = delivery->connection->nodes;
-    const uint32_t bytes_per_ms = link_between(network, nodes[1 - delivery->to], nodes[delivery->to])->bytes_per_ms;
-    const uint64_t limit_ns = network->world->now.ns + 5 * NS_PER_S;
+    const uint32_t from = nodes[1 - delivery->to];
+    const uint32_t to = nodes[delivery->to];
+    due_ns = through_interface(network, from, &network->sends_until_ns[from], delivery->bytes.size, due_ns);
+    due_ns = through_interface(network, to, &network->receives_until_ns[to], delivery->bytes.size, due_ns);
+    const uint32_t bytes_per_ms = link_between(network, from, to)->bytes_per_ms;
+    const uint64_t limit_ns = network->world->now.ns + QUEUE_S_MAX * NS_PER_S;
     if (bytes_per_ms > 0 && due_ns < limit_ns) {
         due_ns += delivery->bytes.size * NS_PER_MS / bytes_per_ms;
         due_ns = due_ns < limit_ns ? due_ns : limit_ns;

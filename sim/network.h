@@ -52,8 +52,9 @@ struct network {
     struct cluster *cluster;
     struct rng rng;
     struct network_faults faults;
-    bool cut[SIM_PLACES][SIM_PLACES];         /* [from][to]: nothing passes; streams wait */
-    uint64_t slow_ns[SIM_PLACES][SIM_PLACES]; /* added to each delivery */
+    bool cut[SIM_PLACES][SIM_PLACES];                                   /* [from][to]: nothing passes; streams wait */
+    uint64_t slow_ns[SIM_PLACES][SIM_PLACES];                           /* added to each delivery */
+    uint64_t sends_until_ns[SIM_PLACES], receives_until_ns[SIM_PLACES]; /* for a node with narrow links */
     struct region_link links[SIM_REGIONS_MAX][SIM_REGIONS_MAX];
     uint32_t unsent[SIM_PLACES]; /* a bit for each node to which this one sends nothing more before it crashes */
     /* Each message that is sent to another region. The body is that of its first frame. */

@@ -10,6 +10,7 @@
 #include "wire/member_record.h"
 #include "sim/summary_check.h"
 #include "transactions/invariants.h"
+#include "sim/machine_faults.h"
 
 /* What the driver keeps of a link of a shard. */
 struct link_handle {
@@ -27,6 +28,7 @@ struct disk_operation {
     uint64_t run;
     uint32_t shard;
     uint64_t id;
+    struct instant began;
     bool is_get;
 };
 
@@ -76,6 +78,7 @@ static void disk_schedule(struct sim_shard *shard) {
                                              .run = node->runs,
                                              .shard = shard->index,
                                              .id = operation.id,
+                                             .began = cluster->world->now,
                                              .is_get = operation.is_get,
                                              .event.happen = disk_done};
         world_schedule(cluster->world, &under_way->event, delay_ns);
@@ -159,7 +162,8 @@ static void turn_end(struct sim_shard *shard) {
 static void disk_done(struct world *world, struct world_event *event) {
     struct disk_operation *operation = CONTAINER_OF(event, struct disk_operation, event);
     struct node *node = operation->node;
-    if (node->is_paused && node->is_up && node->runs == operation->run) {
+    const bool is_held = node->is_paused || world->now.ns - operation->began.ns < node->disk_delay_ns;
+    if (is_held && node->is_up && node->runs == operation->run) {
         world_schedule(world, event, 50 * NS_PER_MS);
         return;
     }
@@ -531,6 +535,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
         .has_trees = node->has_trees,
         .delays_trees = node->cluster->delays_trees,
+        .trusts_own_clock = cluster->trusts_own_clocks,
         .has_ttl_claims = node->has_ttl_claims,
         .tree_limits = cluster->options.tree_limits,
         .tree_step_bytes = cluster->options.tree_step_bytes,
@@ -623,6 +628,7 @@ void node_start(struct node *node) {
         return;
     }
     node_set_memory(node, node->memory_is_short);
+    node_set_disk_full(node, node->disk_is_full);
     node->fsync.happen = fsync_each_second;
     world_schedule(node->cluster->world, &node->fsync, NS_PER_S);
 }

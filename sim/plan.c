@@ -35,6 +35,9 @@ enum {
     DRAW_FEATURES,
     DRAW_OLD_RELEASE,
     DRAW_SWITCHES = 40000,
+    DRAW_OWN_CLOCKS = 50000,
+    DRAW_LINEARIZABLE,
+    DRAW_TABLES,
 };
 
 static uint64_t draw(uint64_t seed, uint64_t number, uint64_t bound) {
@@ -84,18 +87,23 @@ bool plan_has_switches(const struct run_options *options) {
     return options->switches == SWITCHES_DRAWN ? one_in(options, DRAW_SWITCHES, 4) : options->switches == SWITCHES_SOME;
 }
 
+bool plan_trusts_own_clocks(const struct run_options *options) {
+    return !options->has_bad_machines && (options->is_basic || one_in(options, DRAW_OWN_CLOCKS, 2));
+}
+
 struct run_options plan_combine(const struct run_options *options) {
     struct run_options drawn = *options;
     const uint64_t features = one_in(options, DRAW_HAS_FEATURES, 2) ? draw(options->seed, DRAW_FEATURES, 32) : 0;
     drawn.has_regions |= options->node_count == 0 && one_in(options, DRAW_REGIONS, 3);
     drawn.reconfigures |= one_in(options, DRAW_RECONFIGURE, 6);
-    drawn.has_upgrade |=
-        !options->is_quiet_network && !run_has_linearizable_keys(options) && one_in(options, DRAW_UPGRADE, 5);
+    drawn.has_upgrade |= !options->is_quiet_network && one_in(options, DRAW_UPGRADE, 5);
     drawn.is_cache |= (features & 1) != 0;
     drawn.has_client_caches |= (features & 2) != 0;
     drawn.checks_events |= (features & 4) != 0;
     drawn.has_field_ttls |= (features & 8) != 0;
     drawn.has_functions |= (features & 16) != 0;
+    drawn.is_linearizable |= features != 0 && !options->reads_one && one_in(options, DRAW_LINEARIZABLE, 4);
+    drawn.has_tables |= features != 0 && !options->reads_one && one_in(options, DRAW_TABLES, 4);
     return drawn;
 }
 

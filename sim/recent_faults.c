@@ -1,6 +1,7 @@
 #include "sim/recent_faults.h"
 
 #include "shared/shard_state.h"
+#include "sim/machine_faults.h"
 
 /* A node refuses to coordinate only when its clock is much further off. */
 enum { HARMLESS_SKEW_MS = 20000 };
@@ -13,7 +14,8 @@ static bool path_is_faulty(const struct network *network, const struct node *fro
 
 static bool node_is_faulty(const struct node *node) {
     const struct cluster *cluster = node->cluster;
-    bool is_faulty = !node->is_up || node->is_paused || node->memory_is_short || node_has_failed(node);
+    bool is_faulty = !node->is_up || node->is_paused || node->memory_is_short || node_has_failed(node) ||
+                     node_has_machine_fault(node);
     for (uint32_t i = 0; !is_faulty && i < cluster->node_count; i++) {
         is_faulty = path_is_faulty(&cluster->network, node, &cluster->nodes[i]);
     }
@@ -46,7 +48,7 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
         last = now;
     }
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        last = later(later(last, node->started), later(node->resumed, node->relieved));
+        last = later(later(last, later(node->started, node->repaired)), later(node->resumed, node->relieved));
     }
     history->ring_version = ring_version(cluster->ring);
     history->last_fault = later(last, cluster->network.last_wait);

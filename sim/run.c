@@ -61,6 +61,10 @@ static void init_faults(struct run *run, const struct run_options *options) {
     if (options->faults == 0 && (run->plan.scenarios & SCENARIO_BIT(IDLE)) != 0) {
         run->nemesis.enabled[FAULT_PARTITION] = true;
     }
+    if (options->faults == 0 && !options->is_basic) {
+        nemesis_draw_machine_faults(&run->nemesis);
+    }
+    run->cluster.trusts_own_clocks = plan_trusts_own_clocks(options);
     run->nemesis.interval_ns /= options->has_frequent_faults ? 8 : 1;
     run_watch_faults(run);
     if (!run->region_plan.has_local_faults) {

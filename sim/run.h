@@ -50,6 +50,7 @@ struct run_options {
     uint32_t serial_workloads; /* sim/serial/requests.h; 0: the serial order is not checked */
     bool is_linearizable;      /* the keyspace of --serial, or else the feature of that name */
     bool has_tables;           /* --dynamodb */
+    bool has_bad_machines;     /* --bad-machines */
     bool has_outage;           /* sim/outage.h */
     bool reconfigures;         /* sim/cluster.h */
     bool has_regions;          /* sim/regions/region_run.h */
@@ -82,7 +83,7 @@ static inline bool run_has_eventual_features(const struct run_options *options) 
 
 /* Such a run needs three replicas, and a majority of them that keeps its data. */
 static inline bool run_has_linearizable_keys(const struct run_options *options) {
-    return options->is_linearizable || options->has_tables;
+    return options->is_linearizable || options->has_tables || options->has_bad_machines;
 }
 
 static inline bool run_has_features(const struct run_options *options) {
@@ -99,7 +100,7 @@ struct run_result {
     struct excuse_counts excuses;
     uint32_t nodes, shards;
     char plan[400];
-    char faults[160];
+    char faults[200];
     bool has_fault[FAULT_CLASSES];
     uint64_t strikes[FAULT_CLASSES]; /* of those that come at moments, the others are there all the time */
 };

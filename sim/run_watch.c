@@ -286,7 +286,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         record->kind != TRACE_DRAFTED) {
         return;
     }
-    account_watch(&run->account, node->index, shard->index, node_wall(node), record);
+    account_watch(&run->account, node->index, shard->index, shard_wall(shard->shard), record);
 }
 
 static void watch_record(void *watcher, struct sim_shard *shard, const struct watched_record *record) {

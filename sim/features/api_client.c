@@ -45,7 +45,7 @@ static void end_call(struct api_client *client, const struct api_answer *answer)
     *(is_answered                       ? &run->result->ok
       : answer->outcome == CALL_REFUSED ? &run->result->failed
                                         : &run->result->in_doubt) += 1;
-    if (!is_answered && run->options->is_quiet_network && run->regions.faults == 0) {
+    if (!is_answered && run->options->is_quiet_network && run->regions.faults == 0 && client->only_node == NULL) {
         fail_call(client, "liveness: a call fails without any fault", answer);
     }
     client->node = NULL;
@@ -116,7 +116,8 @@ static void abandon(struct api_client *client) {
 static void on_next(struct world *world, struct world_event *event) {
     struct api_client *client = CONTAINER_OF(event, struct api_client, next);
     struct feature_run *run = client->run;
-    struct node *node = &run->cluster.nodes[rng_below(&run->rng, run->cluster.node_count)];
+    struct node *node = client->only_node != NULL ? client->only_node
+                                                  : &run->cluster.nodes[rng_below(&run->rng, run->cluster.node_count)];
     (void)world;
     if (client->node != NULL) {
         abandon(client);

@@ -23,8 +23,9 @@ struct api_answer {
 struct api_client {
     struct feature_run *run;
     uint32_t think_ms;
-    bool is_patient;      /* it never abandons a call, so no earlier call of its own is still running */
-    bool stays_in_region; /* it only uses the first region */
+    bool is_patient;        /* it never abandons a call, so no earlier call of its own is still running */
+    bool stays_in_region;   /* it only uses the first region */
+    struct node *only_node; /* NULL: any */
     /* Calls api_client_write(), or else the client asks again later. */
     void (*ask)(struct api_client *client);
     /* The answer is borrowed. */

@@ -5,6 +5,7 @@
 #include "sim/divergence.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/trace_line.h"
+#include "wire/vote_message.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -148,10 +149,15 @@ static void on_crossing(void *self, struct node *from, struct node *to, uint8_t 
 static void init_faults(struct feature_run *run, const struct run_options *options, struct rng rng) {
     struct nemesis *nemesis = &run->nemesis;
     nemesis_init(nemesis, &run->world, &run->cluster, options->faults, rng);
+    if (options->faults == 0 && !options->is_basic) {
+        nemesis_draw_machine_faults(nemesis);
+    }
+    run->cluster.trusts_own_clocks = plan_trusts_own_clocks(options);
     nemesis->enabled[FAULT_FORGET] = false;
     nemesis->enabled[FAULT_RESTORE] = false;
     /* The checker of events cannot know when a key expires on a wrong clock. */
     nemesis->enabled[FAULT_CLOCK] &= !options->checks_events;
+    nemesis->enabled[FAULT_FAR_CLOCK] &= !options->checks_events;
     nemesis->interval_ns /= options->has_frequent_faults ? 8 : 1;
     nemesis->node_gone = ignore_node;
     nemesis->node_back = ignore_node;
@@ -253,6 +259,7 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->serial_workloads != 0, &serial_order_feature);
     add_feature(run, options->is_linearizable && options->serial_workloads == 0, &linearizable_feature);
     add_feature(run, options->has_tables, &dynamodb_feature);
+    add_feature(run, options->has_bad_machines, &bad_machines_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);
     cluster_init(&run->cluster, &run->world, run->cluster_options, &run->keyspaces, rng_split(&run->rng));
@@ -276,7 +283,8 @@ static void run_without_faults(struct feature_run *run) {
     const struct disk_faults disk = cluster->disk;
     feature_run_pass_s(run, 1); /* the core reads instant 0 as never */
     if (run->options->has_upgrade) {
-        upgrades_prepare(cluster, PROTOCOL_VERSION_LEAST);
+        upgrades_prepare(cluster,
+                         run_has_linearizable_keys(run->options) ? PROTOCOL_WITH_LEADERS : PROTOCOL_VERSION_LEAST);
     }
     nemesis_heal(&run->nemesis); /* starts the nodes */
     feature_run_pass_s(run, 3);

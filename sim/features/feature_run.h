@@ -8,7 +8,7 @@
 #include "sim/regions/link_faults.h"
 #include "sim/upgrades.h"
 
-enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 7 };
+enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 10 };
 
 struct feature_run;
 
@@ -33,6 +33,7 @@ struct feature {
     void (*watch)(struct feature_run *run, void *state, struct node *node, const struct trace_record *record);
 };
 
+extern const struct feature bad_machines_feature;
 extern const struct feature cache_feature;
 extern const struct feature client_caches_feature;
 extern const struct feature dynamodb_feature;

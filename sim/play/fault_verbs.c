@@ -1,6 +1,7 @@
 /* The verbs that inject and end faults of nodes and of the network. */
 #include "base/codec.h"
 #include "sim/play/player.h"
+#include "sim/machine_faults.h"
 
 /* ---- nodes ---- */
 
@@ -77,10 +78,29 @@ static void resume_node(struct player *player, struct node *node) {
 }
 
 static void set_clock(struct player *player, struct view *line) {
-    struct node *node = play_take_node(player, line);
+    const struct node *only = play_take_if(line, "*") ? NULL : play_take_node(player, line);
     const int64_t offset_ms = (int64_t)play_take_duration_ms(player, line);
     const bool is_behind = !play_take_if(line, "ahead") && play_take_if(line, "behind");
-    node_set_clock(node, is_behind ? -offset_ms : offset_ms, 0);
+    for (struct node *node = player->cluster.nodes; node < player->cluster.nodes + player->cluster.node_count; node++) {
+        if (only == NULL || node == only) {
+            node_set_clock(node, is_behind ? -offset_ms : offset_ms, 0);
+        }
+    }
+}
+
+static void set_disk(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    if (play_take_if(line, "full")) {
+        node_set_disk_full(node, true);
+    } else {
+        node_set_disk_delay(node,
+                            play_take_if(line, "hangs") ? DISK_HANGS : play_take_duration_ms(player, line) * NS_PER_MS);
+    }
+}
+
+static void repair(struct player *player, struct node *node) {
+    (void)player;
+    node_repair(node);
 }
 
 static void set_memory(struct player *player, struct view *line) {
@@ -194,6 +214,8 @@ const struct verb play_fault_verbs[] = {
     {"pause", .on_node = pause_node},
     {"resume", .on_node = resume_node},
     {"clock", .run = set_clock},
+    {"disk", .run = set_disk},
+    {"repair", .on_node = repair},
     {"memory", .run = set_memory},
     {"split", .run = split},
     {"block", .run = block},

@@ -41,6 +41,13 @@
     X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction")                     \
     X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it")         \
     X(INTENT_RELEASES_EPOCH, "intent-releases-epoch", "a stored intent does not hold back its epoch")                  \
+    X(CLOCK_UNCORRECTED, "clock-uncorrected", "a node uses its own clock although most members disagree with it")      \
+    X(TTL_FROM_SENDER, "ttl-from-sender", "a relative TTL counts from the clock of the client's node")                 \
+    X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \
+    X(TIME_STAYS_AHEAD, "time-stays-ahead", "a partition's time is never set back")                                    \
+    X(FAULT_UNANNOUNCED, "fault-unannounced", "a node with a stalled disk or a slow link stays in use")                \
+    X(FULL_NODE_LEADS, "full-node-leads", "a node that cannot store values goes on leading")                           \
+    X(FAILURES_UNREPORTED, "failures-unreported", "requests that keep failing raise no finding")                       \
     X(EXPIRY_BY_OWN_CLOCK, "expiry-by-own-clock", "a leader ignores the time in its list")                             \
     X(EXPIRY_TIME_UNSAVED, "expiry-time-unsaved", "a leader shows an expiry without storing its time")                 \
     X(PREPARED_NOT_LOCKED, "prepared-not-locked", "a new leader does not lock the keys of prepared intents")           \

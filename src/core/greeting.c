@@ -51,7 +51,7 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
         .run = shard->options.run,
         .ring = ring_digest(shard->ring),
         .keyspaces = keyspace_table_digest(shard->options.keyspaces),
-        .wall = shard_wall(shard),
+        .wall = shard->machine_wall,
         .now = shard_now(shard),
         .fence = shard->label->heard,
         .flushed = shard->floor.of,

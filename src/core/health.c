@@ -117,8 +117,7 @@ static void take_vital(void *self, struct view name, enum figure_kind kind, uint
 
 void shard_vitals(struct shard *shard, uint64_t ret_vitals[VITAL_COUNT]) {
     struct vitals_search search = {.names = {
-                                       [VITAL_NO_REPLICAS] = VIEW("gramme_error_noreplicas"),
-                                       [VITAL_NO_QUORUM] = VIEW("gramme_error_noquorum"),
+                                       [VITAL_FAILED] = VIEW("gramme_requests_failed"),
                                        [VITAL_IN_DOUBT] = VIEW("gramme_error_indoubt"),
                                        [VITAL_REJECTED] = VIEW("gramme_requests_turned_away"),
                                        [VITAL_TIMED_REQUESTS] = VIEW("gramme_requests_timed"),

@@ -33,10 +33,9 @@ bool shard_can_serve_its_region(const struct shard *shard);
 /* Passes the progress of shipping on to members/region_reports.h, at each tick. */
 void shard_report_shipping(struct shard *shard);
 
-/* The metrics that server/health/trends.h follows. */
+/* The metrics that core/trends.h follows. */
 enum vital {
-    VITAL_NO_REPLICAS,
-    VITAL_NO_QUORUM,
+    VITAL_FAILED,
     VITAL_IN_DOUBT,
     VITAL_REJECTED,
     VITAL_TIMED_REQUESTS,

@@ -42,12 +42,14 @@
 #include "wire/eviction_message.h"
 #include "wire/fence_message.h"
 #include "wire/handover_message.h"
+#include "wire/impaired_message.h"
 #include "wire/lease_message.h"
 #include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/removal_message.h"
 #include "wire/stage_message.h"
 #include "wire/witness_message.h"
+#include "links/impairment.h"
 
 /* The answer belongs to a shipment, a sync, a hint or a former replica's record that was handed off, or a request. */
 static void take_put_answer(struct shard *shard, const struct source *source, struct view body) {
@@ -143,6 +145,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_EVENTS] = {.of_one = notifications_receive},
     [MESSAGE_EXPIRY_PROGRESS] = {.of_one = expiry_announcer_on_progress},
     [MESSAGE_USED] = {.of_one = cache_usage_on_message},
+    [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
     [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
     [MESSAGE_VOTE] = {.of_one = leaders_on_vote},
     [MESSAGE_PUT] = {.of_one = replica_on_put},

@@ -86,6 +86,7 @@
 #include "transactions/single_key.h"
 #include "transactions/transactions.h"
 #include "core/steps.h"
+#include "links/impairment.h"
 
 /* ---- what modules below ask for ---- */
 
@@ -189,6 +190,7 @@ static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(addresses);
     ALLOCATE(detection);
     ALLOCATE(progress);
+    ALLOCATE(impairment);
 }
 
 static void allocate_data_modules(struct shard *shard) {
@@ -350,6 +352,8 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     shard->self = options->self;
     shard->up = calls_up();
     shard->moment = moment;
+    shard->machine_wall = moment.wall;
+    shard->started = moment.now;
     shard->last_heartbeat = moment.now;
     arena_init(&shard->scratch);
     shard->scratch.on_growth = options->driver.make_room;

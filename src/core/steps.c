@@ -58,6 +58,7 @@
 #include "transactions/redo.h"
 #include "transactions/transactions.h"
 #include "upgrade/conversion.h"
+#include "links/impairment.h"
 
 /* ---- time ---- */
 
@@ -73,6 +74,9 @@ static uint64_t oldest_label(const struct shard *shard) {
 }
 
 static void tick_leaders(struct shard *shard) {
+    if (peer_is_impaired(shard, shard->self)) {
+        leaders_hand_over_unfit(shard);
+    }
     acceptors_tick(shard, participant_wake_leader);
     const enum copies_news news = vote_copies_tick(shard);
     if (news == COPIES_BEGUN) {
@@ -96,6 +100,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     farewell_beat(shard);
     missed_writes_tick(shard);
     lanes_heartbeat(shard);
+    impairment_tick(shard);
     load_beat(shard);
     hints_beat(shard);
     trees_beat(shard);
@@ -133,7 +138,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     witness_beat(shard);
     tracking_tick(shard);
     listeners_tick(shard);
-    clock_bound_keep(shard);
+    clock_bound_tick(shard);
     buffer_clear(&shard->encoded);
     buffer_shrink(&shard->encoded, KEPT_ENCODED_BYTES);
     if (lanes_clock_is_off(shard)) {

@@ -14,6 +14,7 @@
 #include "ring/database.h"
 #include "ring/page.h"
 #include "wire/limit_errors.h"
+#include "front/key_consistency.h"
 
 /* ---- replies at once ---- */
 
@@ -176,6 +177,13 @@ bool call_expiry_fits(const struct call *call, int64_t time, unsigned form, uint
     }
     *ret_expires_at_ms = (uint64_t)((in_seconds ? time * 1000 : time) + base);
     return true;
+}
+
+void call_keep_duration(const struct call *call, unsigned form, struct operation *operation) {
+    if ((form & TIME_ABSOLUTE) == 0 && operation->expires_at_ms != 0 &&
+        key_is_linearizable(call->front, operation->key)) {
+        operation->ttl.duration_ms = operation->expires_at_ms - call->turn->wall.ms;
+    }
 }
 
 bool call_expiry(struct call *call, size_t argument, unsigned form, uint64_t *ret_expires_at_ms) {

@@ -75,6 +75,9 @@ enum time_form { TIME_SECONDS = 1 << 0, TIME_ABSOLUTE = 1 << 1 };
 
 /* An expiry above zero, as SET takes it, to absolute milliseconds. `form`: of enum time_form. */
 bool call_expiry_fits(const struct call *call, int64_t time, unsigned form, uint64_t *ret_expires_at_ms); /* no error */
+/* Lets the leader of a linearizable key count a relative TTL from its own time. The operation is a PUT or an EXPIRE,
+ * whose `expires_at_ms` was computed from a time of that form. */
+void call_keep_duration(const struct call *call, unsigned form, struct operation *operation);
 bool call_expiry(struct call *call, size_t argument, unsigned form, uint64_t *ret_expires_at_ms);
 
 /* ---- operations ---- */

@@ -70,13 +70,15 @@ void assembly_enter_as_node(struct assembly *assembly, struct session *session, 
 
 void assembly_input(struct assembly *assembly, struct session *session, struct view bytes, struct moment moment) {
     shard_begin_client_step(assembly->core, moment);
-    front_input(assembly->redis.front, session, bytes, moment.now, moment.wall, core_scratch(assembly->core));
+    front_input(assembly->redis.front, session, bytes, moment.now, core_moment(assembly->core).wall,
+                core_scratch(assembly->core));
     shard_end_client_step(assembly->core);
 }
 
 void assembly_resume(struct assembly *assembly, struct session *session, struct moment moment) {
     shard_begin_client_step(assembly->core, moment);
-    front_resume(assembly->redis.front, session, moment.now, moment.wall, core_scratch(assembly->core));
+    front_resume(assembly->redis.front, session, moment.now, core_moment(assembly->core).wall,
+                 core_scratch(assembly->core));
     shard_end_client_step(assembly->core);
 }
 
@@ -93,13 +95,13 @@ void assembly_complete(struct assembly *assembly, uint64_t token, const struct r
 void assembly_http_input(struct assembly *assembly, struct http_session *session, struct view bytes,
                          struct moment moment) {
     shard_begin_client_step(assembly->core, moment);
-    http_session_input(session, bytes, moment);
+    http_session_input(session, bytes, core_moment(assembly->core));
     shard_end_client_step(assembly->core);
 }
 
 void assembly_http_resume(struct assembly *assembly, struct http_session *session, struct moment moment) {
     shard_begin_client_step(assembly->core, moment);
-    http_session_resume(session, moment);
+    http_session_resume(session, core_moment(assembly->core));
     shard_end_client_step(assembly->core);
 }
 

@@ -218,6 +218,17 @@ static void log_clock_off(const struct loop *loop) {
                  loop->index);
 }
 
+/* The shard that has seen the symptom names it, and the first shard speaks for the others. */
+static void log_impairment(const struct loop *loop, const struct trace_record *record, const char *address) {
+    if (record->text != NULL) {
+        log_repeated(CONFIG_LOG_WARNING, "impaired", (struct log_subject){.kind = "impaired"},
+                     "meaning=\"this node leaves its keys to healthy replicas\" why=\"%s\"", record->text);
+    } else if (loop->index == 0) {
+        log_event(CONFIG_LOG_INFO, record->kind == TRACE_IMPAIRED ? "member-impaired" : "member-recovered", "peer=%s",
+                  address);
+    }
+}
+
 /* What the members know together. */
 static void log_shared(const struct loop *loop, enum trace_kind kind) {
     switch (kind) {
@@ -270,6 +281,10 @@ static void driver_trace(void *self, const struct trace_record *record) {
         break;
     case TRACE_ROLLED_BACK:
         log_rolled_back(address, text);
+        break;
+    case TRACE_IMPAIRED:
+    case TRACE_RECOVERED:
+        log_impairment(loop, record, address);
         break;
     case TRACE_CLOCK_OFF:
         log_clock_off(loop);

@@ -16,18 +16,32 @@ void clock_init(struct hybrid_clock *clock, struct hybrid_time floor) {
     *clock = (struct hybrid_clock){.last = {MUTANT(CLOCK_BELOW_BOUND) ? 0 : floor.value}, .bound = floor};
 }
 
+/* A clock that has been advanced far beyond the wall clock measures other timestamps from where it stands. */
+static uint64_t reference_ms(const struct hybrid_clock *clock, struct wall_time now) {
+    const uint64_t last_ms = hybrid_time_wall(clock->last).ms;
+    return last_ms > now.ms + CLOCK_SKEW_LIMIT_MS ? last_ms : now.ms;
+}
+
+bool clock_is_far_behind(const struct hybrid_clock *clock, struct wall_time now, struct hybrid_time time) {
+    return hybrid_time_wall(time).ms > reference_ms(clock, now) + CLOCK_SKEW_LIMIT_MS;
+}
+
+void clock_advance(struct hybrid_clock *clock, struct hybrid_time time) {
+    clock->last = later(clock->last, time);
+}
+
 static void note_ahead(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time time) {
-    if (hybrid_time_wall(time).ms <= now.ms + AHEAD_MS_MAX) {
+    if (hybrid_time_wall(time).ms <= reference_ms(clock, now) + AHEAD_MS_MAX) {
         clock->ahead = later(clock->ahead, time);
     }
 }
 
 void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time remote) {
-    if (hybrid_time_wall(remote).ms > now.ms + CLOCK_SKEW_LIMIT_MS) {
+    if (clock_is_far_behind(clock, now, remote)) {
         note_ahead(clock, now, remote);
         return;
     }
-    clock->last = later(clock->last, remote);
+    clock_advance(clock, remote);
 }
 
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret) {

@@ -30,10 +30,20 @@ static inline struct hybrid_time hybrid_time_max(struct hybrid_time a, struct hy
     return a.value > b.value ? a : b;
 }
 
+/* No clock shows a year after 4199, and a timestamp near the end of the range would leave no later ones. */
+static inline bool hybrid_time_is_possible(struct hybrid_time time) {
+    return time.value < UINT64_C(1) << 62;
+}
+
 /* Begins at or above `floor`, the bound that the run before persisted (0 at birth). */
 void clock_init(struct hybrid_clock *clock, struct hybrid_time floor);
-/* A peer's time; merged unless it is more than CLOCK_SKEW_LIMIT_MS ahead of the civil time (then it is ignored here: a
- * stamped object is never refused for its time, but does not drag our clock along either). */
+/* Whether the time is more than CLOCK_SKEW_LIMIT_MS ahead of the wall clock, or of this clock if that is far ahead
+ * itself. */
+bool clock_is_far_behind(const struct hybrid_clock *clock, struct wall_time now, struct hybrid_time time);
+/* Merges the time, however far ahead it is. */
+void clock_advance(struct hybrid_clock *clock, struct hybrid_time time);
+/* Merges a peer's time, unless the clock is far behind it. An object is never refused for its timestamp, but one object
+ * must not move all later timestamps far ahead. */
 void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time remote);
 /* A new time above everything issued or merged and above `above` (the greatest time that the new value replaces).
  * False when that needs a time at or above the bound: extend the bound and retry. `above` may exceed the bound (a

@@ -19,7 +19,7 @@ enum {
 /* How well a node can serve clients, worst first. */
 enum fitness {
     FITNESS_NONE,
-    FITNESS_LAST_RESORT, /* it is being removed, or depends on other regions */
+    FITNESS_LAST_RESORT, /* it is impaired, is being removed, or depends on other regions */
     FITNESS_CATCHING_UP,
     FITNESS_READY,
 };

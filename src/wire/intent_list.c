@@ -27,6 +27,8 @@ struct term term_read(struct reader *reader) {
 
 /* ---- lists ---- */
 
+#define HAS_REWINDS (UINT64_C(1) << 63)
+
 bool intent_list_is_later(const struct intent_list *a, const struct intent_list *b) {
     const int order = term_compare(&a->term, &b->term);
     return order != 0 ? order > 0 : a->round > b->round;
@@ -35,10 +37,17 @@ bool intent_list_is_later(const struct intent_list *a, const struct intent_list 
 void intent_list_write(struct buffer *buffer, const struct intent_list *list) {
     term_write(buffer, &list->term);
     write_varint(buffer, list->round);
-    write_varint(buffer, list->time.ms);
+    write_varint(buffer, list->time.ms | (list->rewind_count > 0 ? HAS_REWINDS : 0));
     write_u64(buffer, list->latest.value);
     write_varint(buffer, list->oldest_epoch);
     write_sized(buffer, list->intents);
+    if (list->rewind_count > 0) {
+        write_u8(buffer, list->rewind_count);
+    }
+    for (uint32_t i = 0; i < list->rewind_count; i++) {
+        write_varint(buffer, list->rewinds[i].from.ms);
+        write_u64(buffer, list->rewinds[i].written_until.value);
+    }
 }
 
 struct intent_list intent_list_read(struct reader *reader) {
@@ -48,6 +57,16 @@ struct intent_list intent_list_read(struct reader *reader) {
     list.latest.value = read_u64(reader);
     list.oldest_epoch = read_varint(reader);
     list.intents = read_sized(reader);
+    if ((list.time.ms & HAS_REWINDS) != 0) {
+        const uint8_t count = read_u8(reader);
+        reader->failed = reader->failed || count == 0 || count > REWINDS_MAX;
+        list.rewind_count = reader->failed ? 0 : count;
+        list.time.ms &= ~HAS_REWINDS;
+    }
+    for (uint32_t i = 0; i < list.rewind_count; i++) {
+        list.rewinds[i].from.ms = read_varint(reader);
+        list.rewinds[i].written_until.value = read_u64(reader);
+    }
     return list;
 }
 

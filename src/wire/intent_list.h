@@ -1,7 +1,8 @@
 /* The intent list of a partition with linearizable keys (consensus/leader.h). Replicas store it and send it whole:
  *
- *     term, varint round, varint time, u64 latest timestamp, varint oldest epoch, sized intents
+ *     term, varint round, varint time, u64 latest timestamp, varint oldest epoch, sized intents, [rewinds]
  *
+ * The top bit of the time says that a u8 count of rewinds follows, each with a varint time and a u64 timestamp.
  * A term is a varint counter, a node id and the u64 incarnation of that node. An intent is a u8 kind (with the top bit
  * set for the write of a transaction), a varint epoch, the fields of its kind, and then a sized key and a sized delta
  * for each key that it writes. */
@@ -23,6 +24,14 @@ int term_compare(const struct term *a, const struct term *b);
 void term_write(struct buffer *buffer, const struct term *term);
 struct term term_read(struct reader *reader);
 
+enum { PROTOCOL_WITH_REWINDS = 12, REWINDS_MAX = 4 };
+
+/* The list's time was set back (consensus/expiry_time.h). */
+struct rewind {
+    struct wall_time from;
+    struct hybrid_time written_until; /* earlier writes have no later timestamp, and later writes no earlier one */
+};
+
 struct intent_list {
     struct term term;
     uint64_t round;
@@ -30,6 +39,8 @@ struct intent_list {
     struct hybrid_time latest; /* of all writes that the partition's leaders have proposed */
     uint64_t oldest_epoch;     /* of its intents */
     struct view intents;
+    uint8_t rewind_count;
+    struct rewind rewinds[REWINDS_MAX]; /* the oldest is first, and has the greatest time */
 };
 
 /* Whether `a` replaces `b`. */

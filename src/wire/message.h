@@ -30,6 +30,7 @@ enum {
     PROTOCOL_VERSION_LEAST = 10,
     PROTOCOL_VERSION = 12,
     PROTOCOL_VERSION_NEXT = 13,
+    PROTOCOL_WITH_ECHOES = 12,
     PROTOCOL_WITH_TTL_CLAIMS = 11, /* orset/ttl_claims.h, and PROOF_EXPIRED */
 };
 
@@ -98,7 +99,8 @@ enum { HELLO_MAGIC = 0x314d5247 }; /* "GRM1" */
 struct message_ping {
     struct wall_time wall;
     struct instant now;
-    uint32_t requests; /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
+    struct instant echo; /* in a PONG, the `now` of its PING; from PROTOCOL_WITH_ECHOES on */
+    uint32_t requests;   /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
 };
 
 enum put_flag {

@@ -163,6 +163,9 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_WAIT_FOR_ITEM:
         return (struct wire_fields){flags, operation->wait_for_item.timeout_ms,
                                     (uint64_t)operation->wait_for_item.waiter, operation->wait_for_item.waited_ms};
+    case OPERATION_PUT:
+    case OPERATION_EXPIRE:
+        return (struct wire_fields){flags, 0, operation->ttl.duration_ms, at_ms};
     case OPERATION_SPLICE:
         return (struct wire_fields){flags, operation->splice.offset, 0, at_ms};
     case OPERATION_INCREMENT:
@@ -296,46 +299,9 @@ static bool take_flag(struct operation *operation, uint32_t flag) {
     return has_flag;
 }
 
-static void take_numbers(struct operation *operation, const struct wire_fields *fields) {
-    operation->expires_at_ms = operation->kind != OPERATION_LOCK ? fields->expires_at_ms : 0;
+/* Of the kinds that neither read nor write a key at its coordinator. */
+static void take_keyless_numbers(struct operation *operation, const struct wire_fields *fields) {
     switch (operation->kind) {
-    case OPERATION_READ:
-        operation->read.is_watch = fields->offset == 1 && (operation->flags & OPERATION_AT_FIRST) != 0;
-        break;
-    case OPERATION_READ_WHOLE:
-        operation->read_whole.bytes_max = fields->offset;
-        break;
-    case OPERATION_WAIT_FOR_ITEM:
-        operation->wait_for_item.timeout_ms = fields->offset;
-        operation->wait_for_item.waiter = (int64_t)fields->addend;
-        operation->wait_for_item.waited_ms = (uint32_t)fields->expires_at_ms;
-        operation->expires_at_ms = 0;
-        break;
-    case OPERATION_SPLICE:
-        operation->splice.offset = fields->offset;
-        break;
-    case OPERATION_INCREMENT:
-        operation->increment.addend = (int64_t)fields->addend;
-        break;
-    case OPERATION_UPDATE:
-    case OPERATION_INSTALL:
-        operation->update.backdated_to = take_flag(operation, WIRE_BACKDATED) ? fields->addend : 0;
-        operation->update.arrival_ms = operation->update.backdated_to == 0 ? fields->addend : 0;
-        break;
-    case OPERATION_PROGRAM:
-        operation->transaction.is_impatient = fields->offset == 1;
-        break;
-    case OPERATION_LOCK:
-        operation->lock.age = (int64_t)fields->addend;
-        operation->lock.lease_ms = (uint32_t)fields->expires_at_ms;
-        operation->lock.may_wait = fields->offset != 0;
-        break;
-    case OPERATION_RESTORE:
-        operation->restore.is_checked = take_flag(operation, WIRE_CHECKED);
-        break;
-    case OPERATION_MERGE:
-        operation->merge.locked_at = fields->addend;
-        break;
     case OPERATION_INSPECT:
         operation->inspect.cell_bytes = fields->offset;
         operation->inspect.wants_leadership = fields->addend == 1;
@@ -362,6 +328,56 @@ static void take_numbers(struct operation *operation, const struct wire_fields *
         operation->publish.mode = fields->offset;
         break;
     default:
+        break;
+    }
+}
+
+static void take_numbers(struct operation *operation, const struct wire_fields *fields) {
+    operation->expires_at_ms = operation->kind != OPERATION_LOCK ? fields->expires_at_ms : 0;
+    switch (operation->kind) {
+    case OPERATION_READ:
+        operation->read.is_watch = fields->offset == 1 && (operation->flags & OPERATION_AT_FIRST) != 0;
+        break;
+    case OPERATION_READ_WHOLE:
+        operation->read_whole.bytes_max = fields->offset;
+        break;
+    case OPERATION_WAIT_FOR_ITEM:
+        operation->wait_for_item.timeout_ms = fields->offset;
+        operation->wait_for_item.waiter = (int64_t)fields->addend;
+        operation->wait_for_item.waited_ms = (uint32_t)fields->expires_at_ms;
+        operation->expires_at_ms = 0;
+        break;
+    case OPERATION_PUT:
+    case OPERATION_EXPIRE:
+        operation->ttl.duration_ms = fields->addend;
+        break;
+    case OPERATION_SPLICE:
+        operation->splice.offset = fields->offset;
+        break;
+    case OPERATION_INCREMENT:
+        operation->increment.addend = (int64_t)fields->addend;
+        break;
+    case OPERATION_UPDATE:
+    case OPERATION_INSTALL:
+        operation->update.backdated_to = take_flag(operation, WIRE_BACKDATED) ? fields->addend : 0;
+        operation->update.arrival_ms = operation->update.backdated_to == 0 ? fields->addend : 0;
+        break;
+    case OPERATION_PROGRAM:
+        operation->transaction.is_impatient = fields->offset == 1;
+        break;
+    case OPERATION_LOCK:
+        operation->lock.age = (int64_t)fields->addend;
+        operation->lock.lease_ms = (uint32_t)fields->expires_at_ms;
+        operation->lock.may_wait = fields->offset != 0;
+        break;
+    case OPERATION_RESTORE:
+        operation->restore.is_checked = take_flag(operation, WIRE_CHECKED);
+        break;
+    case OPERATION_MERGE:
+        operation->merge.locked_at = fields->addend;
+        break;
+    default:
+        take_keyless_numbers(operation, fields);
         break;
     }
 }

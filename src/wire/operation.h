@@ -165,7 +165,14 @@ struct operation {
             bool may_wait;     /* for any other transaction, because it holds no lock */
         } lock;
         struct {
-            uint64_t reclaims_until_ms; /* fields that had expired by then are removed */
+            /* Of a PUT or an EXPIRE of a linearizable key: unless this is 0, the leader adds it to its own time, and
+             * ignores `expires_at_ms`. Release 0.4.0 ignores this field instead. */
+            uint64_t duration_ms;
+        } ttl;
+        struct {
+            /* Fields that had expired by then are removed. With GIVES_WAY, the key's other expiries up to then become
+             * final too, and the key's timestamp hardly grows (consensus/expiry_time.h). */
+            uint64_t reclaims_until_ms;
         } upkeep;
         struct {
             /* It reads the key under its lock first. The result is RESTORE_KEY_IS_DELETED if the key's history could

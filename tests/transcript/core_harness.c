@@ -125,6 +125,8 @@ static void rig_trace(void *self, const struct trace_record *record) {
     case TRACE_REFUSED:
         print_format(&rig->log, "refused: %s\n", record->text);
         break;
+    case TRACE_IMPAIRED:
+    case TRACE_RECOVERED:
     case TRACE_CLOCK_OFF:
         print_format(&rig->log, "clock off\n");
         break;
@@ -339,6 +341,7 @@ static void make_shard(struct rig *rig) {
         .secrets = rig->secrets,
         .seed = rig->options.seed != 0 ? rig->options.seed : 42,
         .protocol = rig->options.protocol,
+        .is_never_impaired = true,
         .delays_trees = rig->options.delays_trees,
         .run = run,
         .clock_floor = rig->options.clock_floor,

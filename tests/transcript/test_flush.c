@@ -183,12 +183,15 @@ static void once_begun_it_is_in_doubt(void **state) {
     rig_free(rig);
 }
 
-static void a_time_far_ahead_is_not_held(void **state) {
+static void a_time_far_ahead_is_not_held_while_the_clocks_differ(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.self = 1});
-    peer_questions(rig, 'A', QUESTION_FLUSH_HOLD, 61000);
+    rig->wall_offset_ms[0] = 70000;
+    pass_ms(rig, 300);
+    rig_forget(rig);
+    peer_questions(rig, 'A', QUESTION_FLUSH_HOLD, 70000);
     says_nothing(rig);
-    peer_questions(rig, 'A', QUESTION_FLUSH_DO, 200000);
+    peer_questions(rig, 'A', QUESTION_FLUSH_DO, INT64_C(1) << 46); /* no clock shows this */
     assert_int_equal(rig->shard->floor.of.of[0].value, 0);
     rig_free(rig);
 }
@@ -288,7 +291,7 @@ int main(void) {
         cmocka_unit_test(of_siblings_those_above_the_floor_stay),
         cmocka_unit_test(without_every_member_nothing_is_done),
         cmocka_unit_test(once_begun_it_is_in_doubt),
-        cmocka_unit_test(a_time_far_ahead_is_not_held),
+        cmocka_unit_test(a_time_far_ahead_is_not_held_while_the_clocks_differ),
         cmocka_unit_test(a_sessions_commands_stay_before_and_behind_it),
         cmocka_unit_test(a_greeting_tells_the_floor),
         cmocka_unit_test(what_is_stamped_is_above_a_floor_that_was_only_heard_of),

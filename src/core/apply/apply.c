@@ -524,6 +524,12 @@ static struct result evaluate(const struct object *object, const struct operatio
     if (operation->kind == OPERATION_RESTORE) {
         return evaluate_restore(object, operation, env, ret_effect);
     }
+    if (operation->kind == OPERATION_UPKEEP && has(operation, OPERATION_GIVES_WAY)) {
+        ret_effect->kind = EFFECT_EXPIRED;
+        ret_effect->expires_at = env->now;
+        ret_effect->past.greatest = object_greatest_time(object);
+        return (struct result){.outcome = OUTCOME_DONE};
+    }
     if (operation->kind == OPERATION_UPKEEP) {
         return evaluate_upkeep(object, (struct wall_time){operation->upkeep.reclaims_until_ms}, env, ret_effect);
     }
@@ -609,6 +615,20 @@ static struct object with_restored(const struct draft *draft, const struct effec
     return object_merge(&draft->object, &restored, draft->rule, arena);
 }
 
+static struct object with_final_expiries(const struct object *object, const struct apply_env *env) {
+    const struct expiry of_elements = object_hour(object);
+    struct object copy = *object;
+    struct value *values = ARENA_ARRAY(env->arena, struct value, object->value_count);
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        values[i] = value_in_time(&object->values[i], of_elements);
+        if (expiry_is_due(values[i].expiry.at, env->now)) {
+            values[i].expiry = (struct expiry){{1}, {values[i].expiry.stamp.value + 1}};
+        }
+    }
+    copy.values = values;
+    return copy;
+}
+
 /* `ret_delta` is set only for elements that the write reports as `is_apart`. */
 static struct object with_effect(const struct draft *draft, struct effect *effect, const struct apply_env *env,
                                  struct object *ret_delta) {
@@ -628,6 +648,8 @@ static struct object with_effect(const struct draft *draft, struct effect *effec
         return object_without_values(object, value_is_element_counter, env->arena);
     case EFFECT_RESTORE:
         return with_restored(draft, effect, env->arena);
+    case EFFECT_EXPIRED:
+        return with_final_expiries(object, env);
     case EFFECT_UPKEEP:
     case EFFECT_NONE:
         break;

@@ -153,6 +153,8 @@ bool collection_is_affected(const struct object *object, const struct effect *ef
     case EFFECT_COUNTERS:
     case EFFECT_UPKEEP:
         return true;
+    case EFFECT_EXPIRED:
+        return part != NULL;
     case EFFECT_RESTORE:
         return part != NULL || effect->restored.collection != NULL;
     case EFFECT_NONE:
@@ -202,7 +204,7 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
         return;
     }
     orset_command_begin(write, time);
-    if (effect->kind == EFFECT_UPKEEP) {
+    if (effect->kind == EFFECT_UPKEEP || effect->kind == EFFECT_EXPIRED) {
         if (effect->expires_at.ms != 0) {
             orset_begin_reclaim(write->set, effect->expires_at);
         }

@@ -158,6 +158,13 @@ void leader_depose(struct shard *shard, struct partition partition) {
     }
 }
 
+void leader_check_time(struct shard *shard, struct partition partition) {
+    struct leader *leader = leader_find(shard, partition);
+    if (leader_serves(shard, partition) && expiry_time_needs_rewind(shard, &leader->list)) {
+        resign(shard, leader);
+    }
+}
+
 static void hand_over(struct shard *shard, struct leader *leader) {
     leader->has_successor =
         leader->role == LEADER_SERVES && pre_vote_find_successor(shard, leader->partition, &leader->successor);
@@ -309,6 +316,9 @@ static void open_term(struct shard *shard, struct leader *leader) {
     struct intent_list list = acceptor_of(shard, leader->partition)->list;
     list.term = leader->list.term;
     list.round = 0;
+    if (expiry_time_needs_rewind(shard, &list)) {
+        expiry_time_rewind(shard, &list);
+    }
     leader->list = list;
     leader->list.intents = (struct view){0};
     if (MUTANT(NO_OPENING)) {
@@ -706,9 +716,16 @@ void leaders_check_fitness(struct shard *shard) {
     struct leader *leader;
     for (uint32_t i = 0; (leader = next_leader(shard, &i)) != NULL;) {
         leader->equal_places = 0;
+    }
+    leaders_hand_over_unfit(shard);
+}
+
+void leaders_hand_over_unfit(struct shard *shard) {
+    struct leader *leader;
+    for (uint32_t i = 0; (leader = next_leader(shard, &i)) != NULL;) {
         if (acceptor_of(shard, leader->partition) == NULL) {
             end_term(shard, leader);
-        } else if (!pre_vote_may_stand(shard, leader->partition)) {
+        } else if (leader->role < LEADER_RESIGNS && !pre_vote_may_stand(shard, leader->partition)) {
             hand_over(shard, leader);
         }
     }

@@ -38,6 +38,8 @@ void leaders_init(struct shard *shard, const struct leader_host *host);
 void leaders_release(struct shard *shard);
 /* The ring or the table of keyspaces has changed, or the node is shutting down. */
 void leaders_check_fitness(struct shard *shard);
+/* Gives up the partitions that this replica may no longer lead. */
+void leaders_hand_over_unfit(struct shard *shard);
 /* Begins the rounds that are wanted, and finishes the terms that have ended. A timer does that too, a little later. */
 void leaders_run(struct shard *shard);
 void leaders_on_ballot(struct shard *shard, const struct source *source, struct view body);
@@ -77,6 +79,8 @@ struct round_waiter {
 void leader_await_term(struct shard *shard, struct partition partition, struct round_waiter *waiter);
 /* Ends the term, because this replica has lost data or cannot merge a write. */
 void leader_depose(struct shard *shard, struct partition partition);
+/* Resigns if the clock has been set back, because only a new term can follow it (expiry_time.h). */
+void leader_check_time(struct shard *shard, struct partition partition);
 /* Resigns, and leaves the partition to the other replicas for a while. */
 void leader_step_aside(struct shard *shard, struct partition partition);
 

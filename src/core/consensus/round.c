@@ -119,7 +119,9 @@ static struct voter *fastest_idle(struct shard *shard, struct round *round, stru
             continue;
         }
         const uint64_t latency = peer_of(shard, voter->member)->latency_p95_ns / (NS_PER_MS / 2);
-        const uint64_t cost = 2 * latency + (lane_is_awake(shard, voter->member, partition) ? 0 : 1);
+        const uint64_t cost = peer_is_impaired(shard, voter->member)
+                                  ? UINT32_MAX
+                                  : 2 * latency + (lane_is_awake(shard, voter->member, partition) ? 0 : 1);
         if (cost < best_cost) {
             best = voter;
             best_cost = cost;

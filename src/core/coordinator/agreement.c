@@ -1,6 +1,7 @@
 #include "coordinator/agreement.h"
 
 #include "base/mutant.h"
+#include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
@@ -56,6 +57,46 @@ void agreement_end_term(struct shard *shard, struct partition partition) {
         }
     }
     waits_wake_partition(shard, partition);
+}
+
+/* ---- rewinds ---- */
+
+/* Waiting for a round keeps the operation from spinning if the upkeep write fails at once. */
+static void restart_after_upkeep(struct shard *shard, struct request *request) {
+    const struct operation upkeep = {.kind = OPERATION_UPKEEP,
+                                     .flags = OPERATION_LINEARIZABLE,
+                                     .key = request->operation.key,
+                                     .deadline_ms = shard->options.deadline_ms};
+    struct operation operation = request->operation;
+    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
+    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+    struct request *again = request_new(shard, &operation, &request->origin, request->partition);
+    again->agreement.waiter.on_end = on_term;
+    leader_await_round(shard, leader_find(shard, request->partition), NEEDS_ACCEPT, &again->agreement.waiter);
+    request_queue_again(shard,
+                        request_new(shard, &upkeep, &(struct origin){.kind = ORIGIN_NOBODY}, request->partition));
+    request_leave(shard, request);
+}
+
+bool agreement_awaits_expiries(struct shard *shard, struct request *request, const struct object *object) {
+    const struct intent_list *list = &leader_find(shard, request->partition)->list;
+    const struct wall_time from = expiry_time_rewound_from(list, object_greatest_time(object));
+    if (from.ms == 0 || expiry_time_between(object, list->time, from, &shard->scratch).ms == 0) {
+        return false;
+    }
+    if (request->operation.kind == OPERATION_UPKEEP) {
+        request->operation.flags |= OPERATION_GIVES_WAY;
+        request->operation.upkeep.reclaims_until_ms = from.ms;
+        return false;
+    }
+    if (!leader_serves(shard, request->partition)) {
+        request_redirect(shard, request);
+    } else if (request_left_ms(shard, request, request->operation.deadline_ms) <= 1) {
+        request_finish_with(shard, request, OUTCOME_BUSY, "");
+    } else {
+        restart_after_upkeep(shard, request);
+    }
+    return true;
 }
 
 /* ---- proposing ---- */

@@ -20,6 +20,10 @@ void agreement_await_term(struct shard *shard, struct request *request);
 /* Ends the requests of a term that is over, once its intents are gone. */
 void agreement_end_term(struct shard *shard, struct partition partition);
 
+/* Call it when the request has read the object. Returns true if the key must first store what had expired before a
+ * rewind (consensus/expiry_time.h). The request has then ended, and its operation starts again after that write. */
+bool agreement_awaits_expiries(struct shard *shard, struct request *request, const struct object *object);
+
 /* Takes the place of storing a draft. `delta` is encoded, and has used the request's version. */
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
 /* The request has its key locked for an intent that is about to be proposed. */

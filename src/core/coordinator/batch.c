@@ -130,6 +130,8 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
     };
     if (operation->kind == OPERATION_RESTORE) {
         env.flushed_until = floor_of_key(&shard->floor, operation->key);
+    } else if (operation->kind == OPERATION_UPKEEP && request_has(request, OPERATION_GIVES_WAY)) {
+        env.now.ms = operation->upkeep.reclaims_until_ms;
     } else if (operation_is(&request->operation, TRAIT_COMMAND)) {
         bool writes = !operation_is_read(operation);
         env.reply_bytes_max = shard->load.budget.reply_bytes;
@@ -290,12 +292,21 @@ static enum step_outcome reserve_memory(struct shard *shard, const struct batch 
     return STEP_LEFT;
 }
 
+static void start_relative_ttl(struct operation *operation, struct wall_time now) {
+    if (operation_is_linearizable(operation) &&
+        (operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE) && operation->ttl.duration_ms != 0 &&
+        operation->ttl.duration_ms <= INT64_MAX - now.ms && !MUTANT(TTL_FROM_SENDER)) {
+        operation->expires_at_ms = now.ms + operation->ttl.duration_ms;
+    }
+}
+
 static enum step_outcome apply_operation(struct shard *shard, struct batch *batch, struct request *request,
                                          struct result *ret_result) {
     struct draft *draft = &batch->draft;
     struct effect *effect = &batch->effect;
     const struct apply_env env =
         env_of(shard, request, draft->is_changed ? (struct view){0} : batch->copy->record.object_bytes, draft->trees);
+    start_relative_ttl(&request->operation, env.now);
     *ret_result = evaluate(shard, request, &draft->object, env, effect);
     blob_give(&shard->blobs, &request->write.computed);
     request->write.computed = effect->computed;

@@ -495,7 +495,10 @@ static void propose(struct shard *shard, struct request *request, const struct c
     }
     request->write.version.after = copy->record.local;
     request_rely_on(shard, request, &draft->object);
-    shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), object_greatest_time(&draft->object));
+    /* A restore keeps old timestamps, but the key must count as written now (consensus/expiry_time.h). */
+    delta.context.greatest = hybrid_time_max(delta.context.greatest, request->write.version.stamp.time);
+    const struct hybrid_time latest = hybrid_time_max(delta.context.greatest, object_greatest_time(&draft->object));
+    shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), latest);
 }
 
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,

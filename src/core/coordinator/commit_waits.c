@@ -18,7 +18,8 @@ bool commit_waits_need(const struct shard *shard, const struct ring *ring, struc
                        struct member_index replica) {
     const struct member_index *replicas = ring_preference(ring, partition);
     uint32_t first = 0;
-    while (first + 1 < ring_replica_count(ring) && !peer_is_reachable(shard, replicas[first], partition)) {
+    while (first + 1 < ring_replica_count(ring) &&
+           (!peer_is_reachable(shard, replicas[first], partition) || peer_yields(shard, replicas[first], partition))) {
         first++;
     }
     return commit_waits_are_on(shard) && member_index_equal(replicas[first], replica);

@@ -47,7 +47,8 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers = (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose};
+    coordinator->handlers =
+        (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose, agreement_awaits_expiries};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
     leaders_init(shard, &host);
@@ -76,6 +77,10 @@ void coordinator_release(struct shard *shard) {
 /* Returns true if the operation has been answered, or waits for an election. */
 static bool awaits_leader(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           struct partition partition) {
+    if (!load_fits_disk(shard, operation) && leader_may_serve(shard, partition)) {
+        origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_DISK_FULL, DISK_FULL_DETAIL);
+        return true;
+    }
     if (leader_serves(shard, partition)) {
         return false;
     }

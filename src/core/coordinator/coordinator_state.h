@@ -21,6 +21,7 @@ struct read_batches {
     uint64_t answered;
 };
 
+struct object;
 struct request;
 
 /* What continues a request after a wait. These depend on all of its phases, so request.c cannot name them. */
@@ -28,8 +29,9 @@ struct request_handlers {
     alarm_handler *on_deadline;
     alarm_handler *on_hedge;
     parked_handler *on_loaded;
-    /* agreement_propose(), which begins other requests. */
+    /* agreement_propose() and agreement_awaits_expiries(), which begin other requests. */
     void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
+    bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
 };
 
 struct coordinator {

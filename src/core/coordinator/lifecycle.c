@@ -46,11 +46,12 @@ static bool must_exclude_writes(const struct shard *shard, const struct operatio
 
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
-    if (request_is_linearizable(request) && !leader_serves(shard, request->partition)) {
-        request_redirect(shard, request);
-        return;
-    }
     if (request_is_linearizable(request)) {
+        leader_check_time(shard, request->partition);
+        if (!leader_serves(shard, request->partition)) {
+            request_redirect(shard, request);
+            return;
+        }
         request->agreement.phase = AGREEMENT_STARTED;
     } else if (shard->up.intercept_start(shard, request)) {
         return;

@@ -132,19 +132,19 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
     if (!versioning_assign(shard, request, copy, NULL)) {
         return;
     }
+    request_rely_on(shard, request, &copy->object); /* time may have passed since the read */
     keep_answer(shard, request, copy);
     lock(shard, request, copy, bytes);
     /* The transaction may commit, and so end the request, before origin_answer() returns. */
     struct origin origin = request->origin;
     const uint8_t obstacle = (uint8_t)obstacle_of(shard, request);
-    struct result result = {
-        .outcome = OUTCOME_DONE,
-        .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
-        .absent_since = absences_since(shard, request->operation.key),
-        .judged_at_ms = request_is_linearizable(request) ? leader_find(shard, request->partition)->list.time.ms : 0,
-        .sole_holders = request->read.sole_holder,
-        .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
-        .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
+    struct result result = {.outcome = OUTCOME_DONE,
+                            .reason = waits_has_any(shard, request->operation.key) ? REASON_HAS_BLOCKED : REASON_NONE,
+                            .absent_since = absences_since(shard, request->operation.key),
+                            .judged_at_ms = request_is_linearizable(request) ? request_wall(shard, request).ms : 0,
+                            .sole_holders = request->read.sole_holder,
+                            .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
+                            .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     origin_answer(shard, &origin, &result);
     request_start_passing_reads(shard, key);

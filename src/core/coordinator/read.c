@@ -284,21 +284,22 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     }
 }
 
-/* The copy of a plain GET is not decoded yet. */
-static void rely_on_copy(struct shard *shard, const struct request *request, const struct copy *copy) {
+/* Returns false if the request must wait. The copy of a plain GET is not decoded yet. */
+static bool rely_on_copy(struct shard *shard, struct request *request, const struct copy *copy) {
     struct object object = copy->object;
     if (object_is_absent(&object) && copy->record.object_bytes.size > 0) {
         (void)object_decode(copy->record.object_bytes, &shard->scratch, &object);
     }
     request_rely_on(shard, request, &object);
+    return !shard->coordinator->handlers.awaits_expiries(shard, request, &object);
 }
 
 static void use_merged_copy(struct shard *shard, struct request *request, struct copy *copy) {
     if (shard->up.intercept_paged(shard, request, copy)) {
         return;
     }
-    if (request_is_linearizable(request)) {
-        rely_on_copy(shard, request, copy);
+    if (request_is_linearizable(request) && !rely_on_copy(shard, request, copy)) {
+        return;
     }
     if (operation_is_read(&request->operation)) {
         answer_read(shard, request, copy);

@@ -196,9 +196,6 @@ void request_trace(struct shard *shard, const struct request *request, struct tr
 void request_rely_on(struct shard *shard, const struct request *request, const struct object *object) {
     if (request_is_linearizable(request)) {
         struct leader *leader = leader_find(shard, request->partition);
-        /* A lock's transaction has a time of its own. */
-        const struct wall_time until =
-            request->operation.kind != OPERATION_LOCK ? expiry_time_now(shard, leader) : leader->list.time;
-        expiry_time_rely_on(shard, leader, object, until);
+        expiry_time_rely_on(shard, leader, object, expiry_time_now(shard, leader));
     }
 }

@@ -94,7 +94,7 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
     for (int place = 0; place < owners; place++) {
         bool is_self = member_index_equal(list[place], shard->self);
         if ((tried & (UINT64_C(1) << place)) != 0 || !peer_is_reachable(shard, list[place], partition) ||
-            (is_self && !may_coordinate(shard, operation, partition))) {
+            peer_yields(shard, list[place], partition) || (is_self && !may_coordinate(shard, operation, partition))) {
             continue;
         }
         if (is_self && router_needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
@@ -145,6 +145,7 @@ static bool is_last_of_several(const struct shard *shard, struct partition parti
 
 /* The last of several replicas that all await their links takes the operation, or each would coordinate for itself. */
 bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return ring_is_owner(shard->ring, partition, shard->self) && may_coordinate(shard, operation, partition) &&
+    return ring_is_owner(shard->ring, partition, shard->self) && !peer_yields(shard, shard->self, partition) &&
+           may_coordinate(shard, operation, partition) &&
            (!awaits_links(shard, operation, partition) || is_last_of_several(shard, partition));
 }

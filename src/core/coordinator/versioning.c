@@ -1,6 +1,7 @@
 #include "coordinator/versioning.h"
 
 #include "base/mutant.h"
+#include "consensus/expiry_time.h"
 #include "coordinator/key_lock.h"
 #include "links/lane.h"
 #include "members/clock_bound.h"
@@ -157,8 +158,8 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     uint64_t latest = later(object_greatest_time(&copy->object).value, past.value);
     latest = later(latest, copy->object.lifetime.after.value);
     latest = later(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
-    if (request_is_linearizable(request)) { /* an older element would count as expired with its collection */
-        latest = later(latest, hybrid_time_of_wall(leader_find(shard, request->partition)->list.time).value);
+    if (request_is_linearizable(request)) {
+        latest = later(latest, expiry_time_floor(&leader_find(shard, request->partition)->list).value);
     }
     const struct hybrid_time above = {latest + 1};
     if (clock_stamp(&shard->clock, shard_wall(shard), above, ret_time)) {

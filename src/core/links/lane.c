@@ -111,6 +111,25 @@ bool peer_is_alive(const struct shard *shard, struct member_index member) {
     return is_self ? !shard->is_leaving : peer_is_heard(shard, peer) && !peer_is_leaving(peer);
 }
 
+bool peer_is_impaired(const struct shard *shard, struct member_index member) {
+    return shard->peers[member.value].impaired_until.ns != 0;
+}
+
+bool peer_yields(const struct shard *shard, struct member_index member, struct partition partition) {
+    if (!peer_is_impaired(shard, member)) {
+        return false;
+    }
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    const uint32_t count = ring_replica_count(shard->ring);
+    uint32_t impaired = 0;
+    bool has_healthy = false;
+    for (uint32_t place = 0; place < count; place++) {
+        impaired += peer_is_impaired(shard, replicas[place]) ? 1 : 0;
+        has_healthy |= !peer_is_impaired(shard, replicas[place]) && peer_is_alive(shard, replicas[place]);
+    }
+    return has_healthy && 2 * impaired < count;
+}
+
 void peer_observe_latency(struct peer *peer, uint64_t took_ns) {
     /* A quantile by unequal steps: up 19 of a unit when above, down 1 when below, balances where 5 % lie above. */
     uint64_t unit = peer->latency_p95_ns / 256 + NS_PER_US / 4;
@@ -192,7 +211,7 @@ bool lanes_reach_all(const struct shard *shard) {
 struct member_index lanes_primary(const struct shard *shard, struct partition partition, bool *ret_is_served) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (peer_is_alive(shard, list[place])) {
+        if (peer_is_alive(shard, list[place]) && !peer_yields(shard, list[place], partition)) {
             *ret_is_served = true;
             return list[place];
         }
@@ -295,9 +314,8 @@ uint64_t peer_age_ns(const struct shard *shard, const struct peer *peer, struct 
 }
 
 void peer_observe_clocks(struct shard *shard, struct peer *peer, struct wall_time wall, struct instant now) {
-    peer->has_wall_offset = true;
-    peer->wall_offset_ms = (int64_t)wall.ms - (int64_t)shard_wall(shard).ms;
     peer_observe_time(shard, peer, now);
+    clocks_hear(shard, peer, wall, now);
 }
 
 uint64_t peer_patience_ms(const struct peer *peer) {
@@ -311,7 +329,7 @@ static void peer_observe_pause(struct peer *peer, uint64_t ns) {
 
 void link_heard(struct shard *shard, struct link *link, size_t bytes) {
     link->pinged_at = (struct instant){0};
-    enum { PING_AND_PONG_BYTES = 72 };
+    enum { PING_AND_PONG_BYTES = 88 };
     link->used_at = bytes > PING_AND_PONG_BYTES ? shard_now(shard) : link->used_at;
     if (link->lane != NULL && link->state == LINK_UP) {
         link->lane->peer->bytes_received += bytes;
@@ -469,6 +487,7 @@ void lanes_adopt(struct shard *shard) {
             peer_want_lanes(shard, peer);
         }
     }
+    clocks_compare(shard);
 }
 
 void lanes_release(struct shard *shard) {
@@ -516,8 +535,11 @@ static void peer_look_for(struct shard *shard, struct peer *peer) {
 
 /* ---- words of the links themselves ---- */
 
-static void link_say_ping(struct shard *shard, struct link *link, enum message_kind kind) {
-    struct message_ping ping = {.wall = shard_wall(shard), .now = shard_clock(shard), .requests = shard->load.requests};
+static void link_say_ping(struct shard *shard, struct link *link, enum message_kind kind, struct instant echo) {
+    struct message_ping ping = {
+        .wall = shard->machine_wall, .now = shard_clock(shard), .echo = echo, .requests = shard->load.requests};
+    ping.wall.ms +=
+        (ping.now.ns - shard_now(shard).ns) / NS_PER_MS; /* both clocks as of now, even late in a long turn */
     link_wake(shard, link);
     message_encode_ping(&link->output, kind, &ping, MUTANT(PROTOCOL_UNHEEDED) ? shard_protocol(shard) : link->version);
 }
@@ -537,13 +559,17 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
             peer_bound_time(shard, link->lane->peer, ping.now, link->probed);
         }
         link->probed = (struct instant){0};
+        if (ping.echo.ns != 0 && ping.echo.ns <= shard_now(shard).ns && !link->lane->is_bulk) {
+            link->lane->peer->echo_ns = shard_now(shard).ns - ping.echo.ns;
+            link->lane->peer->echoed = shard_now(shard);
+        }
         if (link->timed_pongs > 0 && --link->timed_pongs == 0) {
             peer_observe_round_trip(link->lane->peer, shard_now(shard).ns - link->timed_at.ns);
         }
         link->pings_open -= link->pings_open > 0 ? 1 : 0;
         link->pongs_awaited -= link->pongs_awaited > 0 ? 1 : 0;
     } else if (buffer_size(&link->output) < LINK_OUTPUT_MOST) {
-        link_say_ping(shard, link, MESSAGE_PONG);
+        link_say_ping(shard, link, MESSAGE_PONG, ping.now);
     }
     return true;
 }
@@ -663,7 +689,7 @@ void link_ping(struct shard *shard, struct link *link) {
         link->probed = shard_clock(shard);
         link->probe_at = instant_after_ms(shard_now(shard), PROBE_MS);
     }
-    link_say_ping(shard, link, MESSAGE_PING);
+    link_say_ping(shard, link, MESSAGE_PING, (struct instant){0});
     link->pings_open++;
     link->pinged_at = link->pinged_at.ns != 0 ? link->pinged_at : shard_clock(shard);
     if (link->timed_pongs == 0 && !link->lane->is_bulk) { /* on a bulk link, a ping may wait behind megabytes */
@@ -723,7 +749,7 @@ static void link_check(struct shard *shard, struct link *link) {
 /* Since the last tick, the wall clock has moved by over a second against the monotonic clock. */
 static bool clock_has_jumped(struct shard *shard) {
     const int64_t before_ms = shard->detection->wall_lead_ms;
-    shard->detection->wall_lead_ms = (int64_t)shard_wall(shard).ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
+    shard->detection->wall_lead_ms = (int64_t)shard->machine_wall.ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
     const int64_t jump_ms = shard->detection->wall_lead_ms - before_ms;
     return jump_ms > 1000 || jump_ms < -1000;
 }
@@ -760,6 +786,10 @@ void lanes_heartbeat(struct shard *shard) {
 void lanes_figures(const struct shard *shard, const struct figure_list *list) {
     figure_least(list, VIEW("gramme_members_reachable"), lanes_reachable_members(shard));
     figure_most(list, VIEW("gramme_clock_off"), lanes_clock_is_off(shard) ? 1 : 0);
+    figure_most(list, VIEW("gramme_impaired"), peer_is_impaired(shard, shard->self) ? 1 : 0);
+    const uint64_t own_ms = shard->machine_wall.ms;
+    const uint64_t used_ms = shard_wall(shard).ms;
+    figure_most(list, VIEW("gramme_clock_correction_ms"), own_ms > used_ms ? own_ms - used_ms : used_ms - own_ms);
 }
 
 static void on_redial(struct shard *shard, struct alarm *alarm) {

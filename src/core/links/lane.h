@@ -26,6 +26,7 @@
 
 #include "base/figure.h"
 #include "base/list.h"
+#include "links/clocks.h"
 #include "links/symptom.h"
 #include "ring/regions.h"
 #include "shared/alarm.h"
@@ -73,9 +74,13 @@ struct peer {
     struct release release; /* from its last HELLO */
     struct peer_health health;
     uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
+    uint64_t echo_ns;       /* the latest round trip; from PROTOCOL_WITH_ECHOES on */
+    struct instant echoed;
+    struct instant impaired_until; /* links/impairment.h; 0: it is not. This node has one too */
     uint64_t bytes_received;
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */
+    struct peer_clock clock;
     bool has_time_offset;
     int64_t time_offset_ns; /* its monotonic clock minus ours, as the least delayed of its recent words told it */
     struct instant time_offset_at;
@@ -165,6 +170,10 @@ bool peer_still_answers(const struct shard *shard, struct member_index member, s
 bool peer_is_silent(const struct shard *shard, struct member_index member, struct partition partition);
 /* Any shard of the peer hears us, and takes new requests. Of this node itself: it does not leave. */
 bool peer_is_alive(const struct shard *shard, struct member_index member);
+/* See links/impairment.h. The member may be this node. */
+bool peer_is_impaired(const struct shard *shard, struct member_index member);
+/* Whether the member is impaired, and leaves the partition to another replica. */
+bool peer_yields(const struct shard *shard, struct member_index member, struct partition partition);
 struct peer *peer_of(struct shard *shard, struct member_index member);
 /* The usual time of a ping to the member. 0 until it has been measured. */
 uint64_t peer_round_trip_ns(const struct shard *shard, struct member_index member);

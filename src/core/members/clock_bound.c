@@ -3,6 +3,8 @@
 #include "members/flush.h"
 #include "members/witness.h"
 #include "shared/shard_state.h"
+#include "links/clocks.h"
+#include "links/impairment.h"
 
 /* A restart begins at the bound, so a lease is also how far a crash may move a clock ahead. */
 enum { CLOCK_LEASE_MS = 10000 };
@@ -15,12 +17,15 @@ static void bound_is_kept(struct shard *shard, struct hybrid_time bound) {
     witness_tell_all(shard);
 }
 
-void clock_bound_keep(struct shard *shard) {
+/* A bound can never be taken back, and a machine often boots with a wrong clock. */
+static bool doubts_wall_clock(const struct shard *shard) {
+    const uint64_t bound_ms = hybrid_time_wall(shard->clock.bound).ms;
+    return bound_ms != 0 && shard_wall(shard).ms > bound_ms + CLOCK_SKEW_LIMIT_MS && clocks_await_peers(shard);
+}
+
+static void store_bound(struct shard *shard, struct hybrid_time bound) {
     struct storage *storage = &shard->options.storage;
-    struct hybrid_time bound;
-    if (shard->bound_pending || !clock_wants_bound(&shard->clock, shard_wall(shard), CLOCK_LEASE_MS, &bound)) {
-        return;
-    }
+    shard->bound_wanted_at = shard_now(shard);
     shard->bound_wanted = bound;
     switch (storage->remember_clock(storage->self, bound, write_token(shard, on_durable, 0))) {
     case STORAGE_FOUND:
@@ -36,10 +41,25 @@ void clock_bound_keep(struct shard *shard) {
     }
 }
 
+void clock_bound_keep(struct shard *shard) {
+    struct hybrid_time bound;
+    if (!shard->bound_pending && !doubts_wall_clock(shard) &&
+        clock_wants_bound(&shard->clock, shard_wall(shard), CLOCK_LEASE_MS, &bound)) {
+        store_bound(shard, bound);
+    }
+}
+
+void clock_bound_tick(struct shard *shard) {
+    clock_bound_keep(shard);
+    if (!shard->bound_pending && impairment_probes_disk(shard)) {
+        store_bound(shard, shard->clock.bound);
+    }
+}
+
 static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     (void)id;
     shard->bound_pending = false;
-    if (is_durable) {
+    if (is_durable && shard->bound_wanted.value > shard->clock.bound.value) {
         bound_is_kept(shard, shard->bound_wanted);
         shard->up.stamp_again(shard);
     }

@@ -9,5 +9,7 @@ struct shard;
 
 /* Asks storage for a later one when the present one comes near. */
 void clock_bound_keep(struct shard *shard);
+/* Also stores the present bound again, as a probe of a disk that seems slow (links/impairment.h). */
+void clock_bound_tick(struct shard *shard);
 
 #endif

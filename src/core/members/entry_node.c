@@ -35,7 +35,9 @@ static enum fitness own_fitness(const struct shard *shard) {
         return reaches_other_region && keyspace->regions.failover != FAILOVER_NEVER ? FITNESS_LAST_RESORT
                                                                                     : FITNESS_NONE;
     }
-    enum fitness fitness = ring_is_leaving(shard->ring, shard->self) ? FITNESS_LAST_RESORT : FITNESS_READY;
+    enum fitness fitness = ring_is_leaving(shard->ring, shard->self) || peer_is_impaired(shard, shard->self)
+                               ? FITNESS_LAST_RESORT
+                               : FITNESS_READY;
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {
         const enum fitness of_shard = shard->entry_election->of_shards[index];
         fitness = of_shard < fitness ? of_shard : fitness;

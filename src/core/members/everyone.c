@@ -73,6 +73,13 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
         keyspace_switch_give_up(shard);
         return;
     }
+    if (asking == QUESTION_FLUSH_HOLD && clocks_differ(shard)) {
+        everyone_finish(
+            shard, OUTCOME_REFUSED,
+            "NOREPLICAS the members' clocks differ by over a minute; nothing was flushed. Correct the clock "
+            "that 'gramme cluster check' names, and retry");
+        return;
+    }
     bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES;
     everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : unreached);
 }

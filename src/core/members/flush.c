@@ -63,11 +63,6 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
     keep_floor(shard); /* a greater one may have come meanwhile */
 }
 
-/* No clock that may coordinate reads so late: such a time comes from a damaged or hostile word. */
-static bool is_far_ahead(const struct shard *shard, struct hybrid_time time) {
-    return hybrid_time_wall(time).ms > shard_wall(shard).ms + 2 * CLOCK_SKEW_LIMIT_MS;
-}
-
 static void trace_risen(struct shard *shard, uint16_t databases) {
     for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
         struct dot risen = {.actor = database, .n = shard->floor.of.of[database].value};
@@ -80,12 +75,13 @@ static void trace_risen(struct shard *shard, uint16_t databases) {
 void flush_hear(struct shard *shard, struct floors floors) {
     struct flush *flush = shard->flush;
     for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
-        floors.of[database].value = is_far_ahead(shard, floors.of[database]) ? 0 : floors.of[database].value;
+        floors.of[database].value = hybrid_time_is_possible(floors.of[database]) ? floors.of[database].value : 0;
     }
     uint16_t risen = floors_raise(&shard->floor.of, &floors);
     if (risen == 0) {
         return;
     }
+    clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
     shard->floor.is_any = true;
     flush->flushes++;
     floor_sweep_again(&shard->floor);
@@ -163,12 +159,10 @@ static void keep_held(struct flush *flush, struct hybrid_time time) {
     }
 }
 
-/* A time that lies too far ahead of this clock is not held: it would drag along all that is stamped here. Nor one that
- * came so late that additions have gone on from below it. */
+/* A shard holds no time that its clock may not pass, and none that is below an increment which has gone on since. */
 static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
     struct flush *flush = shard->flush;
-    bool is_far = hybrid_time_wall(time).ms > shard_wall(shard).ms + CLOCK_SKEW_LIMIT_MS;
-    if (is_far || time.value < flush->carried.value) {
+    if (time.value < flush->carried.value || !clocks_pass(shard, time)) {
         return; /* the attempt ends at its deadline */
     }
     flush->asked -= flush->asked > 0 ? 1 : 0;
@@ -176,7 +170,6 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
     flush->undone_until = instant_after_ms(shard_now(shard), FLUSH_ASKED_MS);
     keep_held(flush, time);
     raise_told(flush, databases, time);
-    clock_observe(&shard->clock, shard_wall(shard), time);
     shard->up.stamp_again(shard);
     everyone_owe(shard, &flush->held, (struct everyone_debt){id, time, databases});
     clock_bound_keep(shard);

@@ -179,19 +179,28 @@ static void add_question(struct shard *shard, struct census *census, struct ques
     questions->has_any = true;
 }
 
-/* So many more of its owners: this node, which costs least, then the first in reach. */
+enum replica_rank { RANK_SELF, RANK_HEALTHY, RANK_IMPAIRED, RANKS };
+
+static enum replica_rank rank_of(const struct shard *shard, struct member_index member) {
+    if (peer_is_impaired(shard, member)) {
+        return RANK_IMPAIRED;
+    }
+    return member_index_equal(member, shard->self) ? RANK_SELF : RANK_HEALTHY;
+}
+
+/* Asks `wanted` more reachable replicas, the cheapest first. An impaired one is asked only to make up the `needed`. */
 static void choose_owners(struct shard *shard, struct census *census, struct questions *questions, uint32_t index,
-                          uint32_t more) {
+                          uint32_t needed, uint32_t wanted) {
+    uint32_t asked = 0;
     struct partition partition = {(uint16_t)(census->from.partition + index)};
     const struct member_index *list = ring_preference(census->ring, partition);
     uint32_t owners = ring_replica_count(census->ring);
-    for (int wants_self = 1; wants_self >= 0; wants_self--) {
-        for (uint32_t place = 0; place < owners && more > 0; place++) {
-            bool is_self = member_index_equal(list[place], shard->self);
+    for (enum replica_rank rank = RANK_SELF; rank < RANKS; rank++) {
+        for (uint32_t place = 0; place < owners && asked < (rank == RANK_IMPAIRED ? needed : wanted); place++) {
             bool was_asked = (census->asked.data[index] >> place & 1) != 0;
-            if (is_self == (wants_self == 1) && !was_asked && peer_is_alive(shard, list[place])) {
+            if (rank_of(shard, list[place]) == rank && !was_asked && peer_is_alive(shard, list[place])) {
                 add_question(shard, census, questions, index, place);
-                more--;
+                asked++;
             }
         }
     }
@@ -506,7 +515,7 @@ static void go_on(struct shard *shard, struct census *census) {
         uint32_t missing = owners_missing(census, &tallies, index, needed);
         is_short = is_short || missing > 0;
         if (missing > 0) {
-            choose_owners(shard, census, &questions, index, is_first ? asked_first : missing);
+            choose_owners(shard, census, &questions, index, missing, is_first ? asked_first : missing);
         }
     }
     if (!is_short) {

@@ -12,6 +12,9 @@
 #include "version/shown.h"
 #include "wire/listing_message.h"
 #include "wire/share_message.h"
+#include "consensus/acceptor.h"
+#include "consensus/expiry_time.h"
+#include "replica/collection_parts.h"
 
 _Static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard");
 
@@ -312,10 +315,23 @@ static void walk(struct shard *shard, struct listing_request *request) {
     answer_end(shard, request);
 }
 
+/* A linearizable key that has expired stays hidden when the clocks are set back (consensus/expiry_time.h). */
+static const struct value *shown_value(struct shard *shard, struct view key, const struct object *object) {
+    const struct acceptor *acceptor =
+        collections_is_linearizable(shard, key) ? acceptor_of(shard, ring_partition_of_key(shard->ring, key)) : NULL;
+    struct wall_time time = shard_wall(shard);
+    if (acceptor != NULL) {
+        const struct wall_time from = expiry_time_rewound_from(&acceptor->list, object_greatest_time(object));
+        const struct wall_time passed = from.ms != 0 ? from : acceptor->list.time;
+        time = passed.ms > time.ms ? passed : time;
+    }
+    return object_shown(object, time, &shard->scratch);
+}
+
 /* Deleted keys are told too, with the time: another owner may not have heard of it. */
 static void take_for_share(struct shard *shard, struct listing_request *request, struct view key,
                            const struct object *object) {
-    const struct value *shown = object_shown(object, shard_wall(shard), &shard->scratch);
+    const struct value *shown = shown_value(shard, key, object);
     struct share_key told = {.time = object_greatest_time(object).value,
                              .is_shown = shown != NULL,
                              .kind = shown == NULL ? VALUE_STRING : value_kind(shown),
@@ -326,7 +342,7 @@ static void take_for_share(struct shard *shard, struct listing_request *request,
 
 static void take_shown(struct shard *shard, struct listing_request *request, struct view key,
                        const struct object *object) {
-    const struct value *shown = object_shown(object, shard_wall(shard), &shard->scratch);
+    const struct value *shown = shown_value(shard, key, object);
     if (shown != NULL) {
         listing_write_key(&request->keys, value_kind(shown), key);
         request->count++;

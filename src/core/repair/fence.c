@@ -229,10 +229,9 @@ void fence_beat(struct shard *shard, uint64_t oldest) {
  * any of it. False: these clocks are too far apart, and the fence waits. */
 static bool take_time(struct shard *shard, const struct message_fence *message) {
     struct fence *fence = shard->fence;
-    if (hybrid_time_wall(message->time).ms > shard_wall(shard).ms + CLOCK_SKEW_LIMIT_MS) {
+    if (!clocks_pass(shard, message->time)) {
         return false;
     }
-    clock_observe(&shard->clock, shard_wall(shard), message->time);
     fence->time = message->time.value > fence->time.value ? message->time : fence->time;
     return true;
 }

@@ -12,7 +12,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "members/keyspaces.h"
-#include "regions/shipping.h"
+#include "shared/shard_state.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
@@ -161,14 +161,22 @@ static void route_to_region(struct shard *shard, const struct operation *operati
 }
 
 /* Whether the operation is only valid within the node or the shard that it was submitted to. */
-static bool has_come_too_far(const struct shard *shard, const struct operation *operation,
-                             const struct origin *origin) {
+static bool has_come_too_far(const struct operation *operation, const struct origin *origin) {
     if (operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT ||
         operation->kind == OPERATION_PUBLISH) {
         return origin->source.lane != NULL;
     }
-    return operation_is(operation, TRAIT_RECIPE) || operation->kind == OPERATION_INSTALL ||
-           (operation_transaction(operation).in_steps && !shipping_is_on(shard));
+    return operation_is(operation, TRAIT_RECIPE) || operation->kind == OPERATION_INSTALL;
+}
+
+/* An impaired node would hold a transaction's locks for long, and so fail the clients of healthy nodes. */
+static bool runs_in_this_shard(const struct shard *shard, const struct operation *operation, bool hopped) {
+    const struct transaction_options transaction = operation_transaction(operation);
+    if (!transaction.in_steps && !transaction.may_fall_back) {
+        return false;
+    }
+    return hopped || !peer_is_impaired(shard, shard->self) || operation->kind != OPERATION_PROGRAM ||
+           operation->key.size == 0 || operation->value.size > BULK_BYTES;
 }
 
 static struct partition partition_of(const struct shard *shard, const struct operation *operation) {
@@ -186,12 +194,11 @@ static void route(struct shard *shard, const struct operation *operation, const 
     }
     const struct partition partition = partition_of(shard, operation);
     const enum operation_place place = operation_place(operation);
-    const struct transaction_options transaction = operation_transaction(operation);
     const uint32_t to_shard = place == PLACE_FIRST_SHARD ? 0
                               : place == PLACE_HERE      ? shard->options.shard_index
                               : place == PLACE_THREAD    ? operation->thread.index % shard->options.shard_count
                                                          : shard_of_partition(shard, partition);
-    if (origin->kind == ORIGIN_MESSAGE && has_come_too_far(shard, operation, origin)) {
+    if (origin->kind == ORIGIN_MESSAGE && has_come_too_far(operation, origin)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
                               "ERR internal error: this request cannot be sent by another node");
         return;
@@ -207,7 +214,7 @@ static void route(struct shard *shard, const struct operation *operation, const 
     if (ring != shard->ring) {
         shard->region_rings->asked_at[region_serving(ring).value] = shard_now(shard);
         route_to_region(shard, operation, origin, partition, ring);
-    } else if (transaction.in_steps || transaction.may_fall_back) {
+    } else if (runs_in_this_shard(shard, operation, hopped)) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (to_shard != shard->options.shard_index) {
         relay_to_shard(shard, operation, origin, partition, to_shard, hopped);

@@ -173,6 +173,7 @@ void load_figures(const struct shard *shard, const struct figure_list *list) {
     figure_level(list, VIEW("gramme_requests_now"), load->requests);
     figure_level(list, VIEW("gramme_request_bytes_now"), load->bytes);
     figure_count(list, VIEW("gramme_requests_timed"), load->timed);
+    figure_count(list, VIEW("gramme_requests_failed"), load->failed);
     figure_count(list, VIEW("gramme_requests_slow"), load->very_slow);
     figure_count(list, VIEW("gramme_requests_turned_away"), load->turned_away);
     figure_count(list, VIEW("gramme_puts_refused_for_memory"), load->refused);

@@ -64,6 +64,7 @@ struct load {
     bool memory_is_short;  /* of the node, as its driver says */
     bool disk_is_full;     /* likewise */
     uint64_t turned_away;  /* operations */
+    uint64_t failed;       /* operations of this node's clients, wherever they failed */
     uint64_t refused;      /* other nodes' puts */
     uint64_t timed;        /* operations whose latency was measured */
     uint64_t very_slow;    /* timed operations that took over LOAD_VERY_SLOW_MS */

@@ -2,9 +2,19 @@
 
 #include "shared/shard_state.h"
 
+/* Whether the cluster is at fault, and not the request. */
+static bool is_failure(const struct result *result) {
+    if (result->outcome == OUTCOME_REFUSED) {
+        return view_starts_with(result->detail, VIEW("IOERR ")) || view_starts_with(result->detail, VIEW("BUSY "));
+    }
+    const bool is_postponed = result->outcome == OUTCOME_BUSY && result->context.size > 0;
+    return result->outcome != OUTCOME_DONE && result->outcome != OUTCOME_UNCHANGED && !is_postponed;
+}
+
 /* A session tracks its writes for WAIT only if their results name a region. */
 static void answer_client(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct result local;
+    shard->load.failed += is_failure(result) ? 1 : 0;
     if (shard->shipping != NULL && result->regions == 0) {
         local = *result;
         local.regions = (uint8_t)(1U << ring_home(shard->ring).value);

@@ -11,8 +11,19 @@ void shard_trace_peer(struct shard *shard, enum trace_kind kind, struct member_i
     shard_trace(shard, &(struct trace_record){.kind = kind, .peer = peer, .text = text});
 }
 
+static struct wall_time corrected_wall(const struct median_clock *median, struct moment moment) {
+    const int64_t now_ms = (int64_t)(moment.now.ns / NS_PER_MS);
+    const int64_t offset_ms = (int64_t)moment.wall.ms - now_ms;
+    if (!median->is_known || (offset_ms >= median->slow_below_ms && offset_ms <= median->fast_above_ms)) {
+        return moment.wall;
+    }
+    const int64_t wall_ms = now_ms + (offset_ms < median->slow_below_ms ? median->if_slow_ms : median->if_fast_ms);
+    return (struct wall_time){wall_ms > 0 ? (uint64_t)wall_ms : 0};
+}
+
 void shard_step_begin(struct shard *shard, struct moment moment) {
     ENSURE(moment.now.ns >= shard->moment.now.ns);
-    shard->moment = moment;
+    shard->machine_wall = moment.wall;
+    shard->moment = (struct moment){.now = moment.now, .wall = corrected_wall(&shard->median_clock, moment)};
     arena_reset(&shard->scratch);
 }

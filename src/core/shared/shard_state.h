@@ -96,14 +96,24 @@ struct shard_calls {
     void (*adopt)(struct shard *shard, struct ring *ring);
 };
 
+/* What the other members' clocks say of this machine's (links/clocks.h). Each number is a wall clock minus this shard's
+ * monotonic clock. */
+struct median_clock {
+    bool is_known;
+    int64_t slow_below_ms, fast_above_ms;
+    int64_t if_slow_ms, if_fast_ms; /* the median, which replaces the machine's clock */
+};
+
 struct shard {
     struct shard_options options;
     struct ring *ring; /* of the version that it has adopted */
     struct member_index self;
     struct shard_calls up;
-    struct moment moment;  /* of this step */
-    struct arena scratch;  /* of this step */
-    struct buffer encoded; /* of the object being written in this step */
+    struct median_clock median_clock;
+    struct wall_time machine_wall; /* of this step, without any correction */
+    struct moment moment;          /* of this step */
+    struct arena scratch;          /* of this step */
+    struct buffer encoded;         /* of the object being written in this step */
     struct buffer record;
     struct arena permanent;
     struct blobs blobs;
@@ -113,12 +123,14 @@ struct shard {
     struct hybrid_clock clock;
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
+    struct instant bound_wanted_at;
     bool has_trees;           /* like the option, but it follows what this shard stores */
     bool has_leaders;         /* keyspace_table_has_leaders() */
     bool is_leaving;          /* see links/leaving.h */
     bool has_watchers;        /* client caches may depend on this replica */
     bool has_prefix_watchers; /* ... in BCAST mode */
     struct alarm heartbeat;
+    struct instant started;
     struct instant last_heartbeat;
     uint64_t next_request;
     uint16_t run_tag; /* of the actors that are drawn here */
@@ -163,6 +175,7 @@ struct shard {
     struct addresses *addresses;
     struct detection *detection;
     struct progress *progress;
+    struct impairment *impairment;
     struct replica *replica;
     struct parking *parking;
     struct heads *heads;

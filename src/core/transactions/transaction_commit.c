@@ -16,6 +16,8 @@
 #include "transactions/two_phase.h"
 #include "wire/limit_errors.h"
 #include "transactions/lock_leases.h"
+#include "links/lane.h"
+#include "wire/intent_list.h"
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
@@ -177,8 +179,16 @@ void transaction_commit_release(struct shard *shard, struct transaction *transac
     abandon_record(shard, &transaction->commit);
 }
 
-void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
-                                  const struct result *result) {
+/* A leader of release 0.4.0 sends only its list's time, which can be long past. */
+static bool sends_present_time(const struct shard *shard, struct node_id leader) {
+    struct member_index member;
+    return ring_find_member(shard->ring, leader, &member) &&
+           (member_index_equal(member, shard->self) || shard->peers[member.value].version >= PROTOCOL_WITH_REWINDS);
+}
+
+/* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
+void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
+                                  const struct held_message *held, const struct result *result) {
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
     key->commit = (struct key_commit){
         .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
@@ -186,8 +196,12 @@ void transaction_commit_note_lock(struct transaction_key *key, const struct held
         .judged_at = {result->judged_at_ms},
     };
     struct transaction *transaction = key->transaction;
-    if (transaction->run == NULL && result->judged_at_ms > transaction->chance.wall.ms) {
-        transaction->chance.wall.ms = result->judged_at_ms;
+    if (transaction->run == NULL && result->judged_at_ms != 0) {
+        const bool replaces_own = !transaction->commit.has_leaders_time && sends_present_time(shard, held->holder);
+        if (replaces_own || result->judged_at_ms > transaction->chance.wall.ms) {
+            transaction->chance.wall.ms = result->judged_at_ms;
+        }
+        transaction->commit.has_leaders_time = true;
     }
 }
 

@@ -574,7 +574,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->sole_holders |= result->sole_holders;
         key->hold = held.hold;
         key->holder = held.holder;
-        transaction_commit_note_lock(key, &held, result);
+        transaction_commit_note_lock(shard, key, &held, result);
         key->absent_since = result->absent_since;
         key->has_blocked = result->reason == REASON_HAS_BLOCKED;
         key->state = KEY_HELD;

@@ -16,15 +16,15 @@ enum { PATIENCE_MS = 300, PATIENCE_DOUBLINGS_MAX = 5, PATIENCE_KEYS_PER_MS = 10 
 
 /* ---- during the run ---- */
 
-static void rely_on(struct transaction_key *key, const struct object *object, struct arena *arena) {
+static void rely_on(struct transaction_key *key, const struct object *object, struct wall_time after,
+                    struct arena *arena) {
     struct key_commit *commit = &key->commit;
-    const struct wall_time relied =
-        expiry_time_between(object, commit->judged_at, key->transaction->chance.wall, arena);
+    const struct wall_time relied = expiry_time_between(object, after, key->transaction->chance.wall, arena);
     commit->relied_on = relied.ms > commit->relied_on.ms ? relied : commit->relied_on;
 }
 
 bool two_phase_use_key(struct shard *shard, struct transaction_key *key, const struct object *object) {
-    rely_on(key, object, &shard->scratch);
+    rely_on(key, object, key->commit.judged_at, &shard->scratch);
     return expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
 }
 
@@ -35,8 +35,11 @@ bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, con
     if (delta.collection != NULL && !part_delta(&after->object, after->trees, arena, &delta)) {
         return false;
     }
-    rely_on(key, &after->object, &shard->scratch);
-    commit->latest = hybrid_time_max(commit->latest, object_greatest_time(&after->object));
+    rely_on(key, &after->object, (struct wall_time){0}, &shard->scratch);
+    /* A restore keeps old timestamps, but the key must count as written now (consensus/expiry_time.h). */
+    delta.context.greatest = hybrid_time_max(delta.context.greatest, key->commit.locked_at);
+    commit->latest =
+        hybrid_time_max(commit->latest, hybrid_time_max(delta.context.greatest, object_greatest_time(&after->object)));
     buffer_clear(&key->changes);
     two_phase_change_begin(&key->changes, &(struct two_phase_change){after->stamp.dot.n - 1, after->arrivals, {0}});
     object_encode(&key->changes, &delta);

@@ -9,6 +9,8 @@
 #include "version/shown.h"
 #include "wire/limit_errors.h"
 #include "wire/message.h"
+#include "front/joint.h"
+#include "front/key_consistency.h"
 
 static void finish_dump(struct answer *answer) {
     struct view reply = answer->result->object;
@@ -204,6 +206,14 @@ static struct operation write_of(const struct call *call, const struct restored 
     };
 }
 
+/* A relative TTL of a linearizable key counts from its leader's time, so the whole command runs there if it can. */
+static bool needs_leaders_time(const struct call *call, const struct restore_options *options,
+                               const struct restored *restored) {
+    const struct collection *collection = restored->value.collection;
+    return restored->expires_at_ms != 0 && !options->is_absolute && call_has_linearizable_key(call) &&
+           call->arguments[3].size < LIMIT_VALUE_BYTES / 2 && (collection == NULL || !uses_recipe(collection));
+}
+
 /* RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] */
 void run_restore(struct call *call) {
     struct restore_options options = {.idle_seconds = -1, .frequency = -1};
@@ -221,6 +231,10 @@ void run_restore(struct call *call) {
     if (!options.replaces && (problem != NULL || has_expired)) {
         call_submit_with(call, &restore_nothing_kind, view_of_string(problem == NULL ? "" : problem),
                          &(struct operation){.kind = OPERATION_READ, .key = call->arguments[1]});
+        return;
+    }
+    if (needs_leaders_time(call, &options, &restored)) {
+        joint_run_on_key(call);
         return;
     }
     enum restore_kind kind = options.replaces ? RESTORE_REPLACES : RESTORE_NEW;

@@ -166,6 +166,7 @@ static void submit_expire(struct call *call, unsigned form) {
         .kind = OPERATION_EXPIRE, .ttl_conditions = (uint8_t)flags, .key = call->arguments[1]};
     if (at_ms > (int64_t)call->turn->wall.ms) {
         operation.expires_at_ms = (uint64_t)at_ms;
+        call_keep_duration(call, form, &operation);
     } else {
         operation.kind = OPERATION_PUT;
         operation.flags |= OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT;

@@ -152,6 +152,7 @@ void run_set(struct call *call) {
         if (options.expiry != 0 && !call_expiry(call, options.expiry, options.expiry_form, &operation.expires_at_ms)) {
             return;
         }
+        call_keep_duration(call, options.expiry_form, &operation);
         operation.flags |= options.flags;
         if (options.comparison.kind != COMPARE_NOTHING) {
             compare_and_write(call, options.comparison, &operation);
@@ -180,6 +181,7 @@ static void set_expiring(struct call *call, unsigned form) {
         .value = call->arguments[3],
     };
     if (call_expiry(call, 2, form, &operation.expires_at_ms)) {
+        call_keep_duration(call, form, &operation);
         call_submit(call, &set_kind, SET_REPLY_OK, &operation);
     }
 }
@@ -260,6 +262,7 @@ void run_getex(struct call *call) {
     if (options.expiry != 0 && operation.expires_at_ms <= call->turn->wall.ms) {
         delete_telling_old(call);
     } else {
+        call_keep_duration(call, options.expiry_form, &operation);
         call_submit(call, &get_kind, 0, &operation);
     }
 }

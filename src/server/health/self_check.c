@@ -7,7 +7,7 @@
 #include "server/clock.h"
 #include "server/health/config_watch.h"
 #include "server/health/disk_use.h"
-#include "server/health/trends.h"
+#include "core/trends.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
 #include "server/probe.h"

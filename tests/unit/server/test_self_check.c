@@ -1,6 +1,6 @@
 /* The thresholds of a node's health checks, including those that take hours to reach. */
 #include "server/health/disk_use.h"
-#include "server/health/trends.h"
+#include "core/trends.h"
 
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,7 +46,7 @@ static void only_lasting_symptoms_are_reported(void **state) {
         int vital;
         int seconds;
         enum finding_kind kind;
-    } cases[] = {{VITAL_NO_QUORUM, 8, FINDING_REQUESTS_FAILING},
+    } cases[] = {{VITAL_FAILED, 8, FINDING_REQUESTS_FAILING},
                  {VITAL_REJECTED, 8, FINDING_OVERLOADED},
                  {VITAL_SLOW_REQUESTS, 24, FINDING_REQUESTS_SLOW}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -20,13 +20,32 @@ static void assert_bytes(struct buffer *bytes, struct view expected) {
 
 static void a_list_has_the_documented_layout(void **state) {
     (void)state;
-    const struct intent_list list = {{1, {"sixteen bytes id"}, 2}, 3, {4}, {5}, 6, VIEW("xy")};
+    const struct intent_list list = {{1, {"sixteen bytes id"}, 2}, 3, {4}, {5}, 6, VIEW("xy"), 0, {{{0}, {0}}}};
     struct buffer bytes = {0};
     intent_list_write(&bytes, &list);
     struct reader reader = reader_of(buffer_view(&bytes));
     const struct intent_list read = intent_list_read(&reader);
     assert_true(reader_finished(&reader) && !intent_list_is_later(&read, &list) && !intent_list_is_later(&list, &read));
     assert_bytes(&bytes, VIEW("\1sixteen bytes id\2\0\0\0\0\0\0\0\3\4\5\0\0\0\0\0\0\0\6\2xy"));
+}
+
+static void rewinds_follow_the_intents(void **state) {
+    (void)state;
+#define HEAD   "\1sixteen bytes id\2\0\0\0\0\0\0\0\3\x84\x80\x80\x80\x80\x80\x80\x80\x80\1\5\0\0\0\0\0\0\0\6\2xy"
+#define REWIND "\7\10\0\0\0\0\0\0\0"
+    struct buffer bytes = {0};
+    struct reader reader = reader_of(VIEW(HEAD "\1" REWIND));
+    const struct intent_list list = intent_list_read(&reader);
+    assert_true(reader_finished(&reader) && list.time.ms == 4 && list.rewind_count == 1);
+    assert_true(list.rewinds[0].from.ms == 7 && list.rewinds[0].written_until.value == 8);
+    intent_list_write(&bytes, &list);
+    assert_bytes(&bytes, VIEW(HEAD "\1" REWIND));
+    const struct view malformed[] = {VIEW(HEAD), VIEW(HEAD "\0"), VIEW(HEAD "\5" REWIND REWIND REWIND REWIND REWIND)};
+    for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++) {
+        reader = reader_of(malformed[i]);
+        (void)intent_list_read(&reader);
+        assert_true(reader.failed);
+    }
 }
 
 static void a_greater_term_wins_over_a_later_round(void **state) {
@@ -82,6 +101,7 @@ static void an_intent_of_an_unknown_kind_or_shape_is_malformed(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_list_has_the_documented_layout),
+        cmocka_unit_test(rewinds_follow_the_intents),
         cmocka_unit_test(a_greater_term_wins_over_a_later_round),
         cmocka_unit_test(each_kind_of_intent_has_the_documented_layout),
         cmocka_unit_test(an_intent_of_an_unknown_kind_or_shape_is_malformed),

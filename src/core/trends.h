@@ -1,6 +1,6 @@
 /* The findings that depend on how a node's counters develop over time. */
-#ifndef GRAMME_SERVER_HEALTH_TRENDS_H
-#define GRAMME_SERVER_HEALTH_TRENDS_H
+#ifndef GRAMME_CORE_TRENDS_H
+#define GRAMME_CORE_TRENDS_H
 
 #include "core/health.h"
 #include "links/symptom.h"

@@ -1,4 +1,6 @@
-#include "server/health/trends.h"
+#include "core/trends.h"
+
+#include "base/mutant.h"
 
 enum { HOUR_MS = 3600 * 1000, CATCHING_UP_MS = 60 * 1000, IN_DOUBT_MS = 600 * 1000, PURGE_MS = 12 * HOUR_MS };
 
@@ -7,15 +9,15 @@ static void check_requests(struct trends *trends, const struct trend_sample *sam
     for (size_t i = 0; i < VITAL_COUNT; i++) {
         added[i] = sample->vitals[i] - trends->previous.vitals[i];
     }
-    bool is_failing = added[VITAL_NO_REPLICAS] + added[VITAL_NO_QUORUM] + added[VITAL_IN_DOUBT] > 0;
+    bool is_failing = added[VITAL_FAILED] > 0 && !MUTANT(FAILURES_UNREPORTED);
     bool is_slow = added[VITAL_SLOW_REQUESTS] * 100 > added[VITAL_TIMED_REQUESTS];
     if (added[VITAL_IN_DOUBT] > 0) {
         trends->in_doubt_until_ms = sample->at_ms + IN_DOUBT_MS;
     }
+    const bool is_overloaded = symptom_observe(&trends->overloaded, SYMPTOM_SHORT, added[VITAL_REJECTED] > 0);
     health_report_add_if(report, FINDING_REQUESTS_FAILING,
-                         symptom_observe(&trends->failing, SYMPTOM_SHORT, is_failing));
-    health_report_add_if(report, FINDING_OVERLOADED,
-                         symptom_observe(&trends->overloaded, SYMPTOM_SHORT, added[VITAL_REJECTED] > 0));
+                         symptom_observe(&trends->failing, SYMPTOM_SHORT, is_failing) && !is_overloaded);
+    health_report_add_if(report, FINDING_OVERLOADED, is_overloaded);
     health_report_add_if(report, FINDING_REQUESTS_SLOW, symptom_observe(&trends->slow, SYMPTOM_LONG, is_slow));
     health_report_add_if(report, FINDING_KEYSPACE_FULL, sample->vitals[VITAL_KEYSPACE_FULL] > 0);
     health_report_add_if(report, FINDING_WRITES_IN_DOUBT, sample->at_ms < trends->in_doubt_until_ms);

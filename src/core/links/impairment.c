@@ -1,0 +1,163 @@
+#include "links/impairment.h"
+
+#include "base/mutant.h"
+#include "links/lane.h"
+#include "links/progress.h"
+#include "shared/shard_state.h"
+#include "wire/impaired_message.h"
+
+enum {
+    HISTORY_S = 10,
+    SYMPTOM_S_MIN = 3, /* one stall of under a second can fall into two seconds */
+    LAST_TWO_SECONDS = 0x3,
+    ANNOUNCEMENT_LASTS_MS = 2000,
+    SLOW_MS_MIN = 200,
+    STEPS_PER_DEADLINE = 5, /* a transaction needs about that many fsyncs or round trips in series */
+    PACE_MS_MAX = 2000,     /* writes pile up before a hung disk, and must not excuse it for ever */
+};
+
+/* ---- symptoms ---- */
+
+static uint64_t slow_ms(const struct shard *shard) {
+    const uint64_t ms = shard->options.deadline_ms / STEPS_PER_DEADLINE;
+    return ms > SLOW_MS_MIN ? ms : SLOW_MS_MIN;
+}
+
+/* Even an idle shard stores its clock's bound every few seconds. */
+static bool disk_stalls(const struct shard *shard) {
+    const struct progress *progress = shard->progress;
+    const uint64_t pace_ms = progress_pace_ms(progress->bytes);
+    const uint64_t patience_ms = slow_ms(shard) + (pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX);
+    return (progress->answers_owed > 0 && shard_now(shard).ns > instant_after_ms(progress->moved, patience_ms).ns) ||
+           (shard->bound_pending && shard_now(shard).ns > instant_after_ms(shard->bound_wanted_at, patience_ms).ns);
+}
+
+/* A peer that has sent other messages since a ping was due is running, so the ping or its answer is in a queue. */
+static bool link_is_slow(const struct shard *shard, const struct peer *peer) {
+    const struct lane *lane = peer->lanes[0][peer_shard_of(shard, peer->member, lanes_path(shard))];
+    const struct link *link = lane != NULL ? lane->link : NULL;
+    return (peer->echo_ns > slow_ms(shard) * NS_PER_MS &&
+            shard_now(shard).ns < instant_after_ms(peer->echoed, PROBE_MS).ns) ||
+           (link != NULL && !link->silent && link->probed.ns != 0 &&
+            link->last_heard.ns > instant_after_ms(link->probed, slow_ms(shard)).ns);
+}
+
+/* One slow link does not show which of its ends is at fault. */
+static bool links_are_slow(const struct shard *shard) {
+    uint32_t slow = 0;
+    uint32_t fast = 0;
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (ring_is_local(shard->ring, peer->member)) {
+            const bool is_slow = link_is_slow(shard, peer);
+            slow += is_slow ? 1 : 0;
+            fast += !is_slow && peer_is_heard(shard, peer) ? 1 : 0;
+        }
+    }
+    return slow > 1 && slow > fast;
+}
+
+/* Returns NULL if there is none. */
+static const char *find_symptom(const struct shard *shard) {
+    if ((shard->load.disk_is_full || shard->load.memory_is_short) && !MUTANT(FULL_NODE_LEADS)) {
+        return shard->load.disk_is_full ? "its disk is full" : "its memory is full";
+    }
+    if (MUTANT(FAULT_UNANNOUNCED)) {
+        return NULL;
+    }
+    if (shard->has_failed_store) {
+        return "its disk has failed";
+    }
+    return disk_stalls(shard) ? "its disk is slow or hangs" : links_are_slow(shard) ? "its links are slow" : NULL;
+}
+
+/* ---- announcements ---- */
+
+static void on_recovery(struct shard *shard, struct alarm *alarm) {
+    struct instant next = {UINT64_MAX};
+    for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (peer->impaired_until.ns > shard_now(shard).ns) {
+            next = peer->impaired_until.ns < next.ns ? peer->impaired_until : next;
+        } else if (peer->impaired_until.ns != 0) {
+            peer->impaired_until.ns = 0;
+            shard_trace_peer(shard, TRACE_RECOVERED, peer->member, NULL);
+        }
+    }
+    if (next.ns != UINT64_MAX) {
+        timers_schedule(&shard->timers, &alarm->timer, next);
+    }
+}
+
+static void mark_impaired(struct shard *shard, struct peer *peer, const char *symptom) {
+    struct alarm *recovery = &shard->impairment->recovery;
+    const bool is_news = peer->impaired_until.ns == 0;
+    peer->impaired_until = instant_after_ms(shard_now(shard), ANNOUNCEMENT_LASTS_MS);
+    if (!timer_is_scheduled(&recovery->timer)) {
+        recovery->ring = on_recovery;
+        timers_schedule(&shard->timers, &recovery->timer, peer->impaired_until);
+    }
+    if (is_news) {
+        shard_trace_peer(shard, TRACE_IMPAIRED, peer->member, symptom);
+    }
+}
+
+/* Several shards may have the symptom, but one announcement in a tick is enough. Returns false if there has been one.
+ */
+static bool announce(struct shard *shard, const char *symptom) {
+    if (shard_now(shard).ns < instant_after_ms(shard->impairment->announced, HEARTBEAT_MS / 2).ns) {
+        return false;
+    }
+    shard->impairment->announced = shard_now(shard);
+    mark_impaired(shard, peer_of(shard, shard->self), symptom);
+    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
+        struct lane *lane = CONTAINER_OF(node, struct lane, all);
+        const bool is_told = !lane->is_bulk && ring_is_local(shard->ring, lane->peer->member) &&
+                             lane->peer->version >= PROTOCOL_WITH_IMPAIRMENT;
+        struct buffer *output = is_told ? lane_open_output(shard, lane, 0) : NULL;
+        if (output != NULL) {
+            message_encode_impaired(output);
+        }
+    }
+    return true;
+}
+
+void impairment_receive(struct shard *shard, const struct source *source, struct view body) {
+    (void)body;
+    if (source->lane != NULL) {
+        mark_impaired(shard, source->lane->peer, NULL);
+    } else {
+        (void)announce(shard, NULL);
+    }
+}
+
+static void observe(struct impairment *impairment, uint64_t second, const char *symptom) {
+    const uint64_t passed_s = second - impairment->second;
+    impairment->second = second;
+    impairment->history = passed_s < HISTORY_S ? (impairment->history << passed_s) % (1U << HISTORY_S) : 0;
+    if (symptom != NULL) {
+        impairment->history |= 1;
+        impairment->symptom = symptom;
+    }
+}
+
+/* A member of release 0.4.0 would go on sending its reads to this node, and expect them to wait for commits there. */
+void impairment_tick(struct shard *shard) {
+    struct impairment *impairment = shard->impairment;
+    if (ring_replica_count(shard->ring) < 3 || shard->options.is_never_impaired) {
+        impairment->history = 0;
+        return;
+    }
+    observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
+    if ((impairment->history & LAST_TWO_SECONDS) != 0 && __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN &&
+        lanes_all_speak(shard, PROTOCOL_WITH_IMPAIRMENT) && announce(shard, impairment->symptom)) {
+        for (uint32_t index = 0; index < shard->options.shard_count; index++) {
+            if (index != shard->options.shard_index) {
+                message_encode_impaired(mail_output(shard, index));
+            }
+        }
+    }
+}
+
+bool impairment_probes_disk(const struct shard *shard) {
+    return (shard->impairment->history & LAST_TWO_SECONDS) != 0 && !shard->load.disk_is_full &&
+           !shard->load.memory_is_short;
+}

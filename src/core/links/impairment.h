@@ -1,0 +1,29 @@
+/* A node is *impaired* if it answers its peers, but would fail the requests that it coordinates: its disk is full, has
+ * failed or stalls, its memory is full, or its links are slow. It stays a replica and a voter, but leaves coordinating
+ * and leading to the healthy replicas. Quorums then hide it, as they hide a node that is down.
+ *
+ *     healthy --symptoms in 3 of the last 10 seconds--> impaired --no symptom for 3 to 4 seconds--> healthy
+ *
+ * Only the node itself decides, and it repeats its announcement in every tick. All members therefore
+ * change a key's coordinator at nearly the same moment. If half of a partition's replicas are impaired, as when all
+ * disks are slow or full, none of them yields. */
+#ifndef GRAMME_CORE_LINKS_IMPAIRMENT_H
+#define GRAMME_CORE_LINKS_IMPAIRMENT_H
+
+#include "shared/alarm.h"
+#include "shared/origin.h"
+
+struct impairment {
+    uint64_t second;     /* of the latest tick */
+    uint32_t history;    /* a bit for each recent second in which this shard had a symptom; the latest is lowest */
+    const char *symptom; /* the latest */
+    struct instant announced;
+    struct alarm recovery; /* of the next member */
+};
+
+void impairment_tick(struct shard *shard);
+void impairment_receive(struct shard *shard, const struct source *source, struct view body);
+/* Whether the shard should keep writing to its disk, to find out if the disk is still slow. */
+bool impairment_probes_disk(const struct shard *shard);
+
+#endif
