@@ -3,6 +3,7 @@
 #include "base/heap.h"
 #include "regions/shipping.h"
 #include "sim/divergence.h"
+#include "sim/features/majority_loss.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/trace_line.h"
 #include "wire/vote_message.h"
@@ -360,6 +361,7 @@ void feature_run_seed(const struct run_options *options, struct run_result *ret_
         lose_disks(run);
     }
     enter(run, FEATURE_CHECK);
+    majority_loss_run(run);
     enter(run, FEATURE_RELEASE);
     run_collect_totals(&run->nemesis, run->result);
     world_close_trace(&run->world);

@@ -311,6 +311,8 @@ bool core_all_support(const struct shard *shard, uint16_t protocol);
 /* When linearizable keys last lost a majority of their replicas, or 0. Each key may then have gone back to an earlier
  * state. Every such loss raises the value, whatever the clocks say. */
 uint64_t core_majority_lost_ms(const struct shard *shard);
+/* The node began with an empty store, and may so far have met only others that did. Its keyspaces may be outdated. */
+bool core_may_be_among_empty_nodes(const struct shard *shard);
 void core_count_keys(const struct shard *shard, struct key_counts *ret_counts);
 void core_list_metrics(const struct shard *shard, const struct figure_list *list);
 /* Appends "name:value\r\n" lines about the `cluster`, its `members` or its `health`, and nothing for other sections. */

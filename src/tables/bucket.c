@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "items/number.h"
 #include "items/text.h"
+#include "tables/rebuild.h"
 #include "tables/records.h"
 
 enum { OUTBOX_BYTES_MAX = 64 * 1024 * 1024, WRITE_UNIT_BYTES = 1024 };
@@ -76,6 +77,16 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
     return arena_adopt(arena, &bytes);
 }
 
+/* The bucket may have forgotten sequence numbers that indexes and stream readers remember, so it continues above all
+ * that it can have used. The abandoned outbox entries are for replaced indexes, and may have gaps. */
+static void skip_lost_sequences(struct bucket_state *state, uint64_t first) {
+    state->next_record = first > state->next_record ? first : state->next_record;
+    if (first >= state->outbox_tail.sequence) {
+        state->outbox_tail.sequence = first;
+        state->outbox_head = state->outbox_tail;
+    }
+}
+
 enum bucket_status bucket_open(struct bucket *bucket, const struct program_call *call, const struct table *table,
                                struct view key, const struct row_range *ranges, struct row_page *ret_pages,
                                size_t count) {
@@ -97,6 +108,7 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
     if (table->rebuilt_in > bucket->state.version) {
         bucket->state.built_until = (struct view){0};
     }
+    skip_lost_sequences(&bucket->state, first_sequence_of_version(table->version));
     bucket->state.version = table->version;
     return BUCKET_DONE;
 }

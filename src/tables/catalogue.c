@@ -4,6 +4,7 @@
 #include "items/text.h"
 #include "ring/regions.h"
 #include "tables/programs.h"
+#include "tables/rebuild.h"
 
 /* It must be far shorter than the life of the markers of a deleted table. */
 enum { CACHE_MS = 10 * 60 * 1000 };
@@ -92,9 +93,11 @@ static void keep(struct catalogue *catalogue, struct view name, struct view enco
 
 struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name) {
     const struct cached_table *cached = find(catalogue, name);
-    return cached != NULL && task_moment(task).now.ns < cached->expires.ns
-               ? table_decode(arena_copy(task->arena, cached->encoded), task->arena)
-               : NULL;
+    if (cached == NULL || task_moment(task).now.ns >= cached->expires.ns) {
+        return NULL;
+    }
+    struct table *table = table_decode(arena_copy(task->arena, cached->encoded), task->arena);
+    return table != NULL && !table_needs_rebuild(task->scheduler->core, table) ? table : NULL;
 }
 
 /* ---- the keyspace ---- */
@@ -123,7 +126,7 @@ static bool may_have_missed_keyspace(const struct shard *core) {
             reachable += core_member(core, member).is_reachable ? 1 : 0;
         }
     }
-    return 2 * reachable <= members;
+    return 2 * reachable <= members || core_may_be_among_empty_nodes(core);
 }
 
 /* Returns false if it is still unknown whether the keyspace exists. */
@@ -204,8 +207,8 @@ struct result catalogue_list(struct task *task, struct view after, uint32_t coun
     return read_range(task, range, is_consistent, ret_page);
 }
 
-struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
-                             struct table **ret_table) {
+static struct result read_table(struct catalogue *catalogue, struct task *task, struct view name,
+                                struct table **ret_table) {
     const struct instant asked = task_moment(task).now;
     struct row_page page;
     const struct result result = read_range(task, row_named(name), true, &page);
@@ -215,6 +218,22 @@ struct result catalogue_read(struct catalogue *catalogue, struct task *task, str
     *ret_table = page.count > 0 ? table_decode(row_page_value(page), task->arena) : NULL;
     keep(catalogue, name, row_page_value(page), asked);
     return page.count > 0 && *ret_table == NULL ? malformed : done;
+}
+
+/* The second read finds this rebuild or that of another shard. If there is none, as on full disks, the table can still
+ * be read and deleted. */
+struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
+                             struct table **ret_table) {
+    const struct result result = read_table(catalogue, task, name, ret_table);
+    struct table *table = result.outcome == OUTCOME_DONE ? *ret_table : NULL;
+    if (table == NULL || !table_needs_rebuild(task->scheduler->core, table)) {
+        return result;
+    }
+    *ret_table = NULL;
+    const struct view before = table_encode(table, task->arena);
+    table_begin_rebuild(task->scheduler->core, table, task->arena);
+    (void)catalogue_swap(catalogue, task, name, before, table_encode(table, task->arena));
+    return read_table(catalogue, task, name, ret_table);
 }
 
 bool catalogue_is_homed_elsewhere(const struct shard *core) {

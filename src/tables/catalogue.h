@@ -29,7 +29,8 @@ struct result catalogue_create(struct task *task);
 
 /* NULL if it is not cached. */
 struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name);
-/* Reads the latest definition, or NULL if there is no such table, and updates the cache. */
+/* Reads the latest definition, or NULL if there is no such table, and updates the cache. It first begins the rebuild of
+ * a table that needs one (rebuild.h), so that no more changes go to the old stream. */
 struct result catalogue_read(struct catalogue *catalogue, struct task *task, struct view name,
                              struct table **ret_table);
 /* Reads the definition for a request that cannot write. While the home region is unreachable, it takes this region's

@@ -100,18 +100,32 @@ static struct result await_rows(struct tables *tables, struct task *task, const 
     return result;
 }
 
-/* The table's own buckets go first, so that nothing is added to an index afterwards. */
+static struct result remove_retired(struct task *task, struct table *table) {
+    struct result result = done;
+    for (struct reader ids = reader_of(table->retired_ids); reader_left(&ids) > 0 && result.outcome == OUTCOME_DONE;) {
+        result = remove_buckets(task, table, &(struct table_index){.kind = INDEX_GLOBAL, .id = read_u64(&ids)});
+    }
+    table->retired_ids = VIEW("");
+    return result;
+}
+
+/* The table's own buckets go first, so that nothing is added to an index afterwards. Retired buckets serve reads until
+ * the catalogue says that their rebuild is finished, so a second pass removes them. */
 static struct result finish(struct tables *tables, struct task *task, struct table *table) {
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : await_rows(tables, task, table);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
-        const struct table_index index = table->indexes[i];
+        struct table_index index = table->indexes[i];
+        index.previous_id = 0;
         if (!table->is_deleting && index.deleted_in == 0) {
             table->indexes[kept++] = index;
         } else if (index.kind != INDEX_LOCAL) {
             result = remove_buckets(task, table, &index);
         }
+    }
+    if (result.outcome == OUTCOME_DONE && (table->is_deleting || table->finished_version == table->version)) {
+        result = remove_retired(task, table);
     }
     if (result.outcome != OUTCOME_DONE) {
         return result;
@@ -129,6 +143,7 @@ struct result tables_finish_change(struct tables *tables, struct task *task, str
         result = catalogue_read(&tables->catalogue, task, name, &table);
         if (result.outcome == OUTCOME_DONE && table != NULL && table_is_changing(table)) {
             result = finish(tables, task, table);
+            result = result.outcome == OUTCOME_DONE && table->retired_ids.size > 0 ? outdated : result;
         }
     } while (result.outcome == OUTCOME_UNCHANGED && task_sleep(task));
     return result.outcome == OUTCOME_UNCHANGED ? (struct result){.outcome = OUTCOME_BUSY} : result;

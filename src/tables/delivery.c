@@ -32,21 +32,28 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
     }
 }
 
+/* The buckets that serve the reads of an index during its rebuild get the changes too. */
 static bool deliver(struct task *task, const struct table *table, uint32_t source, struct row_page entries) {
     struct parcels parcels = {0};
     for (uint32_t i = 0; i < entries.count; i++) {
         add_entry(&parcels, table, entries.rows[i], task->arena);
     }
-    struct submission *deliveries = ARENA_ARRAY(task->arena, struct submission, parcels.count);
+    struct submission *deliveries =
+        ARENA_ARRAY(task->arena, struct submission, parcels.count * (table->retired_ids.size > 0 ? 2 : 1));
     size_t count = 0;
     for (uint32_t i = 1; i < table->index_count; i++) {
         for (uint32_t bucket = 0; parcels.of_index[i] != NULL && bucket < table->bucket_count; bucket++) {
             struct buffer *parcel = &parcels.of_index[i][bucket];
-            if (buffer_size(parcel) > 0) {
-                const struct view key = bucket_key(table, &table->indexes[i], bucket, task->arena);
-                deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
-                buffer_release(parcel);
+            if (buffer_size(parcel) == 0) {
+                continue;
             }
+            struct view key = bucket_key(table, &table->indexes[i], bucket, task->arena);
+            deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
+            if (table->indexes[i].previous_id != 0) {
+                key = bucket_key_for_reads(table, &table->indexes[i], bucket, task->arena);
+                deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
+            }
+            buffer_release(parcel);
         }
     }
     task_submit(task, deliveries, count);

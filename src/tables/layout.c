@@ -44,6 +44,12 @@ struct view bucket_key(const struct table *table, const struct table_index *inde
     return view_of(key, name.size);
 }
 
+struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
+                                 struct arena *arena) {
+    const struct table_index previous = {.kind = INDEX_GLOBAL, .id = index->previous_id};
+    return bucket_key(table, previous.id != 0 ? &previous : index, bucket, arena);
+}
+
 uint32_t partition_key_hash(struct attribute value) {
     return (uint32_t)(hash64(value.bytes, 0) >> 32);
 }

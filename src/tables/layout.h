@@ -40,6 +40,9 @@ struct view token_key(struct view token, struct arena *arena);
 /* The keys of an index's buckets are spread evenly over the slots. A local index uses those of its table. */
 struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
                        struct arena *arena);
+/* It differs only while the index is rebuilt. */
+struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
+                                 struct arena *arena);
 
 uint32_t partition_key_hash(struct attribute value);
 static inline uint32_t bucket_of_hash(const struct table *table, uint64_t hash) {

@@ -2,6 +2,8 @@
  * It probes only the buckets that this shard coordinates, by reading its own copies. */
 #include "tables/jobs.h"
 
+#include "tables/rebuild.h"
+
 enum { TABLES_PER_PAGE = 64 };
 
 static bool coordinates(const struct shard *core, struct view key) {
@@ -49,7 +51,8 @@ void sweep_tables(struct tables *tables, struct task *task) {
                   page.count > 0 && page.count < page.total;
         for (uint32_t i = 0; i < page.count; i++) {
             const struct table *table = table_decode(page.rows[i].value, task->arena);
-            if (table != NULL && table_is_changing(table) && coordinates(core, catalogue_key(task->arena))) {
+            if (table != NULL && (table_is_changing(table) || table_needs_rebuild(core, table)) &&
+                coordinates(core, catalogue_key(task->arena))) {
                 tables_start_change(tables, table->name);
             }
             backlog += table != NULL && may_have_upkeep(table) ? sweep_buckets(tables, task, table) : 0;

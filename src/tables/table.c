@@ -2,8 +2,9 @@
 
 #include "items/text.h"
 
-/* It stands for the format of the table's buckets too. */
-enum { TABLE_FORMAT = 1 };
+/* It stands for the format of the table's buckets too. Format 2 only adds what a rebuild needs to the end of a
+ * definition, and is used until the rebuild is over. */
+enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_REBUILDING };
 
 struct table_index *table_find_index(const struct table *table, struct view name) {
     for (uint32_t i = 1; i < table->index_count; i++) {
@@ -31,8 +32,8 @@ static void write_index(struct buffer *buffer, const struct table_index *index) 
     write_varint(buffer, index->deleted_in);
 }
 
-static void write_schema(struct buffer *buffer, const struct table *table) {
-    write_u8(buffer, TABLE_FORMAT);
+static void write_schema(struct buffer *buffer, const struct table *table, enum table_format format) {
+    write_u8(buffer, (uint8_t)format);
     write_sized(buffer, table->name);
     write_varint(buffer, table->bucket_count);
     write_varint(buffer, table->version);
@@ -49,13 +50,14 @@ static void write_schema(struct buffer *buffer, const struct table *table) {
 
 struct view table_encode_schema(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    write_schema(&buffer, table);
+    write_schema(&buffer, table, TABLE_FORMAT);
     return arena_adopt(arena, &buffer);
 }
 
 struct view table_encode(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    write_schema(&buffer, table);
+    const enum table_format format = table->retired_ids.size > 0 ? TABLE_FORMAT_REBUILDING : TABLE_FORMAT;
+    write_schema(&buffer, table, format);
     write_varint(&buffer, table->finished_version);
     write_u8(&buffer, table->is_deleting ? 1 : 0);
     write_u8(&buffer, table->is_protected ? 1 : 0);
@@ -65,6 +67,12 @@ struct view table_encode(const struct table *table, struct arena *arena) {
     for (uint32_t i = 0; i < table->index_count; i++) {
         write_varint(&buffer, table->indexes[i].throughput.reads);
         write_varint(&buffer, table->indexes[i].throughput.writes);
+    }
+    if (format == TABLE_FORMAT_REBUILDING) {
+        write_sized(&buffer, table->retired_ids);
+        for (uint32_t i = 0; i < table->index_count; i++) {
+            write_u64(&buffer, table->indexes[i].previous_id);
+        }
     }
     return arena_adopt(arena, &buffer);
 }
@@ -112,7 +120,7 @@ struct table *table_decode(struct view bytes, struct arena *arena) {
     struct reader reader = reader_of(bytes);
     struct table *table = ARENA_ARRAY(arena, struct table, 1);
     *table = (struct table){0};
-    (void)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT);
+    const uint32_t format = read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_REBUILDING);
     table->name = read_sized(&reader);
     table->bucket_count = read_between(&reader, 1, BUCKETS_MAX);
     table->version = read_varint(&reader);
@@ -128,6 +136,13 @@ struct table *table_decode(struct view bytes, struct arena *arena) {
     }
     if (reader_left(&reader) > 0) {
         read_rest(&reader, table);
+    }
+    if (format == TABLE_FORMAT_REBUILDING) {
+        table->retired_ids = read_sized(&reader);
+        reader.failed |= table->retired_ids.size == 0 || table->retired_ids.size % sizeof(uint64_t) != 0;
+        for (uint32_t i = 0; i < table->index_count; i++) {
+            table->indexes[i].previous_id = read_u64(&reader);
+        }
     }
     return reader_finished(&reader) ? table : NULL;
 }

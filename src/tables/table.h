@@ -35,7 +35,9 @@ struct table_index {
     struct attribute included; /* a list of names */
     uint64_t added_in;         /* the version that added it to an existing table, or 0 */
     uint64_t deleted_in;       /* the version that began to delete it, or 0 */
+    /* These two are not part of the schema. */
     struct throughput throughput;
+    uint64_t previous_id; /* while it is rebuilt (rebuild.h): of the buckets that serve its reads; otherwise 0 */
 };
 
 struct table_stream {
@@ -63,6 +65,7 @@ struct table {
     uint64_t created_ms;
     struct attribute tags;   /* a map of strings */
     struct attribute echoed; /* a map from fields of DescribeTable that Gramme does not act on to their JSON */
+    struct view retired_ids; /* a u64 for each replaced index whose buckets have yet to be removed */
 };
 
 static inline const struct table_index *table_primary(const struct table *table) {
@@ -78,7 +81,7 @@ static inline bool index_is_building(const struct table *table, const struct tab
 }
 
 static inline bool table_is_changing(const struct table *table) {
-    return table->is_deleting || table->finished_version < table->version;
+    return table->is_deleting || table->finished_version < table->version || table->retired_ids.size > 0;
 }
 
 /* Also finds one that is being deleted. Returns NULL if there is none. */

@@ -7,6 +7,7 @@
 
 #include "base/mutant.h"
 #include "items/text.h"
+#include "tables/rebuild.h"
 #include "tables/records.h"
 
 enum { STEP_ROWS = 256, STEP_EXPIRIES = 32, EXPIRY_NAME_BYTES = 9 };
@@ -89,6 +90,18 @@ static uint64_t trim_outbox(struct bucket *bucket, struct outbox_mark delivered)
     return head->sequence - first;
 }
 
+/* Removes some of the entries that were left behind when the outbox skipped ahead. Returns whether there are more. */
+static bool remove_abandoned_entries(struct bucket *bucket) {
+    const uint64_t first = first_sequence_of_version(bucket->state.version);
+    struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, bucket->call->memory);
+    range.end = row_numbered(ROW_OUTBOX, first, VIEW(""), bucket->call->memory);
+    const struct row_page page = first > 0 ? read_page(bucket, range) : (struct row_page){0};
+    for (uint32_t i = 0; i < page.count; i++) {
+        rows_add_change(&bucket->changes, page.rows[i].name, VIEW(""));
+    }
+    return page.count < page.total;
+}
+
 /* Returns whether it has finished. */
 static bool build_rows(struct bucket *bucket, uint32_t count_max) {
     struct bucket_state *state = &bucket->state;
@@ -160,7 +173,7 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
     struct upkeep_reply reply = {.has_more = has_expiries || has_old_records || is_building};
     if (has_expiries && room > 0) {
         reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);
-    } else if (is_building && room > 0) {
+    } else if (is_building && room > 0 && !remove_abandoned_entries(bucket)) {
         reply.has_more = !build_rows(bucket, room) || has_old_records;
     }
     if (has_old_records) {
@@ -171,7 +184,9 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
 
 static void write_outbox(const struct bucket *bucket) {
     const struct program_call *call = bucket->call;
-    const struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, call->memory);
+    struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, call->memory);
+    range.first = row_numbered(ROW_OUTBOX, bucket->state.outbox_head.sequence, VIEW(""), call->memory);
+    range.end = row_numbered(ROW_OUTBOX, bucket->state.outbox_tail.sequence, VIEW(""), call->memory);
     const struct operation query = {
         .kind = OPERATION_QUERY, .key = bucket->key, .value = rows_query(&range, 1, call->memory)};
     write_bytes(call->reply, execution_apply(call->execution, &query).object);

@@ -120,7 +120,8 @@ def test_a_backup_restores_tables_with_their_definitions():
 
         assert restore(new, path, "--prefix", "k")["tables"] == 0
         result = restore(new, path)
-        assert (result["keys"], result["restored_tables"], result["items"], result["notes"]) == (1, 2, 38, []), result
+        assert (result["keys"], result["restored_tables"], result["items"]) == (1, 2, 38), result
+        assert [note["kind"] for note in result["notes"]] == ["linearizable-keys"], result
         for table, items in ("orders", orders), ("blobs", blobs):
             assert scan(target, table) == items and definition(target, table) == definition(node, table)
         for name in "by-day", "by-shop", "by-late":

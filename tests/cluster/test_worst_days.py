@@ -156,6 +156,20 @@ def test_a_member_that_had_the_only_copies_is_removed_and_the_loss_reported():
         write(second, KEYS)
 
 
+def test_a_lost_majority_of_linearizable_keys_is_critical_until_it_is_acknowledged():
+    with Cluster(3, settings={**SETTINGS, "consistency": "linearizable"}) as cluster:
+        last, *lost = cluster.nodes
+        wait_healthy(last)
+        for node in lost:
+            node.kill()
+        assert "ids and locks can be granted again" in remove_lost(last, lost)
+        write(last, KEYS[:10])
+        assert "may have lost acknowledged writes" in gramme_cluster("status", address(last))
+        wait_until(lambda: "event=majority-lost" in last.log_text(), "the loss is logged")
+        assert "acknowledged the loss" in gramme_cluster("acknowledge-loss", address(last))
+        assert "may have lost acknowledged writes" not in gramme_cluster("status", address(last))
+
+
 def test_a_node_moves_to_another_zone_while_clients_write():
     with Cluster(4, zones=2, settings=SETTINGS) as cluster:
         first, moved = cluster.nodes[:2]

@@ -1,6 +1,6 @@
 #include "admin/findings.h"
 
-#include "admin/majorities.h"
+#include "members/majorities.h"
 #include "wire/text.h"
 #include "links/addresses.h"
 #include "links/detection.h"

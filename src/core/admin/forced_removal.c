@@ -1,6 +1,6 @@
 #include "admin/forced_removal.h"
 
-#include "admin/majorities.h"
+#include "members/majorities.h"
 #include "links/detection.h"
 #include "members/council.h"
 #include "members/data_loss.h"

@@ -41,7 +41,7 @@ void data_loss_receive(struct shard *shard, struct view body);
 
 /* Any shard: some linearizable keys have lost a majority of their replicas. */
 void data_loss_majority_found(struct shard *shard);
-/* Any shard: whether some of its replicas cannot vote. The node gossips that, for admin/majorities.h. */
+/* Any shard: whether some of its replicas cannot vote. The node gossips that, for members/majorities.h. */
 void data_loss_set_catching_up(struct shard *shard, bool is_catching_up);
 /* MESSAGE_MAJORITY_NEWS. */
 void data_loss_receive_news(struct shard *shard, uint32_t from_shard, struct view body);

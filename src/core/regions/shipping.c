@@ -25,14 +25,18 @@ static void turn_on(struct shard *shard) {
     sync_target_init(shard);
 }
 
+void shipping_sync_all(struct shard *shard) {
+    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
+        unshipped_mark_all(shard, to, shard_now(shard));
+    }
+}
+
 /* A region that is gone may have shipped a write to this one and not to the others. */
 static void forget_destination(struct shard *shard, struct destination *gone) {
     syncs_fail(shard, gone, NULL);
     outbox_clear(shard, gone);
     gone->is_active = false;
-    for (struct destination *to = NULL; (to = next_destination(shard, to)) != NULL;) {
-        unshipped_mark_all(shard, to, shard_now(shard));
-    }
+    shipping_sync_all(shard);
 }
 
 void shipping_adopt(struct shard *shard) {

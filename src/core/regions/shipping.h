@@ -21,6 +21,9 @@ void shipping_add(struct shard *shard, struct partition partition, struct view p
  * this shard stores of the partition. Otherwise a sync brings that about, and the caller asks again later. */
 bool shipping_hand_off(struct shard *shard, struct partition partition, struct region region);
 
+/* Counts all that this shard stores as unshipped from now on. */
+void shipping_sync_all(struct shard *shard);
+
 /* ---- progress ---- */
 
 struct shipping_progress {

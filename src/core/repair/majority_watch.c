@@ -3,16 +3,28 @@
 #include "consensus/leader.h"
 #include "links/lane.h"
 #include "members/data_loss.h"
+#include "members/majorities.h"
 #include "members/roster.h"
+#include "regions/shipping.h"
 #include "repair/recovery.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 
-enum { KEYSPACES_ARRIVE_MS = 1000 }; /* after all members have connected */
-
 static struct majority_watch *watch_of(const struct shard *shard) {
     return &shard->recovery->majorities;
+}
+
+enum home { HOME_HERE, HOME_ELSEWHERE };
+
+static bool has_linearizable_keys(const struct shard *shard, enum home home) {
+    const struct keyspace_table *table = shard->options.keyspaces;
+    for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
+        if (keyspace_is_linearizable(keyspace) && leaders_are_local(shard, keyspace) == (home == HOME_HERE)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void majority_watch_init(struct shard *shard) {
@@ -22,16 +34,18 @@ void majority_watch_init(struct shard *shard) {
 }
 
 /* Under a new ring, a refilling replica meets all its peers again. */
-void majority_watch_adopt(struct shard *shard, bool has_missed_move) {
+void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_missed_move) {
     struct majority_watch *watch = watch_of(shard);
     for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
         watch->of[i].lost_peers = 0;
         watch->of[i].has_lost_majority = watch->of[i].has_lost_majority && !has_missed_move;
     }
-    if (has_missed_move) {
-        watch->unreported_until = (struct instant){0};
-    }
+    watch->has_unreported_loss = watch->has_unreported_loss && !has_missed_move;
     watch->is_idle = false;
+    if (!has_missed_move && has_linearizable_keys(shard, HOME_ELSEWHERE) && majorities_were_lost_since(shard, before)) {
+        shipping_sync_all(shard);
+        watch->returns_since = shard_now(shard);
+    }
 }
 
 void majority_watch_lost(struct shard *shard, struct partition partition) {
@@ -69,7 +83,7 @@ static bool review_partition(struct shard *shard, struct partition partition) {
     const bool has_lost_majority =
         is_owned && 2 * count_lost_replicas(shard, partition) > ring_replica_count(shard->ring);
     if (has_lost_majority && !own->has_lost_majority) {
-        watch_of(shard)->unreported_until = instant_after_ms(shard_now(shard), KEYSPACES_ARRIVE_MS);
+        watch_of(shard)->has_unreported_loss = true;
     }
     own->has_lost_majority = has_lost_majority;
     if (is_owned && !replica_is_informed(shard, NULL, partition)) {
@@ -84,28 +98,16 @@ static bool review_partition(struct shard *shard, struct partition partition) {
     return false;
 }
 
-static bool is_home_of_linearizable_keys(const struct shard *shard) {
-    const struct keyspace_table *table = shard->options.keyspaces;
-    for (size_t i = 0; i < table->count; i++) {
-        if (keyspace_is_linearizable(&table->keyspaces[i]) && leaders_are_local(shard, &table->keyspaces[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
+/* A link comes up only when both ends have the same keyspaces, so they are known once all members are reachable. */
 static void report_loss(struct shard *shard) {
-    struct majority_watch *watch = watch_of(shard);
-    const bool knows_ring =
-        roster_has_heard(shard) && (ring_member_count(shard->ring) > 1 || !recovery_awaits_unknown_members(shard));
-    if (knows_ring && is_home_of_linearizable_keys(shard)) {
-        data_loss_majority_found(shard);
-        watch->unreported_until = (struct instant){0};
-    } else if (!knows_ring || !lanes_reach_all(shard)) {
-        watch->unreported_until = instant_after_ms(shard_now(shard), KEYSPACES_ARRIVE_MS);
-    } else if (shard_now(shard).ns >= watch->unreported_until.ns) {
-        watch->unreported_until = (struct instant){0};
+    if (!roster_has_heard(shard) || (ring_member_count(shard->ring) == 1 && recovery_awaits_unknown_members(shard))) {
+        return;
     }
+    const bool matters = has_linearizable_keys(shard, HOME_HERE);
+    if (matters) {
+        data_loss_majority_found(shard);
+    }
+    watch_of(shard)->has_unreported_loss = !matters && !lanes_reach_all(shard);
 }
 
 void majority_watch_review(struct shard *shard) {
@@ -116,7 +118,11 @@ void majority_watch_review(struct shard *shard) {
     }
     watch->is_idle = !is_catching_up;
     data_loss_set_catching_up(shard, is_catching_up && shard->has_leaders);
-    if (watch->unreported_until.ns != 0) {
+    if (watch->has_unreported_loss) {
         report_loss(shard);
+    }
+    if (watch->returns_since.ns != 0 && shipping_is_done_until(shard, watch->returns_since)) {
+        watch->returns_since = (struct instant){0};
+        data_loss_majority_found(shard);
     }
 }

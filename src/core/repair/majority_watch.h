@@ -5,6 +5,9 @@
  * A replica is *refilling* from a loss until it has met all other replicas. It can be COMPLETE (recovery.h) before
  * that, but the one replica that it has copied may have been behind.
  *
+ * Another region may have writes that the survivors of a dead majority lack. It returns them, which changes keys behind
+ * their leaders' backs, so it reports the loss once more when it is done.
+ *
  * Invariant: of two replicas that are refilling at the same time, the first to meet the other knows that both are,
  * because a peer's states precede its anti-entropy messages. */
 #ifndef GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
@@ -21,15 +24,15 @@ struct watched_replica {
 };
 
 struct majority_watch {
-    struct watched_replica *of; /* by partition */
-    bool is_idle;               /* all replicas are in sync, and the ring has not changed since the last review */
-    /* A node with a new disk does not know the keyspaces yet, so a loss waits for them. 0: no loss is waiting. */
-    struct instant unreported_until;
+    struct watched_replica *of;   /* by partition */
+    bool is_idle;                 /* all replicas are in sync, and the ring has not changed since the last review */
+    bool has_unreported_loss;     /* a node with a new disk must first learn the ring and the keyspaces */
+    struct instant returns_since; /* 0: it is not returning writes to a home */
 };
 
 void majority_watch_init(struct shard *shard);
 /* The shard has a new ring. If it `has_missed_move`, it has judged by a placement that was long out of date. */
-void majority_watch_adopt(struct shard *shard, bool has_missed_move);
+void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_missed_move);
 /* At each tick, and when a peer has sent its states. */
 void majority_watch_review(struct shard *shard);
 

@@ -152,9 +152,9 @@ static bool has_missed_a_phase(const struct shard *shard, const struct ring *bef
            (ring_phase(before) != RING_GATHERING || ring_committed(shard->ring) > ring_version(before));
 }
 
-void recovery_adopt(struct shard *shard, const struct ring *before) {
+void recovery_adopt(struct shard *shard, struct ring *before) {
     struct recovery *recovery = shard->recovery;
-    majority_watch_adopt(shard, has_missed_a_phase(shard, before));
+    majority_watch_adopt(shard, before, has_missed_a_phase(shard, before));
     if (has_missed_a_phase(shard, before) && ring_is_awaited(shard->ring, shard->self)) {
         distrust_store(shard);
     }
@@ -315,6 +315,12 @@ bool recovery_awaits_unknown_members(const struct shard *shard) {
         !ring_has_moved(shard->ring) && !recovery_has_regions(shard) && recovery->incomplete_count > 0;
     return recovery->origin == ORIGIN_REPLACEMENT && (ring_member_count(shard->ring) == 1 || lacks_source) &&
            recovery_is_connecting(shard);
+}
+
+bool core_may_be_among_empty_nodes(const struct shard *shard) {
+    const enum store_origin origin = shard->recovery->origin;
+    return (origin == ORIGIN_UNVERIFIED || origin == ORIGIN_REPLACEMENT) && shard->recovery->incomplete_count > 0 &&
+           !witness_knows_earlier_store(shard) && !lanes_reach_all(shard);
 }
 
 static bool all_other_owners_are_lost(const struct shard *shard, struct partition partition) {

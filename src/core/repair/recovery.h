@@ -68,7 +68,7 @@ struct recovery {
 };
 
 void recovery_init(struct shard *shard);
-void recovery_adopt(struct shard *shard, const struct ring *before);
+void recovery_adopt(struct shard *shard, struct ring *before);
 void recovery_beat(struct shard *shard);
 /* A link for small messages has come up. */
 void recovery_link_up(struct shard *shard, struct link *link);

@@ -2,6 +2,7 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
+#include "tables/rebuild.h"
 
 static void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions,
                          struct table *table) {
@@ -74,8 +75,9 @@ static bool read_table(struct api_call *call, struct table *table) {
 }
 
 void api_create_table(struct api_call *call) {
-    struct table table = {.version = 1,
-                          .finished_version = 1,
+    const uint64_t version = table_first_version(call->task.scheduler->core);
+    struct table table = {.version = version,
+                          .finished_version = version,
                           .indexes = ARENA_ARRAY(call->arena, struct table_index, INDEXES_MAX),
                           .created_ms = task_moment(&call->task).wall.ms};
     if (!read_table(call, &table) || !call_may(call, API_ADMINISTERS, table.name)) {

@@ -22,7 +22,7 @@ bool range_choose_index(struct api_call *call, struct view table_name, struct vi
     if (index->kind == INDEX_GLOBAL && read->is_consistent) {
         return api_check(call, VIEW("Consistent reads are not supported on global secondary indexes"));
     }
-    return !index_is_building(table, index) ||
+    return !index_is_building(table, index) || index->previous_id != 0 ||
            api_check(call, FORMAT(call->arena, "Cannot read from backfilling global secondary index: %", index_name));
 }
 
@@ -110,8 +110,9 @@ static struct submission *read_window(struct api_call *call, const struct range_
     const struct view query = rows_query(&range, 1, call->arena);
     struct submission *reads = ARENA_ARRAY(call->arena, struct submission, window);
     for (uint32_t i = 0; i < window; i++) {
-        reads[i].operation = rows_read_operation(
-            bucket_key(read->table, read->index, read->first_bucket + i, call->arena), query, read->is_consistent);
+        reads[i].operation =
+            rows_read_operation(bucket_key_for_reads(read->table, read->index, read->first_bucket + i, call->arena),
+                                query, read->is_consistent);
         reads[i].operation.footprint = read->is_consistent ? read->footprint : 0;
     }
     task_submit(&call->task, reads, window);

@@ -3,6 +3,7 @@
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 #include "tables/bucket.h"
+#include "tables/rebuild.h"
 #include "tables/records.h"
 
 enum { LISTED_MAX = 100, RECORDS_MAX = 1000, RECORDS_BYTES = 1024 * 1024, ITERATOR_LIFE_MS = 15 * 60 * 1000 };
@@ -279,7 +280,8 @@ static void write_record(struct api_call *call, const struct table *table, uint6
     json_end(output, '}');
 }
 
-/* A shard has ended once its bucket has a schema without the stream, and all its records have been read. */
+/* A shard has ended once its bucket has a schema without the stream, and all its records have been read. A stream that
+ * was replaced after a loss ends with an error instead, because its reader may have missed records. */
 void api_get_records(struct api_call *call) {
     const int64_t limit = field_integer(fields_of(call), "Limit", OPTIONAL, BETWEEN(1, RECORDS_MAX), RECORDS_MAX);
     struct iterator iterator;
@@ -302,7 +304,13 @@ void api_get_records(struct api_call *call) {
     }
     json_end(&call->output, ']');
     const bool is_current = table->stream.is_enabled && table->stream.began_ms == iterator.stream_began_ms;
-    if (is_current || state.version < table->version || records.count < records.total) {
+    const bool predates_loss = iterator.stream_began_ms < loss_ms_of_version(table->version);
+    if (is_current || state.version < table->version || records.count < records.total ||
+        (predates_loss && records.count > 0)) {
         write_iterator(call, VIEW("NextShardIterator"), &iterator);
+    } else if (predates_loss) {
+        (void)api_fail(call, API_TRIMMED_DATA,
+                       VIEW("The cluster has lost data, so this stream may not match the table. Scan the table, and "
+                            "continue with its LatestStreamArn"));
     }
 }

@@ -1,4 +1,4 @@
-#include "admin/majorities.h"
+#include "members/majorities.h"
 
 #include "members/member_records.h"
 #include "ring/regions.h"
@@ -7,12 +7,12 @@
 typedef bool partition_test(const struct shard *shard, const struct ring *home, struct partition partition,
                             const struct member_set *members);
 
-static bool is_home(const struct shard *shard, struct region region) {
+static bool is_home(const struct shard *shard, const struct ring *ring, struct region region) {
     const struct keyspace_table *table = shard->options.keyspaces;
     for (const struct keyspace *keyspace = table->keyspaces; keyspace < table->keyspaces + table->count; keyspace++) {
         struct region home;
-        if (keyspace_is_linearizable(keyspace) &&
-            ring_find_home(shard->ring, view_of_string(keyspace->regions.home), &home) && home.value == region.value) {
+        if (keyspace_is_linearizable(keyspace) && ring_find_home(ring, view_of_string(keyspace->regions.home), &home) &&
+            home.value == region.value) {
             return true;
         }
     }
@@ -20,13 +20,14 @@ static bool is_home(const struct shard *shard, struct region region) {
 }
 
 /* With several homes, it returns the largest count. */
-static uint32_t count_partitions(const struct shard *shard, partition_test *test, const struct member_set *members) {
+static uint32_t count_partitions(const struct shard *shard, struct ring *ring, partition_test *test,
+                                 const struct member_set *members) {
     uint32_t count_max = 0;
-    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
-        if (!is_home(shard, region)) {
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        if (!is_home(shard, ring, region)) {
             continue;
         }
-        struct ring *home = ring_seen_from(shard->ring, region);
+        struct ring *home = ring_seen_from(ring, region);
         uint32_t count = 0;
         for (uint32_t i = 0; i < ring_partition_count(home); i++) {
             count += test(shard, home, (struct partition){(uint16_t)i}, members) ? 1 : 0;
@@ -62,7 +63,7 @@ static bool is_unavailable(const struct shard *shard, const struct ring *home, s
 
 uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable) {
     return member_set_count(reachable) < ring_present_count(shard->ring)
-               ? count_partitions(shard, is_unavailable, reachable)
+               ? count_partitions(shard, shard->ring, is_unavailable, reachable)
                : 0;
 }
 
@@ -77,5 +78,17 @@ static bool is_lost(const struct shard *shard, const struct ring *home, struct p
 }
 
 uint32_t majorities_count_lost(const struct shard *shard, const struct member_set *lost) {
-    return count_partitions(shard, is_lost, lost);
+    return count_partitions(shard, shard->ring, is_lost, lost);
+}
+
+bool majorities_were_lost_since(const struct shard *shard, struct ring *before) {
+    struct member_set dead;
+    member_set_clear(&dead);
+    for (size_t nth = 0; nth < ring_present_count(before); nth++) {
+        const struct member_index member = ring_nth_by_id(before, nth);
+        if (ring_is_awaited(before, member) && ring_was_declared_dead(shard->ring, ring_member(before, member)->id)) {
+            member_set_add(&dead, member);
+        }
+    }
+    return member_set_count(&dead) > 0 && count_partitions(shard, before, is_lost, &dead) > 0;
 }

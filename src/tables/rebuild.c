@@ -1,0 +1,39 @@
+#include "tables/rebuild.h"
+
+#include "items/text.h"
+
+enum { PROTOCOL_WITH_REBUILDS = 12 };
+
+static uint64_t later(uint64_t a, uint64_t b) {
+    return a > b ? a : b;
+}
+
+uint64_t table_first_version(const struct shard *core) {
+    return (core_majority_lost_ms(core) << VERSION_COUNTER_BITS) + 1;
+}
+
+bool table_needs_rebuild(const struct shard *core, const struct table *table) {
+    return table->version < table_first_version(core) && !table->is_deleting &&
+           core_all_support(core, PROTOCOL_WITH_REBUILDS);
+}
+
+void table_begin_rebuild(struct shard *core, struct table *table, struct arena *arena) {
+    struct buffer retired = {0};
+    write_bytes(&retired, table->retired_ids);
+    table->version = table_first_version(core);
+    for (struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        if (index_is_live_global(index)) {
+            write_u64(&retired, index->id);
+            index->previous_id = index_is_building(table, index) ? index->previous_id : index->id;
+            index->id = core_random(core) >> 1;
+            index->added_in = table->rebuilt_in = table->version;
+        }
+    }
+    table->retired_ids = arena_adopt(arena, &retired);
+    if (table->ttl_attribute.size > 0) {
+        table->rebuilt_in = table->version;
+    }
+    if (table->stream.is_enabled) {
+        table->stream.began_ms = later(table->stream.began_ms + 1, loss_ms_of_version(table->version));
+    }
+}

@@ -1,0 +1,31 @@
+/* After the loss of a majority (core_majority_lost_ms()), the catalogue and each bucket may have gone back in time,
+ * each by its own amount. An index then has rows without items and ignores reused outbox numbers, and a stream reuses
+ * sequence numbers. So every table gets a change of its schema, with new global indexes and a new stream.
+ *
+ * The high bits of a table's version are the time of the last loss that it was rebuilt for. The new version is
+ * therefore above any that a bucket has seen, even if the catalogue has forgotten that one. */
+#ifndef GRAMME_TABLES_REBUILD_H
+#define GRAMME_TABLES_REBUILD_H
+
+#include "core/api.h"
+#include "tables/table.h"
+
+enum { VERSION_COUNTER_BITS = 20 };
+
+static inline uint64_t loss_ms_of_version(uint64_t version) {
+    return version >> VERSION_COUNTER_BITS;
+}
+
+/* Where outboxes and streams continue. No bucket takes that many changes in a millisecond. */
+static inline uint64_t first_sequence_of_version(uint64_t version) {
+    enum { SEQUENCES_PER_MS = 1024 };
+    return loss_ms_of_version(version) * SEQUENCES_PER_MS;
+}
+
+/* The version of a table that is created or rebuilt now. */
+uint64_t table_first_version(const struct shard *core);
+bool table_needs_rebuild(const struct shard *core, const struct table *table);
+/* Changes the definition, which the caller must store. */
+void table_begin_rebuild(struct shard *core, struct table *table, struct arena *arena);
+
+#endif
