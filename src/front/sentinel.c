@@ -74,6 +74,19 @@ void sentinel_remember_name(struct front *front, struct view name) {
 
 /* ---- announcements ---- */
 
+bool sentinel_owns_channel(struct view channel) {
+    const struct view events =
+        VIEW("switch-master,redirect-to-master,reset-master,sdown,odown,reboot,role-change,slave,sentinel,"
+             "dup-sentinel,sentinel-address-switch,sentinel-address-update,convert-to-slave,fix-slave-config,"
+             "elected-leader,try-failover,selected-slave,promoted-slave,slave-reconf-sent,slave-reconf-inprog,"
+             "slave-reconf-done,failover-detected,failover-end,failover-end-for-timeout");
+    if (view_starts_with(channel, VIEW("+")) || view_starts_with(channel, VIEW("-"))) {
+        return is_among(events, view_slice(channel, 1, channel.size - 1));
+    }
+    /* Some clients also listen for these without a sign. */
+    return is_among(VIEW("switch-master,failover-end,failover-end-for-timeout,fix-slave-config"), channel);
+}
+
 static void append_address(struct buffer *text, const char *address) {
     const struct node_address parts = node_address_parse(address, 0);
     buffer_append_byte(text, ' ');

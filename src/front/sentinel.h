@@ -23,6 +23,9 @@ bool sentinel_next_name(struct view *names, struct view *ret_name);
 /* Whether the name is short enough to keep, and fits into a list and an announcement. */
 bool sentinel_name_is_plain(struct view name);
 void sentinel_remember_name(struct front *front, struct view name);
+/* Whether Sentinel reports changes of its servers on this channel. Clients follow those reports, so a message that was
+ * published there must reach nobody, just as a PUBLISH at Redis never reaches the subscribers of its Sentinels. */
+bool sentinel_owns_channel(struct view channel);
 void sentinel_tick(struct front *front, struct instant now);
 
 #endif

@@ -99,6 +99,9 @@ static void on_key_events(void *self, struct view records, uint32_t channels) {
 
 static uint32_t on_published(void *self, const struct message_publish *message, bool only_counts) {
     struct front *front = front_of(self);
+    if (!message->is_sharded && sentinel_owns_channel(message->channel)) {
+        return 0;
+    }
     return only_counts ? subscriptions_count(&front->subscriptions, message->is_sharded, message->channel)
                        : front_deliver(front, message->is_sharded, message->channel, message->payload);
 }
