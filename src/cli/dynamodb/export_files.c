@@ -12,6 +12,8 @@
 /* A line has at most two images of an item, and JSON's escapes make each at most six times as long. */
 enum { READ_BYTES = 64 * 1024, LINE_BYTES_MAX = 16 * 1024 * 1024 };
 
+#define GZIP_MAGIC "\x1f\x8b"
+
 const char *arena_printf(struct arena *arena, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
@@ -61,25 +63,101 @@ bool file_md5(struct job *job, const char *path, struct arena *arena, struct fil
 
 /* ---- lines ---- */
 
+bool file_may_have_items(const char *path) {
+    static const char *const signs[] = {"\"Item\"", "\"Items\"", "\"Keys\"", "\"NewImage\"", "\"OldImage\""};
+    char start[1024] = {0};
+    gzFile file = gzopen(path, "rbe");
+    if (file == NULL) {
+        return true;
+    }
+    bool may_have_items = gzread(file, start, sizeof(start) - 1) < 0;
+    (void)gzclose(file);
+    const char first = start[strspn(start, "\xef\xbb\xbf \t\r\n[")];
+    for (size_t i = 0; first == '{' && i < sizeof(signs) / sizeof(signs[0]); i++) {
+        may_have_items = may_have_items || strstr(start, signs[i]) != NULL;
+    }
+    return may_have_items;
+}
+
 /* Returns false at the end of the file, and after a failure. */
-static bool read_more(struct line_reader *reader) {
-    const int count = gzread(reader->file, buffer_reserve(&reader->input, READ_BYTES), READ_BYTES);
-    int error = Z_OK;
-    (void)gzerror(reader->file, &error);
-    if (error == Z_ERRNO) {
+static bool fill_raw(struct line_reader *reader) {
+    if (buffer_size(&reader->raw) == 0) {
+        buffer_commit(&reader->raw, fread(buffer_reserve(&reader->raw, READ_BYTES), 1, READ_BYTES, reader->file));
+    }
+    if (ferror(reader->file) != 0) {
         return job_fail(reader->job, "cannot read %s: %s", reader->path, strerror(errno));
     }
-    if (error != Z_OK) {
-        return job_fail(reader->job, "%s is damaged or truncated; download it again", reader->path);
+    return buffer_size(&reader->raw) > 0;
+}
+
+static void fail_as_damaged(const struct line_reader *reader) {
+    job_fail(reader->job, "%s is damaged or truncated; download it again", reader->path);
+}
+
+static bool is_space(uint8_t byte) {
+    return byte == '\n' || byte == '\r' || byte == ' ' || byte == '\t';
+}
+
+/* gzread() would silently drop everything from the first byte that begins no member. */
+static void find_member(struct line_reader *reader) {
+    const uint8_t byte = buffer_view(&reader->raw).data[0];
+    if (byte == 0 || is_space(byte)) {
+        buffer_consume(&reader->raw, 1);
+    } else if (byte == (uint8_t)GZIP_MAGIC[0]) {
+        (void)inflateReset(&reader->inflater);
+        reader->state = FILE_IN_MEMBER;
+    } else {
+        job_fail(reader->job, "%s has other data after its gzip data; download it again, or split it", reader->path);
     }
-    buffer_commit(&reader->input, (size_t)count);
-    return count > 0;
+}
+
+static void inflate_member(struct line_reader *reader) {
+    z_stream *inflater = &reader->inflater;
+    const struct view raw = buffer_view(&reader->raw);
+    inflater->next_in = (Bytef *)raw.data;
+    inflater->avail_in = (uInt)raw.size;
+    inflater->next_out = buffer_reserve(&reader->input, READ_BYTES);
+    inflater->avail_out = READ_BYTES;
+    const int status = inflate(inflater, Z_NO_FLUSH);
+    buffer_consume(&reader->raw, raw.size - inflater->avail_in);
+    buffer_commit(&reader->input, READ_BYTES - inflater->avail_out);
+    if (status == Z_STREAM_END) {
+        reader->state = FILE_BETWEEN_MEMBERS;
+    } else if (status != Z_OK) {
+        fail_as_damaged(reader);
+    }
+}
+
+/* Returns false at the end of the file, and after a failure. */
+static bool read_more(struct line_reader *reader) {
+    const size_t before = buffer_size(&reader->input);
+    while (buffer_size(&reader->input) == before && job_ok(reader->job) && fill_raw(reader)) {
+        if (reader->state == FILE_PLAIN) {
+            buffer_append_view(&reader->input, buffer_view(&reader->raw));
+            buffer_clear(&reader->raw);
+        } else if (reader->state == FILE_BETWEEN_MEMBERS) {
+            find_member(reader);
+        } else {
+            inflate_member(reader);
+        }
+    }
+    const bool has_more = buffer_size(&reader->input) > before;
+    if (!has_more && reader->state == FILE_IN_MEMBER) {
+        fail_as_damaged(reader);
+    }
+    return has_more && job_ok(reader->job);
 }
 
 bool line_reader_open(struct line_reader *reader, struct job *job, const char *path) {
-    *reader = (struct line_reader){.job = job, .path = path, .file = gzopen(path, "rbe")};
+    enum { GZIP_WINDOW_BITS = 16 + MAX_WBITS };
+    *reader = (struct line_reader){.job = job, .path = path, .file = fopen(path, "rbe")};
     if (reader->file == NULL) {
         return job_fail(job, "cannot read %s: %s", path, strerror(errno));
+    }
+    if (fill_raw(reader) && view_starts_with(buffer_view(&reader->raw), VIEW(GZIP_MAGIC))) {
+        const int status = inflateInit2(&reader->inflater, GZIP_WINDOW_BITS);
+        ENSURE(status == Z_OK);
+        reader->state = FILE_IN_MEMBER;
     }
     (void)read_more(reader);
     const struct view start = buffer_view(&reader->input);
@@ -97,8 +175,12 @@ bool line_reader_open(struct line_reader *reader, struct job *job, const char *p
 
 void line_reader_close(struct line_reader *reader) {
     if (reader->file != NULL) {
-        (void)gzclose(reader->file);
+        (void)fclose(reader->file);
     }
+    if (reader->state != FILE_PLAIN) {
+        (void)inflateEnd(&reader->inflater);
+    }
+    buffer_release(&reader->raw);
     buffer_release(&reader->input);
 }
 
@@ -120,10 +202,6 @@ static size_t find_line(struct line_reader *reader) {
         }
     } while (read_more(reader));
     return searched;
-}
-
-static bool is_space(uint8_t byte) {
-    return byte == '\n' || byte == '\r' || byte == ' ' || byte == '\t';
 }
 
 bool line_reader_next(struct line_reader *reader, struct view *ret_line) {

@@ -11,6 +11,7 @@
 #include "base/buffer.h"
 #include "cli/remote/job.h"
 
+#include <stdio.h>
 #include <zlib.h>
 
 #define EXPORT_SUMMARY   "manifest-summary"
@@ -28,11 +29,19 @@ struct file_md5 {
 /* Fails the job if the file cannot be read. */
 bool file_md5(struct job *job, const char *path, struct arena *arena, struct file_md5 *ret_md5);
 
+/* Whether a regular file begins with an item or a record of an export, plain or gzipped, or cannot be read. */
+bool file_may_have_items(const char *path);
+
+enum file_state { FILE_PLAIN, FILE_BETWEEN_MEMBERS, FILE_IN_MEMBER };
+
 /* Reads a text file, which may be compressed with gzip. */
 struct line_reader {
     struct job *job;
     const char *path;
-    gzFile file;
+    FILE *file;
+    enum file_state state; /* a gzip file is a series of members */
+    z_stream inflater;
+    struct buffer raw; /* read from the file, but not yet in `input` */
     struct buffer input;
     size_t taken; /* the bytes at the start of `input` that the last line had */
     uint64_t number;

@@ -5,8 +5,14 @@
 #include "items/text.h"
 #include "server/clock.h"
 #include "tables/layout.h"
+#include "base/hash.h"
+#include "base/heap.h"
 
 #include <inttypes.h>
+
+#define KEY_ADVICE "create the table with the keys of the exported one"
+
+enum { REMEMBERED_KEYS = 1 << 20 };
 
 struct table_import {
     struct job *job;
@@ -16,13 +22,29 @@ struct table_import {
     bool only_checks;
     uint64_t puts;
     uint64_t deletions;
-    struct arena arena; /* of one line */
+    uint64_t repeated_keys;
+    struct digest *recent_keys; /* a key displaces an earlier one in the same place */
+    struct arena arena;         /* of one line */
 };
 
 struct record {
     enum item_change_kind kind;
     struct attribute item;
 };
+
+/* A second item would be dropped, and a misspelt NewImage would turn the record into a deletion. */
+static struct view ambiguity_of(const struct json_value *json, const struct json_value *image, struct arena *arena) {
+    for (const struct json_value *field = json->first; field != NULL; field = field->next) {
+        const bool is_image = view_equal(field->name, VIEW("Item")) || view_equal(field->name, VIEW("NewImage"));
+        const bool fits_deletion =
+            field == member(json, "Keys") || field == member(json, "OldImage") || field == member(json, "Metadata");
+        if (field->kind == JSON_IS_OBJECT && field != image && (is_image || (image == NULL && !fits_deletion))) {
+            return FORMAT(arena, "unexpected %; a line has one \"Item\", or \"Keys\" and at most one \"NewImage\"",
+                          view_of_string(quote(field->name).text));
+        }
+    }
+    return VIEW("");
+}
 
 /* A full export has `Item`. An incremental one has `Keys`, and `NewImage` unless the item was deleted. Returns what is
  * wrong with the line, or an empty text. The cluster checks the same, but could not say which line is at fault. */
@@ -37,6 +59,13 @@ static struct view read_record(struct table_import *import, struct view line, st
     const struct json_value *attributes = image != NULL ? image : member(json, "Keys");
     if (attributes == NULL || attributes->kind != JSON_IS_OBJECT) {
         return VIEW("expected {\"Item\": {...}}, or a record of an incremental export with \"Keys\"");
+    }
+    const struct view ambiguity = ambiguity_of(json, image, &import->arena);
+    if (ambiguity.size > 0) {
+        return ambiguity;
+    }
+    if (member(json, "Keys") != NULL && member(json, "Keys")->count > table_primary(&import->table)->key_count) {
+        return VIEW("\"Keys\" has more attributes than the table's key; " KEY_ADVICE);
     }
     *ret_record = (struct record){.kind = image != NULL ? CHANGE_PUT : CHANGE_DELETE,
                                   .item = item_from_json(&reader, attributes)};
@@ -65,9 +94,24 @@ static void check_refusal(struct table_import *import) {
     }
 }
 
-static void import_line(struct table_import *import, const struct line_reader *reader, struct view line) {
+static bool repeats_key(struct table_import *import, struct attribute item) {
+    const struct digest key = hash128(row_of_item(&import->table, table_primary(&import->table), item, &import->arena));
+    struct digest *place = &import->recent_keys[key.low % REMEMBERED_KEYS];
+    const bool repeats = digest_equal(*place, key);
+    *place = key;
+    return repeats;
+}
+
+static void import_line(struct table_import *import, const struct data_file *file, const struct line_reader *reader,
+                        struct view line) {
     struct record record = {0};
-    const struct view problem = read_record(import, line, &record);
+    struct view problem = read_record(import, line, &record);
+    if (problem.size == 0 && record.kind == CHANGE_PUT && repeats_key(import, record.item)) {
+        import->repeated_keys += file->is_listed ? 0 : 1;
+        if (file->is_of_full_export) {
+            problem = VIEW("the item would overwrite another item of the export; " KEY_ADVICE);
+        }
+    }
     if (problem.size > 0) {
         job_fail(import->job, "%s, line %" PRIu64 ": %s", reader->path, reader->number,
                  arena_string(&import->arena, problem));
@@ -86,19 +130,25 @@ static void import_file(struct table_import *import, const struct data_file *fil
     uint64_t count = 0;
     (void)line_reader_open(&reader, import->job, file->path);
     for (struct view line; line_reader_next(&reader, &line); count++) {
-        import_line(import, &reader, line);
+        import_line(import, file, &reader, line);
         arena_reset(&import->arena);
     }
     line_reader_close(&reader);
     if (file->is_listed && count != file->item_count) {
         job_fail(import->job, "%s has %" PRIu64 " items, but its manifest lists %" PRIu64, file->path, count,
                  file->item_count);
+    } else if (!file->is_listed && count == 0 && job_ok(import->job)) {
+        command_complain(import->job->command, "%s has no items", file->path);
     }
 }
 
 static void print_result(struct table_import *import, int64_t began_ms) {
     const char *name = arena_string(&import->arena, import->table.name);
     const uint64_t records = import->puts + import->deletions;
+    if (import->repeated_keys > 0) {
+        job_print(import->job, "warning: at least %" PRIu64 " item%s had the key of an earlier one; the last one wins",
+                  import->repeated_keys, plural(import->repeated_keys));
+    }
     if (!job_ok(import->job)) {
         if (import->writer.written > 0) {
             command_complain(import->job->command, "the table has a part of the items; it is safe to import again");
@@ -119,6 +169,7 @@ void table_import(struct remote *remote, const char *table, const char *source, 
                        "; create it first, because an export does not define keys or indexes", &import.plan.arena);
     if (description != NULL && import_plan_make(&import.plan, import.job, source)) {
         import.table = table_of_description(description, &import.plan.arena);
+        import.recent_keys = heap_take_zeroed(REMEMBERED_KEYS * sizeof(*import.recent_keys));
         import.writer = (struct item_writer){.remote = remote, .table = &import.table};
         for (size_t i = 0; i < import.plan.count && job_ok(import.job); i++) {
             import_file(&import, &import.plan.files[i]);
@@ -126,6 +177,7 @@ void table_import(struct remote *remote, const char *table, const char *source, 
         (void)item_writer_flush(&import.writer);
         check_refusal(&import);
         print_result(&import, began_ms);
+        heap_give(import.recent_keys);
     }
     item_writer_release(&import.writer);
     arena_release(&import.plan.arena);

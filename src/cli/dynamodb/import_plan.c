@@ -21,14 +21,31 @@ struct export {
     struct view until;
 };
 
+struct paths {
+    const char **all;
+    size_t count;
+};
+
 struct search {
     struct import_plan *plan;
     struct job *job;
     struct arena *arena;
     struct export *exports;
     size_t export_count;
-    const char *unfinished; /* the folder of an export without a summary, or NULL */
+    struct paths unfinished; /* the folders of exports without a summary */
+    struct paths files;      /* all but manifests */
+    struct paths listed;     /* the names of the data files of all exports */
 };
+
+static void add_path(struct search *search, struct paths *paths, const char *path) {
+    paths->all = (const char **)arena_grow(search->arena, (void *)paths->all, paths->count, sizeof(*paths->all));
+    paths->all[paths->count++] = path;
+}
+
+static const char *name_of(const char *path) {
+    const char *slash = strrchr(path, '/');
+    return slash != NULL ? slash + 1 : path;
+}
 
 static void add_file(struct import_plan *plan, struct data_file file) {
     plan->files = arena_grow(&plan->arena, plan->files, plan->count, sizeof(*plan->files));
@@ -114,7 +131,7 @@ static const char *find_data_file(struct search *search, const struct export *ex
 static uint64_t add_listed_file(struct search *search, const struct export *export, const struct line_reader *list,
                                 struct view line) {
     const struct json_value *entry = NULL;
-    struct data_file file = {.is_listed = true};
+    struct data_file file = {.is_listed = true, .is_of_full_export = !export->is_incremental};
     if (json_value_parse(arena_copy(search->arena, line), SIZE_MAX, search->arena, &entry) != NULL ||
         member_text(entry, "dataFileS3Key").size == 0 ||
         !view_to_uint64(member_text(entry, "itemCount"), &file.item_count)) {
@@ -174,6 +191,29 @@ static bool have_same_table(const struct export *one, const struct export *other
            view_equal(member_text(one->summary, "tableId"), member_text(other->summary, "tableId"));
 }
 
+/* The name of an export's folder begins with the time at which the export began. Returns 0 for any other name. */
+static uint64_t start_of_export(const char *folder) {
+    enum { TIME_DIGITS = 14 };
+    const char *name = name_of(folder);
+    return strspn(name, "0123456789") == TIME_DIGITS ? strtoull(name, NULL, 10) : 0;
+}
+
+/* An unfinished export matters unless a full one began later. `full` is NULL if there is none. */
+static void check_unfinished(struct search *search, const struct export *full) {
+    for (size_t i = 0; i < search->unfinished.count; i++) {
+        const char *folder = search->unfinished.all[i];
+        const uint64_t start = start_of_export(folder);
+        if (full != NULL && start != 0 && start < start_of_export(full->folder)) {
+            command_complain(search->job->command, "ignoring the unfinished export %s", folder);
+        } else {
+            job_fail(search->job,
+                     "%s has no " EXPORT_SUMMARY
+                     ".json, so the export or its download is unfinished; complete or remove it",
+                     folder);
+        }
+    }
+}
+
 static void plan_exports(struct search *search) {
     struct export *exports = search->exports;
     size_t first = 0;
@@ -184,6 +224,14 @@ static void plan_exports(struct search *search) {
             job_fail(search->job, "%s and %s are exports of different tables; name the folder of one export",
                      exports[0].folder, exports[i].folder);
         }
+    }
+    check_unfinished(search, exports[first].is_incremental ? NULL : &exports[first]);
+    for (size_t i = 0; i < first && job_ok(search->job); i++) {
+        job_print(search->job, "%s: replaced by a later full export", exports[i].folder);
+    }
+    if (exports[first].is_incremental && job_ok(search->job)) {
+        job_print(search->job, "note: there is no full export, so the table must already have its items of %s",
+                  quote(exports[first].from).text);
     }
     for (size_t i = first; i < search->export_count && job_ok(search->job); i++) {
         if (i > first && view_compare(exports[i].from, exports[i - 1].until) > 0) {
@@ -196,18 +244,121 @@ static void plan_exports(struct search *search) {
     }
 }
 
-/* ---- folders ---- */
+/* ---- files without a manifest ---- */
 
-/* Ion and Zstandard files are included, so that the import names their format instead of finding nothing. */
-static bool is_data_file(const char *name) {
-    static const char *const endings[] = {".json", ".jsonl", ".ndjson", ".gz", ".ion", ".zst"};
-    const char *ending = strrchr(name, '.');
-    for (size_t i = 0; ending != NULL && i < sizeof(endings) / sizeof(endings[0]); i++) {
-        if (strcmp(ending, endings[i]) == 0) {
+/* The endings are separated by spaces. */
+static bool has_ending(const char *path, struct view endings) {
+    const char *ending = strrchr(name_of(path), '.');
+    while (ending != NULL && endings.size > 0) {
+        if (view_equal_ignoring_case(view_of_string(ending), text_split(&endings, ' '))) {
             return true;
         }
     }
     return false;
+}
+
+/* Ion and Zstandard files are included, so that the import names their format instead of finding nothing. */
+static bool is_data_file(const char *path) {
+    return name_of(path)[0] != '.' && has_ending(path, VIEW(".json .jsonl .ndjson .gz .ion .zst"));
+}
+
+/* Opening a pipe could block, and a broken link may stand for a disk that is not mounted. */
+static void leave_out(struct search *search, const char *path, const char *reason) {
+    const bool is_hidden = name_of(path)[0] == '.';
+    const bool has_other_format =
+        !is_hidden && has_ending(path, VIEW(".csv .tsv .parquet .ion .zst .zip .tar .tgz .bz2 .xz .lz4 .7z"));
+    struct stat status;
+    if (has_other_format || stat(path, &status) != 0 || (S_ISREG(status.st_mode) && file_may_have_items(path))) {
+        job_fail(search->job, "%s may have items, but %s; move it away, and import it separately if you need it", path,
+                 reason);
+    } else if (!is_hidden || S_ISDIR(status.st_mode)) {
+        command_complain(search->job->command, "ignoring %s: %s", path, reason);
+    }
+}
+
+static void add_plain_file(struct search *search, const char *path) {
+    struct stat status;
+    if (has_ending(path, VIEW(".gz")) && stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size == 0) {
+        job_fail(search->job, "%s is truncated to 0 bytes; download it again", path);
+    }
+    add_file(search->plan, (struct data_file){.path = path});
+}
+
+/* Without its manifests, nothing shows whether an export is whole, so the user has to name its data folder. */
+static void plan_plain_files(struct search *search, const char *folder) {
+    for (size_t i = 0; i < search->files.count && job_ok(search->job); i++) {
+        const char *path = search->files.all[i];
+        if (!is_data_file(path)) {
+            leave_out(search, path, "its name starts with a dot, or does not end in .json, .jsonl, .ndjson or .gz");
+        } else if (strstr(path, "AWSDynamoDB/") != NULL && strstr(path + strlen(folder), "/data/") != NULL) {
+            job_fail(search->job,
+                     "%s belongs to an export whose manifests are missing; download them, or name the file's own "
+                     "folder to import it unverified",
+                     path);
+        } else {
+            add_plain_file(search, path);
+        }
+    }
+    if (search->plan->count == 0) {
+        job_fail(search->job, "%s has neither a DynamoDB export nor files that end in .json, .jsonl or .gz", folder);
+    }
+}
+
+static void add_listed_names(struct search *search, const struct export *export) {
+    struct line_reader list;
+    (void)line_reader_open(&list, search->job,
+                           arena_printf(search->arena, "%s/" EXPORT_FILE_LIST ".json", export->folder));
+    for (struct view line; line_reader_next(&list, &line);) {
+        const struct json_value *entry = NULL;
+        if (json_value_parse(line, SIZE_MAX, search->arena, &entry) == NULL) {
+            add_path(search, &search->listed,
+                     name_of(arena_string(search->arena, member_text(entry, "dataFileS3Key"))));
+        }
+    }
+    line_reader_close(&list);
+}
+
+static int compare_names(const void *first, const void *second) {
+    return strcmp(*(const char *const *)first, *(const char *const *)second);
+}
+
+/* The data of an incremental export can arrive before its folder does. */
+static void check_unlisted_files(struct search *search) {
+    struct paths *listed = &search->listed;
+    add_path(search, listed, ""); /* qsort() and bsearch() take no null array */
+    for (size_t i = 0; i < search->export_count; i++) {
+        if (exists(search, search->exports[i].folder, EXPORT_FILE_LIST ".json")) {
+            add_listed_names(search, &search->exports[i]);
+        }
+    }
+    qsort((void *)listed->all, listed->count, sizeof(*listed->all), compare_names);
+    for (size_t i = 0; i < search->files.count && job_ok(search->job); i++) {
+        const char *path = search->files.all[i];
+        const char *name = name_of(path);
+        if (bsearch((const void *)&name, (const void *)listed->all, listed->count, sizeof(name), compare_names) ==
+            NULL) {
+            leave_out(search, path, "no export's manifest lists it (a download may be unfinished)");
+        }
+    }
+}
+
+/* ---- folders ---- */
+
+static bool has_begun_export(struct search *search, const char *folder) {
+    struct view names =
+        VIEW(EXPORT_STARTED " " EXPORT_FILE_LIST ".json " EXPORT_FILE_LIST ".md5 " EXPORT_FILE_LIST ".checksum");
+    while (names.size > 0) {
+        if (exists(search, folder, arena_string(search->arena, text_split(&names, ' ')))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_ignored(const char *name) {
+    return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, "lost+found") == 0 ||
+           strcmp(name, EXPORT_STARTED) == 0 || view_starts_with(view_of_string(name), VIEW(EXPORT_SUMMARY ".")) ||
+           view_starts_with(view_of_string(name), VIEW(EXPORT_FILE_LIST "."));
 }
 
 /* NOLINTNEXTLINE(misc-no-recursion): FOLDER_DEPTH_MAX bounds the depth */
@@ -215,10 +366,8 @@ static void search_folder(struct search *search, const char *folder, int depth) 
     struct dirent **entries = NULL;
     if (exists(search, folder, EXPORT_SUMMARY ".json")) {
         add_export(search, folder);
-        return;
-    }
-    if (exists(search, folder, EXPORT_STARTED) || exists(search, folder, EXPORT_FILE_LIST ".json")) {
-        search->unfinished = folder;
+    } else if (has_begun_export(search, folder)) {
+        add_path(search, &search->unfinished, folder);
         return;
     }
     const int count = scandir(folder, &entries, NULL, alphasort);
@@ -228,15 +377,15 @@ static void search_folder(struct search *search, const char *folder, int depth) 
     for (int i = 0; i < count; i++) {
         const char *name = entries[i]->d_name;
         const char *path = arena_printf(search->arena, "%s/%s", folder, name);
-        const bool is_wanted = name[0] != '.' && strcmp(name, "lost+found") != 0 && job_ok(search->job);
+        const bool is_wanted = !is_ignored(name) && job_ok(search->job);
         struct stat status;
-        const bool is_folder = stat(path, &status) == 0 && S_ISDIR(status.st_mode);
-        if (is_wanted && is_folder && depth == FOLDER_DEPTH_MAX) {
+        const bool descends = name[0] != '.' && stat(path, &status) == 0 && S_ISDIR(status.st_mode);
+        if (is_wanted && descends && depth == FOLDER_DEPTH_MAX) {
             job_fail(search->job, "%s is nested too deeply; name a folder that is nearer to the export", path);
-        } else if (is_wanted && is_folder) {
+        } else if (is_wanted && descends) {
             search_folder(search, path, depth + 1);
-        } else if (is_wanted && is_data_file(name)) {
-            add_file(search->plan, (struct data_file){.path = path});
+        } else if (is_wanted) {
+            add_path(search, &search->files, path);
         }
         free(entries[i]);
     }
@@ -246,17 +395,11 @@ static void search_folder(struct search *search, const char *folder, int depth) 
 static void plan_folder(struct search *search, const char *folder) {
     search_folder(search, folder, 0);
     if (search->export_count > 0 && job_ok(search->job)) {
-        if (search->unfinished != NULL) {
-            command_complain(search->job->command, "ignoring the unfinished export %s", search->unfinished);
-        }
-        search->plan->count = 0; /* only the files that a manifest lists belong to an export */
-        search->plan->files = NULL;
         plan_exports(search);
-    } else if (search->unfinished != NULL) {
-        job_fail(search->job, "%s has no " EXPORT_SUMMARY ".json, so the export or its download is unfinished",
-                 search->unfinished);
-    } else if (search->plan->count == 0) {
-        job_fail(search->job, "%s has neither a DynamoDB export nor files that end in .json, .jsonl or .gz", folder);
+        check_unlisted_files(search);
+    } else {
+        check_unfinished(search, NULL);
+        plan_plain_files(search, folder);
     }
 }
 
@@ -276,7 +419,7 @@ static void check_data_files(const struct import_plan *plan, struct job *job) {
 bool import_plan_make(struct import_plan *plan, struct job *job, const char *source) {
     struct search search = {.plan = plan, .job = job, .arena = &plan->arena};
     const char *slash = strrchr(source, '/');
-    const char *name = slash != NULL ? slash + 1 : source;
+    const char *name = name_of(source);
     struct stat status;
     if (stat(source, &status) != 0) {
         return job_fail(job, "cannot read %s: %s", source, strerror(errno));
@@ -286,7 +429,7 @@ bool import_plan_make(struct import_plan *plan, struct job *job, const char *sou
     } else if (strcmp(name, EXPORT_SUMMARY ".json") == 0 || strcmp(name, EXPORT_FILE_LIST ".json") == 0) {
         plan_folder(&search, slash != NULL ? arena_printf(search.arena, "%.*s", (int)(slash - source), source) : ".");
     } else {
-        add_file(plan, (struct data_file){.path = source});
+        add_plain_file(&search, source);
     }
     check_data_files(plan, job);
     return job_ok(job);
