@@ -85,11 +85,9 @@ static void on_reply(void *self, int status, struct view text) {
     end_call(client, &answer);
 }
 
-static bool may_do_anything(void *self, struct view operation, enum api_access access, struct view table) {
+static bool may_do_anything(void *self, const struct dynamodb_right *right) {
     (void)self;
-    (void)operation;
-    (void)access;
-    (void)table;
+    (void)right;
     return true;
 }
 

@@ -145,17 +145,39 @@ struct view arn_table_name(struct view arn, struct view *ret_rest) {
     return view_slice(rest, 0, slash);
 }
 
-bool call_may(struct api_call *call, enum api_access access, struct view table) {
-    const struct view operation = view_of_string(call->operation->name);
-    return (call->caller.may != NULL && call->caller.may(call->caller.self, operation, access, table)) ||
-           api_fail(call, API_ACCESS_DENIED,
-                    FORMAT(call->arena, "The user is not authorized to perform: dynamodb:% on resource: %", operation,
-                           arn_of(call, table.size > 0 ? table : VIEW("*"))));
+bool call_has_right(const struct api_call *call, struct dynamodb_right right) {
+    right.operation = view_of_string(call->operation->name);
+    return call->caller.may != NULL && call->caller.may(call->caller.self, &right);
 }
 
-struct table *call_table_for(struct api_call *call, enum api_access access, struct view name) {
+bool call_require_right(struct api_call *call, struct dynamodb_right right) {
+    if (call_has_right(call, right)) {
+        return true;
+    }
+    struct view denied = right.equivalent;
+    right.equivalent = VIEW("");
+    if (!call_has_right(call, right)) {
+        denied = right.action.size > 0 ? right.action : view_of_string(call->operation->name);
+    }
+    return api_fail(call, API_ACCESS_DENIED,
+                    FORMAT(call->arena, "The user is not authorized to perform: dynamodb:% on resource: %", denied,
+                           arn_of(call, right.table.size > 0 ? right.table : VIEW("*"))));
+}
+
+static struct dynamodb_right right_of(enum api_access access, struct view table) {
+    static const enum dynamodb_category categories[] = {
+        [API_READS] = DYNAMODB_READ, [API_WRITES] = DYNAMODB_WRITE, [API_ADMINISTERS] = DYNAMODB_ADMIN};
+    return (struct dynamodb_right){.category = categories[access], .table = table};
+}
+
+bool call_may(struct api_call *call, enum api_access access, struct view table) {
+    return call_require_right(call, right_of(access, table));
+}
+
+struct table *call_table_for(struct api_call *call, struct dynamodb_right right) {
     struct call_attempt *attempt = &call->attempt;
-    if (!call_is_valid(call) || !call_may(call, access, name)) {
+    const struct view name = right.table;
+    if (!call_is_valid(call) || !call_require_right(call, right)) {
         return NULL;
     }
     for (size_t i = 0; i < attempt->table_count; i++) {
@@ -186,7 +208,7 @@ struct table *call_table_for(struct api_call *call, enum api_access access, stru
 }
 
 struct table *call_table(struct api_call *call, struct view name) {
-    return call_table_for(call, call->operation->access, name);
+    return call_table_for(call, right_of(call->operation->access, name));
 }
 
 struct table *call_latest_table(struct api_call *call, struct view name) {
@@ -199,4 +221,16 @@ struct table *call_latest_table(struct api_call *call, struct view name) {
         (void)api_fail(call, API_NOT_FOUND, FORMAT(call->arena, NOT_FOUND_MESSAGE ": Table: % not found", name));
     }
     return table;
+}
+
+void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table,
+                     enum outcome outcome) {
+    if (call->log_change != NULL && (outcome == OUTCOME_DONE || outcome == OUTCOME_INDOUBT)) {
+        call->log_change(&(struct table_change_report){.kind = kind,
+                                                       .operation = call->operation->name,
+                                                       .table = table,
+                                                       .user = call->request.user,
+                                                       .address = call->request.address,
+                                                       .is_in_doubt = outcome == OUTCOME_INDOUBT});
+    }
 }

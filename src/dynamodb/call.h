@@ -56,6 +56,8 @@ struct call_attempt {
     bool may_have_written;
 };
 
+enum api_access { API_READS, API_WRITES, API_ADMINISTERS };
+
 struct api_operation {
     const char *name;
     void (*run)(struct api_call *call);
@@ -66,6 +68,7 @@ struct api_call {
     struct task task;
     struct service *service;
     struct tables *tables;
+    table_change_logger *log_change;
     struct api_caller caller; /* without functions once it is abandoned */
     const struct api_operation *operation;
     struct api_request request;
@@ -93,11 +96,17 @@ int call_write_error(struct api_call *call);
 /* ---- tables ---- */
 
 bool call_may(struct api_call *call, enum api_access access, struct view table);
+/* For one action within the call. These two fill in the right's operation, and the second fails the call. */
+bool call_has_right(const struct api_call *call, struct dynamodb_right right);
+bool call_require_right(struct api_call *call, struct dynamodb_right right);
 /* For the operations on items. The definition may come from the cache. Returns NULL after an error. */
 struct table *call_table(struct api_call *call, struct view name);
-struct table *call_table_for(struct api_call *call, enum api_access access, struct view name);
+struct table *call_table_for(struct api_call *call, struct dynamodb_right right);
 /* For the operations on tables: the latest definition, even of a table that is being deleted. */
 struct table *call_latest_table(struct api_call *call, struct view name);
+
+/* Takes the outcome of catalogue_swap(), and logs it unless nothing has changed. */
+void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table, enum outcome outcome);
 
 struct view call_region(const struct api_call *call);
 struct view call_table_arn(struct api_call *call, const struct table *table);

@@ -6,6 +6,7 @@
 
 struct service {
     struct tables tables;
+    table_change_logger *log_change;
     uint64_t requests;
     uint64_t client_errors;
     uint64_t throttled;
@@ -162,18 +163,22 @@ static struct view keep(uint8_t **at, struct view view) {
 
 struct api_call *service_call(struct service *service, const struct api_request *request,
                               const struct api_caller *caller) {
-    struct api_call *call = heap_take(sizeof(*call) + request->body.size + request->host.size + request->region.size);
+    struct api_call *call = heap_take(sizeof(*call) + request->body.size + request->host.size + request->region.size +
+                                      request->user.size + request->address.size);
     uint8_t *bytes = (uint8_t *)(call + 1);
     bool has_replied = false;
     *call = (struct api_call){.task = {.run = run_call, .finish = finish_call},
                               .service = service,
                               .tables = &service->tables,
+                              .log_change = service->log_change,
                               .caller = *caller,
                               .operation = find_operation(request->target),
                               .has_replied = &has_replied};
     call->request.body = keep(&bytes, request->body);
     call->request.host = keep(&bytes, request->host);
     call->request.region = keep(&bytes, request->region);
+    call->request.user = keep(&bytes, request->user);
+    call->request.address = keep(&bytes, request->address);
     service->requests++;
     task_start(&service->tables.scheduler, &call->task);
     if (has_replied) {
@@ -189,8 +194,9 @@ void service_abandon(struct api_call *call) {
 
 /* ---- the service ---- */
 
-struct service *service_new(struct shard *core) {
+struct service *service_new(struct shard *core, table_change_logger *log_change) {
     struct service *service = heap_take_zeroed(sizeof(*service));
+    service->log_change = log_change;
     tables_attach(&service->tables, core);
     return service;
 }

@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/figure.h"
+#include "users/dynamodb_rules.h"
 
 struct api_call;
 struct service;
@@ -14,26 +15,38 @@ struct shard;
 
 enum { REQUEST_BYTES_MAX = 24 * 1024 * 1024 }; /* a batch of 16 MiB, if all of it is binary and so in base64 */
 
-enum api_access { API_READS, API_WRITES, API_ADMINISTERS };
-
 struct api_request {
     struct view target; /* the header X-Amz-Target, such as DynamoDB_20120810.PutItem */
     struct view body;
     struct view host;   /* the header Host */
     struct view region; /* of the signature, or empty; it appears in ARNs */
+    struct view user;   /* for the log, like the client's address */
+    struct view address;
 };
+
+enum table_change_kind { TABLE_CREATED, TABLE_CHANGED, TABLE_DELETED };
+
+struct table_change_report {
+    enum table_change_kind kind;
+    const char *operation;
+    struct view table;
+    struct view user;
+    struct view address;
+    bool is_in_doubt;
+};
+
+typedef void table_change_logger(const struct table_change_report *report);
 
 struct api_caller {
     void *self;
-    /* Whether the caller may use an operation, such as PutItem, on a table. An empty table stands for none. */
-    bool (*may)(void *self, struct view operation, enum api_access access, struct view table);
+    bool (*may)(void *self, const struct dynamodb_right *right);
     /* Is called exactly once, unless the call is abandoned. The JSON is borrowed. */
     void (*reply)(void *self, int status, struct view json);
 };
 
 /* Every shard needs a service, even without a port, because it may lead the buckets of a table. Free it between
- * shard_stop() and shard_free(). */
-struct service *service_new(struct shard *core);
+ * shard_stop() and shard_free(). The logger may be NULL. */
+struct service *service_new(struct shard *core, table_change_logger *log_change);
 void service_free(struct service *service);
 
 /* Copies what it needs of the request. Returns NULL if it has replied already. */

@@ -101,12 +101,20 @@ struct metric_source {
     void (*list)(const void *self, const struct figure_list *list);
 };
 
+struct gateway_request {
+    struct view operation;
+    struct view json;
+    struct view user;
+    struct view rules; /* of the user */
+    struct view address;
+};
+
 /* GRAMME.DYNAMODB hands its requests to the shard's other front end. */
 struct table_gateway {
     void *self;
-    /* `rules` are those of the session's user. Exactly one front_complete() with the token follows, perhaps before
-     * this returns. Its result has the HTTP status as decimal text in `detail`, and the JSON in `object`. */
-    void (*call)(void *self, struct view operation, struct view json, struct view rules, uint64_t token);
+    /* Exactly one front_complete() with the token follows, perhaps before this returns. Its result has the HTTP status
+     * as decimal text in `detail`, and the JSON in `object`. */
+    void (*call)(void *self, const struct gateway_request *request, uint64_t token);
 };
 
 struct front_options {

@@ -23,6 +23,7 @@ struct assembly {
 struct dynamodb_options {
     bool serves; /* the node has a DynamoDB port */
     struct transport_driver driver;
+    table_change_logger *log_change; /* may be NULL */
 };
 
 /* The front's options need nothing that the core's have too. The assembly must not move afterwards. */

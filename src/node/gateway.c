@@ -16,11 +16,9 @@ struct gateway_call {
     uint64_t token;
 };
 
-static bool may(void *self, struct view operation, enum api_access access, struct view table) {
-    static const enum dynamodb_category categories[] = {
-        [API_READS] = DYNAMODB_READ, [API_WRITES] = DYNAMODB_WRITE, [API_ADMINISTERS] = DYNAMODB_ADMIN};
+static bool may(void *self, const struct dynamodb_right *right) {
     const struct gateway_call *call = self;
-    return dynamodb_is_allowed(&call->user, operation, categories[access], table);
+    return dynamodb_is_allowed(&call->user, right);
 }
 
 static void reply(void *self, int status, struct view json) {
@@ -48,25 +46,26 @@ static const char *refusal_of(const struct gateway *gateway, struct view json) {
                : NULL;
 }
 
-void gateway_call(void *self, struct view operation, struct view json, struct view rules, uint64_t token) {
+void gateway_call(void *self, const struct gateway_request *request, uint64_t token) {
     struct gateway *gateway = self;
-    const char *refusal = refusal_of(gateway, json);
+    const char *refusal = refusal_of(gateway, request->json);
     if (refusal != NULL) {
         const struct result result = result_refused(REASON_NONE, view_of_string(refusal));
         binding_complete(gateway->redis, token, &result);
         return;
     }
     struct gateway_call *call = heap_take(sizeof(*call));
-    *call = (struct gateway_call){.gateway = gateway, .bytes = json.size, .token = token};
+    *call = (struct gateway_call){.gateway = gateway, .bytes = request->json.size, .token = token};
     user_init(&call->user);
-    (void)user_read(&call->user, rules);
+    (void)user_read(&call->user, request->rules);
     gateway->running_calls++;
-    gateway->running_bytes += json.size;
+    gateway->running_bytes += request->json.size;
 
     struct buffer target = {0};
     buffer_append_view(&target, VIEW("DynamoDB_20120810."));
-    buffer_append_view(&target, operation);
-    (void)service_call(gateway->service, &(struct api_request){.target = buffer_view(&target), .body = json},
-                       &(struct api_caller){.self = call, .may = may, .reply = reply});
+    buffer_append_view(&target, request->operation);
+    const struct api_request forwarded = {
+        .target = buffer_view(&target), .body = request->json, .user = request->user, .address = request->address};
+    (void)service_call(gateway->service, &forwarded, &(struct api_caller){.self = call, .may = may, .reply = reply});
     buffer_release(&target);
 }

@@ -6,6 +6,7 @@
 #include "base/view.h"
 
 struct binding;
+struct gateway_request;
 struct service;
 
 /* Set the pointers, and leave the rest zero. All calls have ended once the service has been freed. */
@@ -17,6 +18,6 @@ struct gateway {
 };
 
 /* The `call` of a struct table_gateway (front/front.h). */
-void gateway_call(void *self, struct view operation, struct view json, struct view rules, uint64_t token);
+void gateway_call(void *self, const struct gateway_request *request, uint64_t token);
 
 #endif

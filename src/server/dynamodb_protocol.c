@@ -4,6 +4,22 @@
 #include "server/connection.h"
 #include "server/hashing.h"
 #include "server/host_names.h"
+#include "server/log.h"
+
+/* These lines are an audit trail, so they are not rate-limited. A valid table name needs no escapes. */
+static void log_table_change(const struct table_change_report *report) {
+    enum { FIELD_SIZE = 160 };
+    static const char *const events[] = {
+        [TABLE_CREATED] = "table-created", [TABLE_CHANGED] = "table-changed", [TABLE_DELETED] = "table-deleted"};
+    char user[FIELD_SIZE];
+    char address[FIELD_SIZE];
+    log_escape(report->user, user, sizeof(user));
+    log_escape(report->address, address, sizeof(address));
+    log_event(report->kind == TABLE_DELETED ? CONFIG_LOG_WARNING : CONFIG_LOG_INFO, events[report->kind],
+              "table=%.*s operation=%s user=\"%s\" client=\"%s\" outcome=%s", (int)report->table.size,
+              (const char *)report->table.data, report->operation, user, address,
+              report->is_in_doubt ? "in-doubt" : "done");
+}
 
 /* ---- the transport's driver ---- */
 
@@ -24,6 +40,7 @@ struct dynamodb_options dynamodb_options_of(struct loop *loop) {
     const struct config *config = loop->node->config;
     return (struct dynamodb_options){
         .serves = config->listen_dynamodb[0] != '\0',
+        .log_change = log_table_change,
         .driver = {.self = loop,
                    .wake = driver_wake,
                    .is_own_host = driver_is_own_host,

@@ -15,7 +15,8 @@ static const char operations[] =
     "ListTagsOfResource PutItem PutResourcePolicy Query RestoreTableFromBackup RestoreTableToPointInTime Scan "
     "TagResource TransactGetItems TransactWriteItems UntagResource UpdateContinuousBackups UpdateContributorInsights "
     "UpdateGlobalTable UpdateGlobalTableSettings UpdateItem UpdateKinesisStreamingDestination UpdateTable "
-    "UpdateTableReplicaAutoScaling UpdateTimeToLive ";
+    "UpdateTableReplicaAutoScaling UpdateTimeToLive "
+    "ConditionCheckItem PartiQLDelete PartiQLInsert PartiQLSelect PartiQLUpdate ";
 
 /* Returns false for another command. The operation is empty if the name stands for all of them. */
 static bool read_command(struct view name, struct view *ret_operation) {
@@ -44,19 +45,39 @@ static bool is_in_category(struct view name, enum dynamodb_category category) {
     return view_equal(name, category == DYNAMODB_READ ? VIEW("@read") : VIEW("@write"));
 }
 
+enum verdict { NOT_ALLOWED, ALLOWED, DENIED_BY_NAME };
+
 /* The last rule that covers the operation decides. */
-static bool allows_operation(const struct selector *selector, struct view operation, enum dynamodb_category category) {
+static enum verdict judge(const struct selector *selector, struct view operation, enum dynamodb_category category) {
+    if (operation.size == 0) {
+        return NOT_ALLOWED;
+    }
     struct view rest = buffer_view(&selector->commands);
-    bool is_allowed = selector->begins_with_all;
+    enum verdict verdict = selector->begins_with_all ? ALLOWED : NOT_ALLOWED;
     for (struct view rule; words_next(&rest, &rule);) {
         const struct view name = view_slice(rule, 1, rule.size - 1);
+        const bool allows = rule.data[0] == '+';
         struct view named;
-        if (is_in_category(name, category) ||
-            (read_command(name, &named) && (named.size == 0 || view_equal_ignoring_case(named, operation)))) {
-            is_allowed = rule.data[0] == '+';
+        const bool is_command = read_command(name, &named);
+        if (is_command && view_equal_ignoring_case(named, operation)) {
+            verdict = allows ? ALLOWED : DENIED_BY_NAME;
+        } else if (is_command ? named.size == 0 : is_in_category(name, category)) {
+            if (allows || verdict == ALLOWED) {
+                verdict = allows ? ALLOWED : NOT_ALLOWED;
+            }
         }
     }
-    return is_allowed;
+    return verdict;
+}
+
+static bool allows_operation(const struct selector *selector, const struct dynamodb_right *right) {
+    const enum verdict operation = judge(selector, right->operation, right->category);
+    const enum verdict action = judge(selector, right->action, right->category);
+    const enum verdict equivalent = judge(selector, right->equivalent, right->category);
+    if (operation == DENIED_BY_NAME || action == DENIED_BY_NAME || equivalent == DENIED_BY_NAME) {
+        return false;
+    }
+    return operation == ALLOWED || action == ALLOWED;
 }
 
 static bool allows_table(const struct selector *selector, unsigned needed, struct view table) {
@@ -78,12 +99,11 @@ static bool allows_table(const struct selector *selector, unsigned needed, struc
     return is_allowed;
 }
 
-bool dynamodb_is_allowed(const struct user *user, struct view operation, enum dynamodb_category category,
-                         struct view table) {
-    const unsigned needed = category == DYNAMODB_READ ? USER_READS : USER_WRITES;
+bool dynamodb_is_allowed(const struct user *user, const struct dynamodb_right *right) {
+    const unsigned needed = right->category == DYNAMODB_READ ? USER_READS : USER_WRITES;
     for (size_t i = 0; i < user_selector_count(user); i++) {
         const struct selector *selector = user_selector(user, i);
-        if (allows_operation(selector, operation, category) && allows_table(selector, needed, table)) {
+        if (allows_operation(selector, right) && allows_table(selector, needed, right->table)) {
             return true;
         }
     }

@@ -11,10 +11,18 @@ enum dynamodb_category {
     DYNAMODB_ADMIN, /* also @dangerous, like the admin commands of Redis */
 };
 
-/* Whether the name is `dynamodb`, or `dynamodb|` and an operation of the API. Case does not matter. */
+/* What a request, or one action within it, needs. A rule that denies any of the three names by name denies it. */
+struct dynamodb_right {
+    struct view operation;
+    struct view action;     /* IAM's name for an action of a transaction or a statement; allowing it is enough */
+    struct view equivalent; /* the operation with the same effect as this part of a batch, or as this statement */
+    enum dynamodb_category category;
+    struct view table; /* empty: none */
+};
+
+/* Whether the name is `dynamodb`, or `dynamodb|` and an operation or action of the API. Case does not matter. */
 bool dynamodb_command_exists(struct view name);
-/* Whether one of the user's selectors allows both the operation and the table. An empty table stands for none. */
-bool dynamodb_is_allowed(const struct user *user, struct view operation, enum dynamodb_category category,
-                         struct view table);
+/* Whether one of the user's selectors allows both the operation and the table. */
+bool dynamodb_is_allowed(const struct user *user, const struct dynamodb_right *right);
 
 #endif

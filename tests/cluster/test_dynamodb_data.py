@@ -7,6 +7,7 @@ import gzip
 import hashlib
 import json
 import pathlib
+import re
 import sys
 import urllib.error
 import urllib.request
@@ -197,7 +198,8 @@ def test_exports_and_plain_files_are_imported():
         assert "no export has the changes" in run("import", folder, "copy", code=1)
         write_incremental(export.parent, "b", summary, summary["exportTime"], "2100-01-01T00:00:00.000Z",
                           [{"Keys": item(0), "OldImage": item(0)}, {"Keys": item(1), "NewImage": item(1, v=1)}])
-        run("import", folder, "copy")
+        assert "items.jsonl may have items" in run("import", folder, "copy", code=1)
+        run("import", folder / "s3", "copy")
         assert scan(node, "copy") == in_order([EVERY_TYPE, item(1, v=2), *items[3:]])
         assert "1 item written to source and 1 deleted" in run("import", export.parent / "b", "source")
 
@@ -213,6 +215,108 @@ def test_exports_and_plain_files_are_imported():
         assert "truncated" in refused(gzip.compress(text[:5000])[:-9])
         assert "line 2: One or more parameter values were invalid: Missing the key id" in refused(b'\n{"Item": {}}')
         assert "line 1: not DynamoDB JSON" in refused(b'{"Item": {"id": "1"}}')
+
+
+def full_export(name, items, without=()):
+    files = {f"data/{name}.json.gz": gzip.compress(lines_of({"Item": one} for one in items)),
+             "manifest-files.json": lines_of([{"itemCount": len(items), "dataFileS3Key": f"data/{name}.json.gz"}]),
+             "manifest-summary.json": lines_of([{"itemCount": len(items), "exportTime": name}])}
+    return {f"AWSDynamoDB/{name}/{path}": data for path, data in files.items() if path not in without}
+
+
+def test_an_import_drops_nothing_silently():
+    a, b = (lines_of([{"Item": item(name)}]) for name in "ab")
+    older, newer = "01700000000000-a", "01800000000000-b"
+    summary, manifests = ["manifest-summary.json"], ["manifest-summary.json", "manifest-files.json"]
+    whole = full_export(older, [item("a")])
+    cases = [
+        ({"a.gz": gzip.compress(a) + b"\r\n" + gzip.compress(b) + bytes(70000)}, 0, "2 items"),
+        ({"a.gz": gzip.compress(a) + b}, 1, "other data after"),
+        ({"a.gz": gzip.compress(a) + gzip.compress(b)[:1]}, 1, "truncated"),
+        ({"a.json": a, "b.json.gz": b""}, 1, "truncated"),
+        ({"a.json": a, "b.json": b""}, 0, "b.json has no items"),
+        ({"a.json": a, "B.JSON": b, ".DS_Store": b"\0"}, 0, "2 items"),
+        ({"a.json": a, "README": b"Orders"}, 0, "README"),
+        *[({"a.json": a, name: b}, 1, name) for name in ("part-0001", ".b.json", "b.json.gz.6eF5b5da")],
+        ({"a.json": a, "b.zip": b"PK"}, 1, "b.zip"),
+        ({"a.json": a + a}, 0, "at least 1 item had the key"),
+        ({"a.json": a[:-2] + b"," + b[1:]}, 1, 'unexpected "Item"'),
+        ({"a.json": lines_of([{"Keys": item("a"), "newImage": item("a")}])}, 1, 'unexpected "newImage"'),
+        ({"a.json": lines_of([{"Keys": item("a", line=1), "NewImage": item("a", line=1)}])}, 1, "more attributes"),
+        (full_export(older, [item("a", line=1), item("a", line=2)]), 1, "would overwrite"),
+        (full_export(older, [item("a")], manifests), 1, "manifests are missing"),
+        ({**whole, **full_export(newer, [item("b")], summary)}, 1, "unfinished"),
+        ({**whole, **full_export(newer, [item("b")], manifests)}, 1, "no export's manifest lists it"),
+        ({**whole, "AWSDynamoDB/data/c.json.gz": gzip.compress(lines_of([{"Keys": item("a")}]))}, 1, "c.json.gz"),
+        ({**whole, "table.json": b'{"TableName": "copy"}'}, 0, "table.json"),
+        ({**full_export(older, [item("a")], summary), **full_export(newer, [item("b")])}, 0, "1 item written"),
+    ]
+    with Folder() as name, Cluster(1, settings={**ALONE, "storage": "memory"}) as cluster:
+        create(cluster.nodes[0], "copy")
+        for number, (files, code, text) in enumerate(cases):
+            folder = pathlib.Path(name, str(number))
+            for path, data in files.items():
+                (folder / path).parent.mkdir(parents=True, exist_ok=True)
+                (folder / path).write_bytes(data)
+            done = gramme("import", str(folder), "--table", "copy", address(cluster))
+            assert done.returncode == code and text in done.stdout + done.stderr, (list(files), done)
+
+
+def test_each_action_needs_its_right_and_changes_of_tables_are_logged():
+    def transaction(kind, **fields):
+        return {"TransactItems": [{kind: {"TableName": "ledger", "Key": item(1), **fields}}]}
+
+    delete, select = ({"Statement": f"{verb} FROM ledger WHERE id = '1'"} for verb in ("DELETE", "SELECT *"))
+    requests = {
+        "delete": ("TransactWriteItems", transaction("Delete")),
+        "check": ("TransactWriteItems", transaction("ConditionCheck", ConditionExpression="attribute_not_exists(x)")),
+        "get": ("TransactGetItems", transaction("Get")),
+        "batch-delete": ("BatchWriteItem", {"RequestItems": {"ledger": [{"DeleteRequest": {"Key": item(1)}}]}}),
+        "batch-get": ("BatchGetItem", {"RequestItems": {"ledger": {"Keys": [item(1)]}}}),
+        "sql-delete": ("ExecuteStatement", delete),
+        "sql-batch-delete": ("BatchExecuteStatement", {"Statements": [delete]}),
+        "sql-atomic-delete": ("ExecuteTransaction", {"TransactStatements": [delete]}),
+        "sql-get": ("ExecuteStatement", select),
+        "sql-scan": ("ExecuteStatement", {"Statement": "SELECT * FROM ledger"}),
+    }
+    deletes = {name for name in requests if name.endswith("delete")}
+    reads = set(requests) - deletes
+    allowed = {
+        "~* +@all -dynamodb|deleteitem": reads,
+        "%R~dynamodb:ledger +@read +@write": reads,
+        "%W~* +@write": deletes | {"check"},
+        "~* +@read -dynamodb|getitem": {"check", "sql-scan"},
+        "~* +@read -dynamodb|scan -dynamodb|conditioncheckitem": reads - {"check", "sql-scan"},
+        "~* +@write -dynamodb|transactwriteitems -dynamodb|partiqldelete": {"batch-delete"},
+        "~* +dynamodb|transactwriteitems": {"delete", "check"},
+        "~* -dynamodb|deleteitem +dynamodb|transactwriteitems": {"check"},
+        "~* +@all -dynamodb +dynamodb|batchwriteitem": {"batch-delete"},
+        "~* +dynamodb|executetransaction": {"sql-atomic-delete"},
+        "~* +dynamodb|deleteitem +dynamodb|partiqlselect": {"delete", "sql-get", "sql-scan"},
+    }
+    with Cluster(1, settings={**ALONE, "storage": "memory"}) as cluster, cluster.nodes[0].connect() as client:
+        node = cluster.nodes[0]
+
+        def log_in(rules):
+            node.ask("ACL", "SETUSER", "app", "reset", "on", "nopass", *rules.split(), "+gramme.dynamodb")
+            client.command("AUTH", "app", "x")
+
+        def is_allowed(operation, fields):
+            status, body = client.command("GRAMME.DYNAMODB", operation, json.dumps(fields))
+            assert status == 200 or b"AccessDenied" in body, body
+            return b"AccessDenied" not in body
+
+        create(node, "ledger")
+        for rules, names in allowed.items():
+            log_in(rules)
+            assert {name for name, request in requests.items() if is_allowed(*request)} == names, rules
+        assert not is_allowed("DeleteTable", {"TableName": "ledger"})
+        log_in("~* +@all")
+        assert is_allowed("UpdateTable", {"TableName": "ledger", "DeletionProtectionEnabled": False})
+        assert is_allowed("DeleteTable", {"TableName": "ledger"})
+        wait_until(lambda: "table-deleted" in node.log_text(), "the deletion is logged")
+        assert re.findall(r'event=table-(\w+) table=ledger operation=\w+ user="(\w+)" client="127', node.log_text()) \
+            == [("created", "default"), ("changed", "app"), ("deleted", "app")]
 
 
 def fetch(node, path, login):

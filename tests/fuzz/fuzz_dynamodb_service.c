@@ -30,11 +30,9 @@ static struct service *services[TINY_NODES];
 static struct arena arena;
 static bool is_answered;
 
-static bool may_do_anything(void *self, struct view operation, enum api_access access, struct view table) {
+static bool may_do_anything(void *self, const struct dynamodb_right *right) {
     (void)self;
-    (void)operation;
-    (void)access;
-    (void)table;
+    (void)right;
     return true;
 }
 
@@ -110,7 +108,7 @@ static void replace_cluster(void) {
     }
     cluster = tiny_cluster_new();
     for (uint32_t i = 0; i < TINY_NODES; i++) {
-        services[i] = service_new(cluster->nodes[i].shard);
+        services[i] = service_new(cluster->nodes[i].shard, NULL);
     }
 }
 

@@ -87,6 +87,7 @@ void api_create_table(struct api_call *call) {
     if (result.outcome == OUTCOME_DONE) {
         result = catalogue_swap(&call->tables->catalogue, &call->task, table.name, VIEW(""),
                                 table_encode(&table, call->arena));
+        call_log_change(call, TABLE_CREATED, table.name, result.outcome);
     }
     if (result.outcome == OUTCOME_UNCHANGED) {
         (void)api_fail(call, API_IN_USE, FORMAT(call->arena, "Table already exists: %", table.name));

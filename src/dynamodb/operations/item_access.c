@@ -44,10 +44,19 @@ struct view item_request_problem(struct api_call *call, const struct item_reques
                                       : key_problem(action->table, primary, action->item, call->arena);
 }
 
+struct dynamodb_right item_right(enum action_kind kind, struct view table) {
+    static const char *const names[] = {[ACTION_PUT] = "PutItem",
+                                        [ACTION_UPDATE] = "UpdateItem",
+                                        [ACTION_DELETE] = "DeleteItem",
+                                        [ACTION_CHECK] = "ConditionCheckItem",
+                                        [ACTION_GET] = "GetItem"};
+    return (struct dynamodb_right){.equivalent = view_of_string(names[kind]),
+                                   .category = kind >= ACTION_CHECK ? DYNAMODB_READ : DYNAMODB_WRITE,
+                                   .table = table};
+}
+
 bool item_request_prepare(struct api_call *call, struct item_request *request) {
-    const enum api_access access = request->action.kind >= ACTION_CHECK ? API_READS : API_WRITES;
-    request->action.table = call_table_for(
-        call, request->action.kind == ACTION_CHECK ? call->operation->access : access, request->table_name);
+    request->action.table = call_table_for(call, item_right(request->action.kind, request->table_name));
     return request->action.table != NULL && api_check(call, item_request_problem(call, request));
 }
 

@@ -24,6 +24,8 @@ struct item_request {
 
 /* Reads a request that has the fields of GetItem, PutItem and so on, except ReturnValues. Returns call_is_valid(). */
 bool item_request_read(struct fields fields, enum action_kind kind, struct item_request *ret_request);
+/* The right of a single operation or a part of a batch. */
+struct dynamodb_right item_right(enum action_kind kind, struct view table);
 /* Finds its table, and checks the item or the key and the update against that. */
 bool item_request_prepare(struct api_call *call, struct item_request *request);
 struct view item_request_problem(struct api_call *call, const struct item_request *request);

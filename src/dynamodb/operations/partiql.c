@@ -18,6 +18,17 @@ static bool read_statement(struct fields fields, struct statement *ret_statement
     return call_is_valid(call);
 }
 
+static struct dynamodb_right right_of(enum action_kind kind, const struct statement *statement) {
+    static const char *const names[] = {[ACTION_PUT] = "PartiQLInsert",
+                                        [ACTION_UPDATE] = "PartiQLUpdate",
+                                        [ACTION_DELETE] = "PartiQLDelete",
+                                        [ACTION_CHECK] = "PartiQLSelect",
+                                        [ACTION_GET] = "PartiQLSelect"};
+    struct dynamodb_right right = item_right(kind, statement->table);
+    right.action = view_of_string(names[kind]);
+    return right;
+}
+
 /* A SELECT names each result by the last step of its path. */
 static struct attribute selected(const struct statement *statement, struct attribute item, struct arena *arena) {
     const struct expression *paths = statement->series;
@@ -145,11 +156,23 @@ static bool read_range(struct select *select) {
     return range_read_page(select->call, &select->read, &select->page);
 }
 
+static bool may_read(const struct select *select, struct attribute partition_keys) {
+    const struct statement *statement = select->statement;
+    struct dynamodb_right right = right_of(ACTION_GET, statement);
+    if (!attribute_exists(partition_keys)) {
+        right.equivalent = VIEW("Scan");
+    } else if (statement->index.size > 0 ||
+               !attribute_exists(key_in_where(statement, select->read.index, select->call->arena))) {
+        right.equivalent = VIEW("Query");
+    }
+    return call_require_right(select->call, right);
+}
+
 static bool read_ranges(struct select *select) {
     struct arena *arena = select->call->arena;
     const struct table_index *index = select->read.index;
     const struct attribute keys = partition_keys_of(select->statement, &index->keys[0], arena);
-    if (!check_order(select, keys)) {
+    if (!may_read(select, keys) || !check_order(select, keys)) {
         return false;
     }
     if (!attribute_exists(keys)) {
@@ -182,7 +205,9 @@ static void run_select(struct api_call *call, const struct statement *statement)
     select.read.is_consistent = field_bool(fields, "ConsistentRead", false);
     select.read.limit = (uint64_t)field_integer(fields, "Limit", OPTIONAL, AT_LEAST(1), INT64_MAX);
     select.start_key.type = token.size > 0 ? ATTRIBUTE_MAP : ATTRIBUTE_MISSING;
-    if (!range_choose_index(call, statement->table, statement->index, &select.read) ||
+    struct dynamodb_right right = right_of(ACTION_GET, statement);
+    right.equivalent = VIEW(""); /* it depends on the table's keys, so may_read() checks it */
+    if (!range_choose_index(call, call_table_for(call, right), statement->index, &select.read) ||
         (token.size > 0 && !base64_decode(token, call->arena, &select.start_key.bytes)) || !read_ranges(&select) ||
         attribute_exists(select.start_key)) {
         (void)api_check(call, invalid_token);
@@ -225,7 +250,7 @@ static bool prepare(struct fields fields, const struct statement *statement, str
         .is_consistent = field_bool(fields, "ConsistentRead", false),
         .is_insert = kind == ACTION_PUT};
     struct action *action = &ret_request->action;
-    action->table = call_table_for(call, kind >= ACTION_CHECK ? API_READS : API_WRITES, statement->table);
+    action->table = call_table_for(call, right_of(kind, statement));
     if (action->table == NULL) {
         return false;
     }

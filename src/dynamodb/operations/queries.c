@@ -84,7 +84,7 @@ static bool read_query(struct query *query, unsigned clauses) {
             call,
             VIEW("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."));
     }
-    if (!range_choose_index(call, table_name, index_name, &query->read) || !check_projected(query)) {
+    if (!range_choose_index(call, call_table(call, table_name), index_name, &query->read) || !check_projected(query)) {
         return false;
     }
     const struct view problem = attribute_exists(query->start_key)

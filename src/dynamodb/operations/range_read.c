@@ -8,9 +8,9 @@ enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4 };
 
 /* ---- the range ---- */
 
-bool range_choose_index(struct api_call *call, struct view table_name, struct view index_name,
+bool range_choose_index(struct api_call *call, const struct table *table, struct view index_name,
                         struct range_read *read) {
-    const struct table *table = read->table = call_table_for(call, API_READS, table_name);
+    read->table = table;
     if (table == NULL) {
         return false;
     }

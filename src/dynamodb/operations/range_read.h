@@ -29,8 +29,10 @@ struct range_page {
     struct attribute last; /* the last item that was read, if the page is full */
 };
 
-/* Sets the table and the index, whose name may be empty. The call fails if the index cannot be read in that way. */
-bool range_choose_index(struct api_call *call, struct view table_name, struct view index_name, struct range_read *read);
+/* Sets the table and the index, whose name may be empty. The call fails if the index cannot be read in that way.
+ * The table is NULL if the call has failed already. */
+bool range_choose_index(struct api_call *call, const struct table *table, struct view index_name,
+                        struct range_read *read);
 /* The range becomes one of `segments` equal shares of the index. */
 void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena);
 /* `sort_condition` compares the sort key, its first operand, with values of the key's type. It may be NULL. */

@@ -23,6 +23,16 @@ static bool read_write(struct fields element, struct item_request *ret_request) 
     return item_request_read(fields, kind, ret_request);
 }
 
+/* A user who may only write a table may check its items too, because a conditional write reveals as much. */
+static struct dynamodb_right right_of(const struct api_call *call, const struct item_request *request) {
+    struct dynamodb_right right = item_right(request->action.kind, request->table_name);
+    right.action = right.equivalent;
+    if (request->action.kind == ACTION_CHECK && !call_has_right(call, right)) {
+        right.category = DYNAMODB_WRITE;
+    }
+    return right;
+}
+
 /* A key that does not fit its table cancels the transaction, unlike the other invalid requests. Returns NULL after an
  * error. */
 static struct item_request *read_requests(struct api_call *call, bool writes, size_t *ret_count) {
@@ -38,7 +48,7 @@ static struct item_request *read_requests(struct api_call *call, bool writes, si
     }
     for (size_t i = 0; i < list.count && call_is_valid(call); i++) {
         struct action *action = &requests[i].action;
-        action->table = call_table(call, requests[i].table_name);
+        action->table = call_table_for(call, right_of(call, &requests[i]));
         action->result.problem = action->table != NULL ? item_request_problem(call, &requests[i]) : VIEW("");
         if (action->kind == ACTION_PUT && attribute_item_size(action->item) > ITEM_BYTES_MAX) {
             (void)api_check(call, action->result.problem);

@@ -123,11 +123,9 @@ static void answer_health_check(struct http_session *session) {
 
 /* ---- calls of the service ---- */
 
-static bool caller_may(void *self, struct view operation, enum api_access access, struct view table) {
-    static const enum dynamodb_category categories[] = {
-        [API_READS] = DYNAMODB_READ, [API_WRITES] = DYNAMODB_WRITE, [API_ADMINISTERS] = DYNAMODB_ADMIN};
+static bool caller_may(void *self, const struct dynamodb_right *right) {
     const struct http_session *session = self;
-    return dynamodb_is_allowed(&session->identity.user, operation, categories[access], table);
+    return dynamodb_is_allowed(&session->identity.user, right);
 }
 
 static void caller_reply(void *self, int status, struct view json) {
@@ -147,7 +145,9 @@ static void call_service(struct http_session *session) {
     const struct api_request request = {.target = head_value(&session->head, VIEW("x-amz-target")),
                                         .body = buffer_view(&session->body),
                                         .host = head_value(&session->head, VIEW("host")),
-                                        .region = session->identity.signed_as.region};
+                                        .region = session->identity.signed_as.region,
+                                        .user = buffer_view(&session->identity.user_name),
+                                        .address = buffer_view(&session->address)};
     const struct api_caller caller = {.self = session, .may = caller_may, .reply = caller_reply};
     session->phase = PHASE_CALLING;
     session->has_authenticated = true;

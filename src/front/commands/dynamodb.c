@@ -1,6 +1,7 @@
 /* GRAMME.DYNAMODB: one request of the DynamoDB API, sent over the Redis protocol. */
 #include "front/commands/commands.h"
 #include "front/rights.h"
+#include "front/users.h"
 
 static void finish_request(struct answer *answer) {
     int64_t status = 0;
@@ -24,6 +25,10 @@ void run_gramme_dynamodb(struct call *call) {
     }
     struct pending *pending = pending_begin(front, call->session, &request_kind, 1);
     pending->submitted = 1;
-    gateway->call(gateway->self, call->arguments[1], call->arguments[2], buffer_view(&call->session->user->rules),
-                  flight_begin(&front->flights, pending, 0));
+    const struct gateway_request request = {.operation = call->arguments[1],
+                                            .json = call->arguments[2],
+                                            .user = session_user_name(call->session),
+                                            .rules = buffer_view(&call->session->user->rules),
+                                            .address = blob_view(&call->session->address)};
+    gateway->call(gateway->self, &request, flight_begin(&front->flights, pending, 0));
 }

@@ -325,15 +325,21 @@ static void test_who_may_act_as_default(void **state) {
     expect_reply("no dynamodb-secret");
 }
 
+static bool may(const struct api_caller *caller, struct view operation, enum dynamodb_category category,
+                struct view table) {
+    return caller->may(caller->self,
+                       &(struct dynamodb_right){.operation = operation, .category = category, .table = table});
+}
+
 static void test_the_service_asks_for_the_users_rights(void **state) {
     (void)state;
     transport_set_users(&rig.transport, VIEW("user default on nopass ~dynamodb:a resetchannels -@all +@read\n"));
     rig.defers = true;
     send_text(REQUEST);
-    assert_true(rig.caller.may(rig.caller.self, VIEW("GetItem"), API_READS, VIEW("a")));
-    assert_false(rig.caller.may(rig.caller.self, VIEW("GetItem"), API_READS, VIEW("b")));
-    assert_false(rig.caller.may(rig.caller.self, VIEW("PutItem"), API_WRITES, VIEW("a")));
-    assert_false(rig.caller.may(rig.caller.self, VIEW("DeleteTable"), API_ADMINISTERS, VIEW("a")));
+    assert_true(may(&rig.caller, VIEW("GetItem"), DYNAMODB_READ, VIEW("a")));
+    assert_false(may(&rig.caller, VIEW("GetItem"), DYNAMODB_READ, VIEW("b")));
+    assert_false(may(&rig.caller, VIEW("PutItem"), DYNAMODB_WRITE, VIEW("a")));
+    assert_false(may(&rig.caller, VIEW("DeleteTable"), DYNAMODB_ADMIN, VIEW("a")));
 }
 
 static void test_dates(void **state) {

@@ -38,8 +38,10 @@ static void test_operations_and_tables(void **state) {
         struct user user;
         user_init(&user);
         assert_true(user_read(&user, view_of_string(cases[i].rules)));
-        if (dynamodb_is_allowed(&user, view_of_string(cases[i].operation), cases[i].category,
-                                view_of_string(cases[i].table)) != cases[i].is_allowed) {
+        const struct dynamodb_right right = {.operation = view_of_string(cases[i].operation),
+                                             .category = cases[i].category,
+                                             .table = view_of_string(cases[i].table)};
+        if (dynamodb_is_allowed(&user, &right) != cases[i].is_allowed) {
             fail_msg("%s with %s", cases[i].operation, cases[i].rules);
         }
         user_release(&user);
