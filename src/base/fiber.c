@@ -6,6 +6,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <ucontext.h>
 
 #if defined(__SANITIZE_THREAD__)
@@ -89,10 +90,19 @@ static void enter(unsigned high, unsigned low) {
     switch_context(&fiber->own, &fiber->own_stack, &fiber->caller, &fiber->caller_stack);
 }
 
+/* With transparent huge pages, touching one byte would make the whole stack resident. A stack from the heap could also
+ * be resident already. */
+static void *map_stack(void) {
+    void *stack = mmap(NULL, STACK_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    ENSURE(stack != MAP_FAILED);
+    (void)madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE); /* it fails if the kernel has no huge pages */
+    return stack;
+}
+
 struct fiber *fiber_new(void (*function)(void *argument), void *argument) {
     struct fiber *fiber = calloc(1, sizeof(*fiber));
-    void *stack = malloc(STACK_BYTES);
-    ENSURE(fiber != NULL && stack != NULL);
+    void *stack = map_stack();
+    ENSURE(fiber != NULL);
     fiber->function = function;
     fiber->argument = argument;
     fiber->own_stack = (struct stack){.bottom = stack, .bytes = STACK_BYTES};
@@ -108,7 +118,8 @@ void fiber_free(struct fiber *fiber) {
 #ifdef TELLS_THREAD_SANITIZER
     __tsan_destroy_fiber(fiber->own_stack.thread_sanitizer_fiber);
 #endif
-    free((void *)fiber->own_stack.bottom);
+    memory_unpoison((void *)fiber->own_stack.bottom, STACK_BYTES); /* the frame of enter() is never left */
+    (void)munmap((void *)fiber->own_stack.bottom, STACK_BYTES);
     free(fiber);
 }
 

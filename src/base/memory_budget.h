@@ -20,6 +20,7 @@ enum memory_use {
     MEMORY_FOR_WRITES,  /* the estimated needs of large writes in progress */
     MEMORY_FOR_LOCKS,
     MEMORY_FOR_SCRIPTS,
+    MEMORY_FOR_TASKS, /* the large arenas of DynamoDB tasks, which also count for clients */
     MEMORY_USE_COUNT,
 };
 
@@ -28,6 +29,7 @@ enum memory_permit {
     PERMIT_WRITE,   /* next, so that smaller writes cannot starve a large one */
     PERMIT_GATHER,  /* the rest of a long reply */
     PERMIT_DECODE,  /* very many elements in one step */
+    PERMIT_TASK,    /* the rest of a large DynamoDB request */
     PERMIT_COUNT,
 };
 

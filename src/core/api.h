@@ -155,6 +155,9 @@ bool execution_begin_command(struct execution *execution);
 bool execution_end_command(struct execution *execution, bool keeps_events);
 /* Memory that lasts until the next command begins. */
 struct arena *execution_arena(struct execution *execution);
+/* Announces that the run is about to write that much. If it returns false, the program must return without writing. It
+ * runs again once its client has reserved the memory. */
+bool execution_reserve(struct execution *execution, size_t bytes);
 /* What is left of the transaction's memory limit. */
 size_t execution_free_bytes(const struct execution *execution);
 

@@ -137,6 +137,10 @@ static void run_call(struct task *task) {
 static void finish_call(struct task *task) {
     struct api_call *call = CONTAINER_OF(task, struct api_call, task);
     struct service *service = call->service;
+    if (call->arena == NULL) { /* it has not run */
+        (void)api_fail(call, API_THROTTLED,
+                       VIEW("Other requests use too much of memory-limit; nothing was done. Retry shortly"));
+    }
     const enum api_error error = call->attempt.error;
     const int status = error == API_NO_ERROR ? 200 : call_write_error(call);
     service->throttled += error == API_THROTTLED ? 1 : 0;
@@ -163,8 +167,9 @@ static struct view keep(uint8_t **at, struct view view) {
 
 struct api_call *service_call(struct service *service, const struct api_request *request,
                               const struct api_caller *caller) {
-    struct api_call *call = heap_take(sizeof(*call) + request->body.size + request->host.size + request->region.size +
-                                      request->user.size + request->address.size);
+    const size_t size = sizeof(struct api_call) + request->body.size + request->host.size + request->region.size +
+                        request->user.size + request->address.size;
+    struct api_call *call = heap_take(size);
     uint8_t *bytes = (uint8_t *)(call + 1);
     bool has_replied = false;
     *call = (struct api_call){.task = {.run = run_call, .finish = finish_call},
@@ -180,7 +185,7 @@ struct api_call *service_call(struct service *service, const struct api_request 
     call->request.user = keep(&bytes, request->user);
     call->request.address = keep(&bytes, request->address);
     service->requests++;
-    task_start(&service->tables.scheduler, &call->task);
+    task_admit(&service->tables.scheduler, &call->task, size);
     if (has_replied) {
         return NULL;
     }

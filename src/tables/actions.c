@@ -12,11 +12,24 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 
-enum { WANTS_OLD = 1, WANTS_NEW = 2, TOKEN_LIFE_MS = 10 * 60 * 1000 };
+/* Release 0.4.0 ignores WANTS_LIMIT, and does not send it, because it cannot split a batch that is too large. A token
+ * implies the limit without that flag, so that the digest of the actions is the same in every release. */
+enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4 };
+enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
 
 static struct view bucket_key_of(const struct action *action, struct arena *arena) {
     const struct table_index *primary = table_primary(action->table);
     return bucket_key(action->table, primary, bucket_of_item(action->table, primary, action->item), arena);
+}
+
+/* Each local index and the outbox have the whole item, and a stream record can have two images. */
+uint32_t actions_derived_rows(const struct table *table) {
+    uint32_t local_count = 0;
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        local_count += table->indexes[i].kind == INDEX_LOCAL ? 1 : 0;
+    }
+    const bool has_outbox = 1 + local_count < table->index_count;
+    return local_count + (has_outbox ? 1 : 0) + (table->stream.is_enabled ? 2 : 0);
 }
 
 /* ---- for the sender ---- */
@@ -49,7 +62,8 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
         footprint |= item_footprint(action->table, action->item);
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
-        write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0)));
+        write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0) |
+                                     (token.size == 0 ? WANTS_LIMIT : 0)));
         attribute_write(&encoded, action->item);
         expression_write(&encoded, action->condition);
         expression_write(&encoded, action->update);
@@ -96,6 +110,7 @@ struct step {
     struct action action;
     struct view key;
     struct bucket *bucket; /* NULL until it is open */
+    bool is_evaluated;
 };
 
 struct run {
@@ -106,6 +121,8 @@ struct run {
     size_t count;
     struct bucket **buckets;
     size_t bucket_count;
+    bool is_limited;
+    size_t item_bytes;
 };
 
 static bool is_series(const struct expression *update) {
@@ -135,6 +152,7 @@ static bool decode(struct run *run) {
                                 .table = tables[table],
                                 .wants_old = (wants & WANTS_OLD) != 0,
                                 .wants_new = (wants & WANTS_NEW) != 0};
+        run->is_limited = run->token.size > 0 || (wants & WANTS_LIMIT) != 0;
         action.item = attribute_read(&reader);
         action.condition = expression_read(&reader, arena);
         action.update = expression_read(&reader, arena);
@@ -177,32 +195,6 @@ static void store_token(const struct run *run) {
     if (result.outcome != OUTCOME_DONE) {
         (void)execution_refuse(call->execution, result.reason, result.detail);
     }
-}
-
-/* Reads the items of all steps that share the bucket of `first`. */
-static enum bucket_status open_bucket(struct run *run, struct step *first) {
-    struct arena *arena = run->call->memory;
-    const size_t left = (size_t)(run->steps + run->count - first);
-    struct row_range *ranges = ARENA_ARRAY(arena, struct row_range, left);
-    struct row_page *pages = ARENA_ARRAY(arena, struct row_page, left);
-    struct bucket *bucket = run->buckets[run->bucket_count++] = ARENA_ARRAY(arena, struct bucket, 1);
-    const struct table *table = first->action.table;
-    size_t count = 0;
-    bool adds = false;
-    for (struct step *step = first; step < first + left; step++) {
-        if (view_equal(step->key, first->key) && step->action.table == table) {
-            step->bucket = bucket;
-            ranges[count++] = row_named(row_of_item(table, table_primary(table), step->action.item, arena));
-            adds = adds || step->action.kind < ACTION_CHECK;
-        }
-    }
-    const enum bucket_status status = bucket_open(bucket, run->call, table, first->key, ranges, pages, count);
-    for (struct step *step = first; step < first + left && status == BUCKET_DONE; step++) {
-        if (step->bucket == bucket) {
-            step->action.result.old = item_of_row(row_page_value(*pages++));
-        }
-    }
-    return status == BUCKET_DONE && adds && bucket_is_throttled(bucket) ? BUCKET_THROTTLED : status;
 }
 
 static struct view updated(struct action *action, struct arena *arena) {
@@ -249,15 +241,90 @@ static void write_result(struct buffer *reply, const struct step *step) {
     }
 }
 
+/* Gives all steps with the key of `first` one bucket. Returns whether any of them writes. */
+static bool assign_bucket(struct run *run, struct step *first) {
+    struct bucket *bucket = run->buckets[run->bucket_count++] = ARENA_ARRAY(run->call->memory, struct bucket, 1);
+    bool writes = false;
+    for (struct step *step = first; step < run->steps + run->count; step++) {
+        if (view_equal(step->key, first->key) && step->action.table == first->action.table) {
+            step->bucket = bucket;
+            writes = writes || step->action.kind < ACTION_CHECK;
+        }
+    }
+    return writes;
+}
+
+/* Evaluates `first` and the next few steps of its bucket, so that a run that is too large ends before it reads all. */
+static enum bucket_status evaluate_from(struct run *run, struct step *first) {
+    const struct program_call *call = run->call;
+    const struct table *table = first->action.table;
+    const bool is_open = first->bucket != NULL;
+    const bool may_throttle = !is_open && assign_bucket(run, first);
+    struct step *steps[ITEMS_PER_READ];
+    struct row_range ranges[ITEMS_PER_READ];
+    struct row_page pages[ITEMS_PER_READ];
+    size_t count = 0;
+    for (struct step *step = first; step < run->steps + run->count && count < ITEMS_PER_READ; step++) {
+        if (step->bucket == first->bucket) {
+            steps[count] = step;
+            ranges[count++] = row_named(row_of_item(table, table_primary(table), step->action.item, call->memory));
+        }
+    }
+    const enum bucket_status status = is_open
+                                          ? program_read_rows(call, first->key, ranges, pages, count)
+                                          : bucket_open(first->bucket, call, table, first->key, ranges, pages, count);
+    for (size_t i = 0; i < count && status == BUCKET_DONE; i++) {
+        struct action_result *result = &steps[i]->action.result;
+        result->old = item_of_row(row_page_value(pages[i]));
+        evaluate(&steps[i]->action, call->memory);
+        steps[i]->is_evaluated = true;
+        run->item_bytes += result->verdict == ACTION_SUCCEEDS ? result->size : attribute_item_size(result->old);
+    }
+    if (run->is_limited && run->item_bytes > ACTIONS_BYTES_MAX) {
+        (void)execution_refuse(call->execution, REASON_LIMIT, VIEW("ERR " ACTIONS_TOO_LARGE));
+        return BUCKET_BROKEN;
+    }
+    return status == BUCKET_DONE && may_throttle && bucket_is_throttled(first->bucket) ? BUCKET_THROTTLED : status;
+}
+
+/* A short update or a deletion of a large item can write far more than its request has. */
+static bool reserve_memory(const struct run *run) {
+    size_t bytes = 0;
+    for (const struct step *step = run->steps; step < run->steps + run->count; step++) {
+        const struct action *action = &step->action;
+        bytes += action->result.size * (action->kind < ACTION_CHECK ? 1 + actions_derived_rows(action->table) : 1);
+    }
+    return execution_reserve(run->call->execution, bytes);
+}
+
+/* Indexes and the stream multiply the items. A bucket's rows must fit into one intent of the core. */
+static enum bucket_status change_items(const struct run *run) {
+    enum { BUCKET_BYTES_MAX = 30 * 1024 * 1024, COPIES = 3 };
+    struct execution *execution = run->call->execution;
+    size_t bytes = 0;
+    for (struct step *step = run->steps; step < run->steps + run->count; step++) {
+        struct action_result *result = &step->action.result;
+        const size_t before = buffer_size(&step->bucket->changes);
+        bucket_change_item(step->bucket, result->old, result->new, false, result->units);
+        const size_t after = buffer_size(&step->bucket->changes);
+        bytes += after - before;
+        if (run->is_limited && run->count > 1 &&
+            (after > BUCKET_BYTES_MAX || COPIES * bytes > execution_free_bytes(execution))) {
+            (void)execution_refuse(execution, REASON_LIMIT,
+                                   VIEW("ERR With their index rows and stream records, the items exceed a third of "
+                                        "script-memory-limit, or 30 MiB in one bucket; write fewer items at a time"));
+            return BUCKET_BROKEN;
+        }
+    }
+    return BUCKET_DONE;
+}
+
 static enum bucket_status decide(struct run *run) {
     enum bucket_status status = run->token.size > 0 ? check_token(run) : BUCKET_DONE;
     bool has_failed = false;
     for (struct step *step = run->steps; step < run->steps + run->count && status == BUCKET_DONE; step++) {
-        status = step->bucket == NULL ? open_bucket(run, step) : BUCKET_DONE;
-        if (status == BUCKET_DONE) {
-            evaluate(&step->action, run->call->memory);
-            has_failed = has_failed || step->action.result.verdict != ACTION_SUCCEEDS;
-        }
+        status = step->is_evaluated ? BUCKET_DONE : evaluate_from(run, step);
+        has_failed = has_failed || step->action.result.verdict != ACTION_SUCCEEDS;
     }
     return status == BUCKET_DONE && has_failed ? BUCKET_REJECTED : status;
 }
@@ -269,12 +336,12 @@ void actions_run(const struct program_call *call) {
         return;
     }
     run.buckets = ARENA_ARRAY(call->memory, struct bucket *, run.count);
-    const enum bucket_status status = decide(&run);
-    write_u8(call->reply, (uint8_t)status);
-    for (struct step *step = run.steps; step < run.steps + run.count && status == BUCKET_DONE; step++) {
-        struct action_result *result = &step->action.result;
-        bucket_change_item(step->bucket, result->old, result->new, false, result->units);
+    const enum bucket_status decision = decide(&run);
+    if (decision == BUCKET_DONE && !reserve_memory(&run)) {
+        return;
     }
+    const enum bucket_status status = decision == BUCKET_DONE ? change_items(&run) : decision;
+    write_u8(call->reply, (uint8_t)status);
     for (size_t i = 0; i < run.count && (status == BUCKET_DONE || status == BUCKET_REJECTED); i++) {
         write_result(call->reply, &run.steps[i]);
     }

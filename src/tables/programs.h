@@ -22,7 +22,10 @@ static inline enum bucket_status program_status(struct view reply) {
 
 /* ---- actions: they all take effect, or none does (actions.c) ---- */
 
-enum { ACTIONS_MAX = 100 };
+/* The bytes are those of all items, as they are stored or as they would be. More are refused with REASON_LIMIT. */
+enum { ACTIONS_MAX = 100, ACTIONS_BYTES_MAX = 4 * 1024 * 1024 };
+
+#define ACTIONS_TOO_LARGE "Transaction request cannot be larger than 4 MB"
 
 /* The values of these two are sent. */
 enum action_kind { ACTION_PUT, ACTION_UPDATE, ACTION_DELETE, ACTION_CHECK, ACTION_GET };
@@ -52,6 +55,8 @@ struct action {
 
 /* `token` makes the program idempotent for ten minutes, unless it is empty. */
 struct operation actions_operation(struct action *const *actions, size_t count, struct view token, struct arena *arena);
+/* How many more copies of an item a write of the table can store. */
+uint32_t actions_derived_rows(const struct table *table);
 /* For BUCKET_DONE and BUCKET_REJECTED. Returns false if the reply is malformed. */
 bool actions_take_reply(struct action *const *actions, size_t count, struct view reply);
 void actions_run(const struct program_call *call);

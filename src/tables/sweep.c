@@ -18,27 +18,42 @@ static bool may_have_upkeep(const struct table *table) {
     return !table->is_deleting && (has_global_index || table->version > 1 || table->stream.is_enabled);
 }
 
+struct probing {
+    const struct table *table;
+    const struct submission *probes;
+    bool *is_due; /* for each probe */
+    uint64_t backlog;
+};
+
+static void take_probe(void *self, const struct submission *probe, const struct result *result, struct arena *scratch) {
+    struct probing *probing = self;
+    probing->is_due[probe - probing->probes] =
+        upkeep_is_due(probing->table, result->object, task_moment(probe->task).wall, scratch, &probing->backlog);
+}
+
 /* Returns the number of outbox entries. */
 static uint64_t sweep_buckets(struct tables *tables, struct task *task, const struct table *table) {
     struct submission *probes = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
     uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table->bucket_count);
     const struct view probe = upkeep_probe(task->arena);
+    struct probing probing = {
+        .table = table, .probes = probes, .is_due = ARENA_ARRAY(task->arena, bool, table->bucket_count)};
     size_t count = 0;
-    uint64_t backlog = 0;
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         const struct view key = bucket_key(table, table_primary(table), bucket, task->arena);
         if (coordinates(task->scheduler->core, key)) {
             buckets[count] = bucket;
+            probing.is_due[count] = false;
             probes[count++].operation = rows_read_operation(key, probe, false);
         }
     }
-    task_submit(task, probes, count);
+    task_visit_reads(task, probes, count, &(struct read_visitor){&probing, take_probe});
     for (size_t i = 0; i < count; i++) {
-        if (upkeep_is_due(table, probes[i].result.object, task_moment(task).wall, task->arena, &backlog)) {
+        if (probing.is_due[i]) {
             tables_start_upkeep(tables, table, buckets[i]);
         }
     }
-    return backlog;
+    return probing.backlog;
 }
 
 void sweep_tables(struct tables *tables, struct task *task) {

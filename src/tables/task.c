@@ -2,8 +2,9 @@
 
 #include "base/fiber.h"
 #include "base/heap.h"
+#include "tables/task_memory.h"
 
-enum { IDLE_FIBERS_MAX = 64 };
+enum { IDLE_FIBERS_KEPT = 16, IDLE_FIBERS_MAX = 1024 };
 /* In units of `deadline-ms`. A read that times out is repeated, but a write would be in doubt, so it waits longer. */
 enum { TASK_DEADLINES = 5, WRITE_DEADLINES = 4 };
 
@@ -47,143 +48,308 @@ static void give_fiber(struct scheduler *scheduler, struct task_fiber *fiber) {
         free_fiber(fiber);
         return;
     }
+    if (arena_bytes(&fiber->arena) > MEMORY_LARGE_BYTES) {
+        arena_release(&fiber->arena); /* nothing counts what an idle arena keeps */
+    }
     arena_reset(&fiber->arena);
     list_push_front(&scheduler->idle_fibers, &fiber->link);
     scheduler->idle_count++;
 }
 
-/* ---- memory ---- */
-
-/* Returns whether the other clients of the node leave room for the task. */
-static bool hold(struct task *task, size_t bytes) {
-    struct scheduler *scheduler = task->scheduler;
-    struct memory_budget *budget = core_facts(scheduler->core).memory;
-    scheduler->held_bytes = scheduler->held_bytes - task->held_bytes + bytes;
-    task->held_bytes = bytes;
-    const size_t used = memory_budget_report(budget, MEMORY_FOR_CLIENTS, &scheduler->account, scheduler->held_bytes);
-    return budget == NULL || used - bytes <= budget->full_bytes;
+static void free_idle_fibers(struct scheduler *scheduler, size_t count) {
+    for (; count > 0; count--) {
+        free_fiber(take_fiber(scheduler));
+    }
 }
 
-static struct result keep_result(const struct submission *submission, const struct result *result) {
+/* ---- operations ---- */
+
+static struct instant usual_deadline(const struct task *task) {
+    const uint64_t deadline_ms = core_facts(task->scheduler->core).deadline_ms;
+    return instant_after_ms(task_moment(task).now, TASK_DEADLINES * deadline_ms);
+}
+
+static void take_result(struct submission *submission, const struct result *result) {
     struct task *task = submission->task;
-    if (result->object.size >= MEMORY_LARGE_BYTES && operation_is_read(&submission->operation) &&
-        !hold(task, arena_bytes(task->arena) + result->object.size)) {
-        (void)hold(task, arena_bytes(task->arena));
-        return (struct result){.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)};
+    const struct read_visitor *visitor = task->visitor;
+    if (visitor != NULL && result->outcome == OUTCOME_DONE) {
+        visitor->visit(visitor->self, submission, result, core_scratch(task->scheduler->core));
     }
-    return (struct result){.outcome = result->outcome,
-                           .reason = result->reason,
-                           .object = arena_copy(task->arena, result->object),
-                           .detail = arena_copy(task->arena, result->detail)};
+    submission->result = (struct result){.outcome = result->outcome,
+                                         .reason = result->reason,
+                                         .object = arena_copy(task->arena, visitor == NULL ? result->object : VIEW("")),
+                                         .detail = arena_copy(task->arena, result->detail)};
+    task->read_bytes += result->object.size;
+    submission_unreserve(submission);
+    task_memory_count(task);
+    if (--task->awaited == 0) {
+        task_wake(task);
+    }
+}
+
+static void block(struct submission *submission) {
+    struct task *task = submission->task;
+    list_push_back(&task->blocked, &submission->link);
+    if (!list_node_linked(&task->blocked_link)) {
+        list_push_back(&task->scheduler->blocked_tasks, &task->blocked_link);
+        core_poll_memory(task->scheduler->core);
+    }
+}
+
+static void submit_to_core(struct submission *submission) {
+    struct scheduler *scheduler = submission->task->scheduler;
+    core_submit(scheduler->core, &scheduler->client, &submission->operation, (uintptr_t)submission);
+}
+
+static bool reserve_at_once(struct submission *submission) {
+    if (!list_empty(&submission->task->scheduler->blocked_tasks)) {
+        return false;
+    }
+    const bool has_reserved = submission_reserve(submission);
+    task_memory_stop_waiting(submission->task);
+    return has_reserved;
+}
+
+static void submit(struct submission *submission) {
+    submission->needs = submission_first_needs(submission);
+    if (submission->needs.write_bytes == 0 || reserve_at_once(submission)) {
+        submit_to_core(submission);
+    } else {
+        block(submission);
+    }
+}
+
+/* An operation that the core postpones again waits for the next poll. */
+static void unblock(struct task *task) {
+    const struct result busy = {.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)};
+    struct list blocked;
+    list_init(&blocked);
+    list_append(&blocked, &task->blocked);
+    for (struct list_node *node; (node = list_first(&blocked)) != NULL;) {
+        struct submission *submission = CONTAINER_OF(node, struct submission, link);
+        const bool gives_up = task_moment(task).now.ns >= task->blocked_until.ns || task_memory_has_read_enough(task);
+        if (!gives_up && !submission_reserve(submission)) {
+            break;
+        }
+        list_remove(node);
+        if (gives_up) {
+            task_memory_stop_waiting(task);
+            take_result(submission, &busy);
+        } else {
+            submit_to_core(submission);
+        }
+    }
+    list_append(&blocked, &task->blocked);
+    list_append(&task->blocked, &blocked);
+    if (list_empty(&task->blocked)) {
+        list_remove(&task->blocked_link);
+    }
 }
 
 /* ---- running ---- */
 
+static void make_ready(struct task *task) {
+    struct scheduler *scheduler = task->scheduler;
+    task->fiber = take_fiber(scheduler);
+    task->fiber->task = task;
+    task->arena = &task->fiber->arena;
+    list_init(&task->blocked);
+    task_renew(task);
+    scheduler->request_count += task->input_bytes > 0 ? 1 : 0;
+    list_push_back(&scheduler->ready, &task->link);
+}
+
+static void finish(struct task *task) {
+    task_memory_release(task);
+    task->finish(task);
+}
+
 static void resume(struct scheduler *scheduler, struct task *task) {
     struct task_fiber *fiber = task->fiber;
     (void)fiber_resume(fiber->fiber);
-    (void)hold(task, fiber->task != NULL ? arena_bytes(task->arena) : 0);
     if (fiber->task == NULL) {
-        task->finish(task);
+        scheduler->request_count -= task->input_bytes > 0 ? 1 : 0;
+        finish(task);
         give_fiber(scheduler, fiber);
         return;
     }
     task->awaited = task->outgoing_count;
+    task_memory_count(task);
+    task->read_bytes = 0;
+    task->blocked_until = usual_deadline(task);
     list_push_back(task->awaited > 0 ? &scheduler->waiting : &scheduler->sleeping, &task->link);
     for (size_t i = 0; i < task->outgoing_count; i++) {
-        task->outgoing[i]->is_postponed = false;
-        core_submit(scheduler->core, &scheduler->client, &task->outgoing[i]->operation, (uintptr_t)task->outgoing[i]);
+        submit(task->outgoing[i]);
     }
     task->outgoing_count = 0;
 }
 
+/* Starts or refuses the first request of the queue. Returns false if there is none, or if it has to wait. */
+static bool dequeue(struct list *queue) {
+    if (list_empty(queue)) {
+        return false;
+    }
+    struct task *task = CONTAINER_OF(list_first(queue), struct task, link);
+    const bool gives_up = task->scheduler->is_stopping || task_moment(task).now.ns >= task->until.ns;
+    if (!gives_up && !task_memory_may_start(task)) {
+        return false;
+    }
+    list_remove(&task->link);
+    if (gives_up) {
+        finish(task);
+    } else {
+        make_ready(task);
+    }
+    return true;
+}
+
+static bool is_large_request_next(const struct scheduler *scheduler) {
+    const struct list_node *small = list_first(&scheduler->small_requests);
+    const struct list_node *large = list_first(&scheduler->large_requests);
+    return large != NULL && (small == NULL || CONTAINER_OF(large, struct task, link)->until.ns <=
+                                                  CONTAINER_OF(small, struct task, link)->until.ns);
+}
+
+/* A request starts only when no task is ready, so that the memory of the previous one has been counted. */
 static void run_ready(struct scheduler *scheduler) {
     struct list_node *node;
     if (scheduler->is_running) {
         return;
     }
     scheduler->is_running = true;
-    while ((node = list_take_first(&scheduler->ready)) != NULL) {
-        resume(scheduler, CONTAINER_OF(node, struct task, link));
-    }
+    do {
+        while ((node = list_take_first(&scheduler->ready)) != NULL) {
+            resume(scheduler, CONTAINER_OF(node, struct task, link));
+        }
+    } while ((is_large_request_next(scheduler) && dequeue(&scheduler->large_requests)) ||
+             dequeue(&scheduler->small_requests));
     scheduler->is_running = false;
 }
 
-static void take_result(struct submission *submission, const struct result *result) {
-    struct task *task = submission->task;
-    submission->result = keep_result(submission, result);
-    if (--task->awaited == 0) {
-        list_remove(&task->link);
-        list_push_back(&task->scheduler->ready, &task->link);
-    }
+/* ---- what the core calls ---- */
+
+static struct submission *submission_of(uint64_t token) {
+    return (struct submission *)(uintptr_t)token;
 }
 
+/* A task with many large operations keeps waiting for as long as they succeed. */
 static void complete(void *self, uint64_t token, const struct result *result) {
-    take_result((struct submission *)(uintptr_t)token, result);
+    struct submission *submission = submission_of(token);
+    if (submission->has_reservation && result->outcome == OUTCOME_DONE) {
+        submission->task->blocked_until = usual_deadline(submission->task);
+    }
+    take_result(submission, result);
     run_ready(self);
 }
 
-/* Tasks count a result when it arrives, so they reserve nothing ahead. */
-static bool reserve(void *self, uint64_t token, size_t bytes) {
-    (void)self, (void)token, (void)bytes;
-    return true;
+/* The result follows at once, and is counted then. */
+static bool reserve_read(void *self, uint64_t token, size_t bytes) {
+    const struct submission *submission = submission_of(token);
+    struct task *task = submission->task;
+    (void)self;
+    return submission->has_reservation || task->visitor != NULL ||
+           (!task_memory_has_read_enough(task) && task_memory_may_grow(task, bytes));
+}
+
+static bool reserve_write(void *self, uint64_t token, size_t bytes) {
+    struct submission *submission = submission_of(token);
+    (void)self;
+    submission->needs = submission_needs_for(submission, bytes);
+    return reserve_at_once(submission);
 }
 
 static bool lacks_reservation(void *self, uint64_t token) {
-    (void)self, (void)token;
-    return false;
+    (void)self;
+    return !submission_of(token)->has_reservation;
 }
 
-/* A replica has dropped a large result, because too many others are on their way from it. The core still has the
- * operation during this call, so the task goes on later. */
 static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
-    struct submission *submission = (struct submission *)(uintptr_t)token;
-    (void)self, (void)operation, (void)bytes;
-    submission->is_postponed = true;
-    take_result(submission, &(struct result){.outcome = OUTCOME_BUSY, .detail = VIEW(CLIENT_MEMORY_FULL_ERROR)});
+    struct submission *submission = submission_of(token);
+    (void)self, (void)operation;
+    submission_unreserve(submission);
+    submission->needs = submission_needs_for(submission, bytes);
+    block(submission);
     return true;
 }
 
+/* Other threads free memory without notice, so the scheduler polls while anything waits. */
+static void poll_memory(void *self) {
+    struct scheduler *scheduler = self;
+    const struct list *blocked = &scheduler->blocked_tasks;
+    scheduler->is_running = true;
+    scheduler->is_polling = true;
+    scheduler->has_had_turn = false;
+    for (struct list_node *node = list_first(blocked), *next = NULL; node != NULL; node = next) {
+        next = list_next(blocked, node);
+        unblock(CONTAINER_OF(node, struct task, blocked_link));
+    }
+    scheduler->is_running = false;
+    run_ready(scheduler);
+    scheduler->is_polling = false;
+    if (!list_empty(blocked) || !list_empty(&scheduler->small_requests) || !list_empty(&scheduler->large_requests)) {
+        core_poll_memory(scheduler->core);
+    }
+}
+
+/* ---- the scheduler ---- */
+
 void scheduler_init(struct scheduler *scheduler, struct shard *core) {
-    static const struct client_memory memory = {reserve, reserve, lacks_reservation, postpone};
-    *scheduler =
-        (struct scheduler){.core = core, .client = {.self = scheduler, .complete = complete, .memory = &memory}};
+    static const struct client_memory memory = {reserve_read, reserve_write, lacks_reservation, postpone};
+    *scheduler = (struct scheduler){.core = core,
+                                    .client = {.self = scheduler, .complete = complete, .memory = &memory},
+                                    .budget = core_facts(core).memory,
+                                    .request_count_max = task_memory_stacks_max(core)};
     list_init(&scheduler->ready);
     list_init(&scheduler->sleeping);
     list_init(&scheduler->waiting);
     list_init(&scheduler->idle_fibers);
+    list_init(&scheduler->small_requests);
+    list_init(&scheduler->large_requests);
+    list_init(&scheduler->blocked_tasks);
+    core_add_listener(core, &(struct core_listener){.self = scheduler, .on_memory_poll = poll_memory});
 }
 
 void scheduler_tick(struct scheduler *scheduler) {
     list_append(&scheduler->ready, &scheduler->sleeping);
     run_ready(scheduler);
+    free_idle_fibers(scheduler, scheduler->idle_count / (IDLE_FIBERS_KEPT + 1));
 }
 
 void scheduler_release(struct scheduler *scheduler) {
-    struct list_node *node;
     scheduler->is_stopping = true;
+    list_init(&scheduler->blocked_tasks);
     list_append(&scheduler->ready, &scheduler->waiting);
     scheduler_tick(scheduler);
-    while ((node = list_take_first(&scheduler->idle_fibers)) != NULL) {
-        free_fiber(CONTAINER_OF(node, struct task_fiber, link));
-    }
+    free_idle_fibers(scheduler, scheduler->idle_count);
 }
 
 void task_start(struct scheduler *scheduler, struct task *task) {
     task->scheduler = scheduler;
-    task->fiber = take_fiber(scheduler);
-    task->fiber->task = task;
-    task->arena = &task->fiber->arena;
-    task_renew(task);
-    list_push_back(&scheduler->ready, &task->link);
+    make_ready(task);
     run_ready(scheduler);
+}
+
+void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes) {
+    ENSURE(input_bytes > 0);
+    task->scheduler = scheduler;
+    task->input_bytes = input_bytes;
+    struct list *queue = task_memory_has_large_input(task) ? &scheduler->large_requests : &scheduler->small_requests;
+    if (list_empty(queue) && task_memory_may_start(task)) {
+        task_start(scheduler, task);
+    } else if (task_memory_may_queue(task)) {
+        task_renew(task);
+        task_memory_count(task);
+        list_push_back(queue, &task->link);
+        core_poll_memory(scheduler->core);
+    } else {
+        finish(task);
+    }
 }
 
 /* ---- within a task ---- */
 
 void task_renew(struct task *task) {
-    const uint64_t deadline_ms = core_facts(task->scheduler->core).deadline_ms;
-    task->until = instant_after_ms(task_moment(task).now, TASK_DEADLINES * deadline_ms);
+    task->until = usual_deadline(task);
 }
 
 bool task_sleep(struct task *task) {
@@ -202,7 +368,7 @@ void task_wake(struct task *task) {
 /* An election or a restart usually ends these failures within a moment. */
 static bool is_worth_repeating(const struct submission *submission) {
     const enum outcome outcome = submission->result.outcome;
-    return submission->is_postponed || outcome == OUTCOME_NOREPLICAS || outcome == OUTCOME_NOQUORUM;
+    return outcome == OUTCOME_NOREPLICAS || outcome == OUTCOME_NOQUORUM;
 }
 
 void task_submit(struct task *task, struct submission *submissions, size_t count) {
@@ -215,6 +381,8 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
             operation->deadline_ms = deadline_ms * (operation_is_read(operation) ? 1 : WRITE_DEADLINES);
         }
         submissions[i].task = task;
+        submissions[i].link = (struct list_node){0};
+        submissions[i].has_reservation = false;
         submissions[i].result = in_doubt;
         unfinished[i] = &submissions[i];
     }
@@ -231,4 +399,10 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
             count += is_worth_repeating(unfinished[i]) ? 1 : 0;
         }
     }
+}
+
+void task_visit_reads(struct task *task, struct submission *reads, size_t count, const struct read_visitor *visitor) {
+    task->visitor = visitor;
+    task_submit(task, reads, count);
+    task->visitor = NULL;
 }

@@ -1,12 +1,16 @@
 /* A task is a function that submits operations and waits for their results, written as straight code. It runs on a
  * fiber (base/fiber.h) of its shard, and the core is only ever called from the shard's own stack.
  *
+ *     task_admit() --> QUEUED --> finished, if it gets no memory in time
+ *                        |
+ *                        v
  *     task_start() --> READY --> running --> finished
  *                        ^         |
  *                        +- WAITS -+  for results, or for the next tick
  *
- * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. Its arena
- * counts as clients' memory meanwhile, and a large read fails with OUTCOME_BUSY while others have used that up. */
+ * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. A large
+ * operation is *blocked* until it has its memory (task_memory.h), and fails with OUTCOME_BUSY if that takes too long.
+ */
 #ifndef GRAMME_TABLES_TASK_H
 #define GRAMME_TABLES_TASK_H
 
@@ -25,17 +29,41 @@ struct scheduler {
     struct list waiting;
     struct list idle_fibers;
     size_t idle_count;
-    struct memory_account account;
-    size_t held_bytes; /* by all tasks */
+    /* Two queues, so that small requests pass large ones. */
+    struct list small_requests;
+    struct list large_requests;
+    size_t request_count; /* that have a stack */
+    size_t request_count_max;
+    struct list blocked_tasks;
+    struct memory_budget *budget; /* NULL: no limit */
+    struct memory_account accounts[MEMORY_USE_COUNT];
+    size_t held_bytes[MEMORY_USE_COUNT]; /* by all tasks */
+    size_t expected_bytes;               /* of the reads that have a reservation */
+    bool is_polling;
+    bool has_had_turn; /* a write has got its memory since the last poll began */
     bool is_running;
     bool is_stopping; /* every operation fails at once, so that the tasks end */
 };
 
+struct memory_needs {
+    size_t result_bytes;
+    size_t write_bytes;
+};
+
+/* Set only `operation`. */
 struct submission {
     struct operation operation; /* a deadline of 0 stands for the usual one */
     struct result result;       /* its views are in the task's arena */
     struct task *task;
-    bool is_postponed;
+    struct list_node link; /* while it is blocked */
+    struct memory_needs needs;
+    bool has_reservation;
+};
+
+/* Takes the successful result of one of several reads, on the shard's own stack. The result is borrowed. */
+struct read_visitor {
+    void *self;
+    void (*visit)(void *self, const struct submission *read, const struct result *result, struct arena *scratch);
 };
 
 /* Set `run` and `finish`, and leave the rest zero. */
@@ -43,16 +71,26 @@ struct task {
     void (*run)(struct task *task);
     void (*finish)(struct task *task); /* on the shard's own stack; it may free the task */
     struct scheduler *scheduler;
-    struct arena *arena;  /* lasts until `finish` returns */
-    struct instant until; /* operations that have had no effect are repeated until then */
+    struct arena *arena;        /* lasts until `finish` returns */
+    struct instant until;       /* operations that have had no effect are repeated until then */
+    uint32_t derived_rows;      /* `run` may set it: how many more copies of its value a write can store */
+    bool accepts_partial_reads; /* `run` may set it: further reads fail once the task has read very much */
     struct list_node link;
     struct task_fiber *fiber;
     struct submission **outgoing;
     size_t outgoing_count;
     size_t awaited;
-    size_t held_bytes;
+    const struct read_visitor *visitor;
+    struct list blocked; /* submissions */
+    struct list_node blocked_link;
+    struct instant blocked_until;
+    size_t input_bytes;    /* 0 for background work */
+    size_t read_bytes;     /* since it last ran */
+    size_t expected_bytes; /* reserved for results */
+    size_t held_bytes[MEMORY_USE_COUNT];
 };
 
+/* Registers a listener, so it must not move. */
 void scheduler_init(struct scheduler *scheduler, struct shard *core);
 /* Runs all tasks to their end. The core must have stopped, but still exist. */
 void scheduler_release(struct scheduler *scheduler);
@@ -60,11 +98,15 @@ void scheduler_tick(struct scheduler *scheduler);
 
 /* The task may have finished when this returns, unless another task has called it. */
 void task_start(struct scheduler *scheduler, struct task *task);
+/* Starts a client's request once there is memory for it. If there is none in time, it finishes without having run. */
+void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes);
 
 /* ---- only within `run` ---- */
 
 /* Submits the operations together, and returns when all have their results. */
 void task_submit(struct task *task, struct submission *submissions, size_t count);
+/* Like task_submit(), but keeps no result's object, so any number of large reads take little memory. */
+void task_visit_reads(struct task *task, struct submission *reads, size_t count, const struct read_visitor *visitor);
 /* Waits for the next tick. Returns false at once if the task's time is over. */
 bool task_sleep(struct task *task);
 /* Ends another task's task_sleep() early. */

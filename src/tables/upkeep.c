@@ -117,6 +117,23 @@ static bool build_rows(struct bucket *bucket, uint32_t count_max) {
     return has_finished;
 }
 
+/* Stops early if the items are large. Returns how many it has read, or 0 after a failure. */
+static size_t read_some_items(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
+                              size_t count) {
+    enum { ITEMS_PER_READ = 4, STEP_BYTES = 1024 * 1024 };
+    size_t done = 0;
+    for (size_t bytes = 0; done < count && bytes < STEP_BYTES;) {
+        const size_t end = count - done < ITEMS_PER_READ ? count : done + ITEMS_PER_READ;
+        if (program_read_rows(bucket->call, bucket->key, names + done, ret_items + done, end - done) != BUCKET_DONE) {
+            return 0;
+        }
+        for (; done < end; done++) {
+            bytes += row_page_value(ret_items[done]).size;
+        }
+    }
+    return done;
+}
+
 /* A row may be left from an earlier TTL attribute, so the item must still lead to it. Returns the deleted items. */
 static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     const struct program_call *call = bucket->call;
@@ -130,9 +147,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
         (void)read_bytes(&name, EXPIRY_NAME_BYTES);
         names[count] = row_named(read_bytes(&name, reader_left(&name)));
     }
-    if (program_read_rows(call, bucket->key, names, items, count) != BUCKET_DONE) {
-        return 0;
-    }
+    count = read_some_items(bucket, names, items, count);
     uint32_t expired = 0;
     for (size_t i = 0; i < count; i++) {
         const struct attribute item = item_of_row(row_page_value(items[i]));

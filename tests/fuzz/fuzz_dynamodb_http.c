@@ -55,7 +55,9 @@ static struct api_call *take_call(struct service *service, const struct api_requ
     struct run *run = (struct run *)service;
     ENSURE(!run->owes_reply && request->region.size <= SIGV4_REGION_BYTES_MAX);
     run->digest = hash64(request->body, hash64(request->target, hash64(request->host, run->digest)));
-    run->digest += caller->may(caller->self, request->target, API_WRITES, request->region) ? 1 : 0;
+    const struct dynamodb_right right = {
+        .operation = request->target, .category = DYNAMODB_WRITE, .table = request->region};
+    run->digest += caller->may(caller->self, &right) ? 1 : 0;
     run->caller = *caller;
     run->owes_reply = run->defers;
     if (!run->defers) {

@@ -93,7 +93,7 @@ EXTRA_HEADERS = {
     "ring": {"stdlib.h"},
     "base/ensure.c": {"unistd.h"},
     "base/compress.c": {"zstd.h"},
-    "base/fiber.c": {"ucontext.h", "sanitizer/tsan_interface.h"},
+    "base/fiber.c": {"sys/mman.h", "ucontext.h", "sanitizer/tsan_interface.h"},
     "base/float_text.c": {"float.h", "stdio.h"},
     "base/geohash.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
@@ -133,7 +133,8 @@ EXTRA_SYMBOLS = {
     "base": MEMORY_SYMBOLS | STRING_SYMBOLS,
     "ring": MEMORY_SYMBOLS | STRING_SYMBOLS | {"qsort"},
     "base/ensure.c": {"abort", "write"},
-    "base/fiber.c": {"getcontext", "makecontext", "swapcontext"},  # they switch stacks within the calling thread
+    # They allocate stacks without huge pages, and switch between them within the calling thread.
+    "base/fiber.c": {"mmap", "mmap64", "madvise", "munmap", "getcontext", "makecontext", "swapcontext"},
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
     "base/pattern.c": {"memmem"},  # searches in linear time

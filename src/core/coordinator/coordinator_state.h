@@ -49,7 +49,8 @@ struct coordinator {
     struct list unversioned; /* for a timestamp */
     struct list behind_puts; /* for a SET of their key to end, before they lock it for a transaction */
     struct alarm next_step;
-    uint64_t large_bytes; /* of the large values that are being written */
+    size_t confirming_bytes; /* of the results that wait for a round */
+    uint64_t large_bytes;    /* of the large values that are being written */
 
     struct map key_locks; /* by hash of key */
     struct pool key_lock_pool;

@@ -285,6 +285,7 @@ static struct view release(struct shard *shard, struct request *request) {
     if (holds_key && request->operation.kind == OPERATION_LOCK && request->operation.footprint != 0) {
         key_lock_put_transactions_last(key_lock_find(shard, key));
     }
+    shard->coordinator->confirming_bytes -= request->agreement.result.size;
     request_free(shard, request);
     if (holds_key) {
         release_key(shard, key);
@@ -389,6 +390,7 @@ static void confirm(struct shard *shard, struct request *request, struct result 
     result.judged_at_ms = request_wall(shard, request).ms;
     result_encode(&encoded, &result);
     request_keep(shard, &request->agreement.result, buffer_view(&encoded));
+    shard->coordinator->confirming_bytes += request->agreement.result.size;
     buffer_release(&encoded);
     request_finish_followers(shard, request, &result);
     request->state = REQUEST_CONFIRMING;
@@ -404,6 +406,13 @@ static void confirm(struct shard *shard, struct request *request, struct result 
         request->holds_key = false;
         release_key(shard, arena_copy(&shard->scratch, request->operation.key));
     }
+}
+
+/* Any number of reads can wait for one round, and each keeps its result meanwhile. */
+static bool has_room_to_confirm(const struct shard *shard, const struct request *request, const struct result *result) {
+    return result->object.size < MEMORY_LARGE_BYTES ||
+           !large_reads_may_postpone(shard, &request->operation, &request->origin) ||
+           shard->coordinator->confirming_bytes < shard->load.budget.shared->transit_bytes / shard->options.shard_count;
 }
 
 /* ---- all answers ---- */
@@ -426,12 +435,17 @@ void request_disown(struct shard *shard, struct request *request) {
 }
 
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
+    struct result postponement;
     if (needs_confirming(request, result)) {
-        if (leader_serves(shard, request->partition)) {
+        if (!leader_serves(shard, request->partition)) {
+            result = &not_leader;
+        } else if (!has_room_to_confirm(shard, request, result)) {
+            postponement = large_reads_postponement(shard, result->object.size);
+            result = &postponement;
+        } else {
             confirm(shard, request, *result);
             return;
         }
-        result = &not_leader;
     }
     if (request->state == REQUEST_PROPOSED) {
         versioning_retire_actor(shard, request);

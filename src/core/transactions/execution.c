@@ -10,6 +10,7 @@
 #include "transactions/runners.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
+#include "coordinator/large_writes.h"
 
 enum { KEPT_BUFFER_BYTES = 64 * 1024 };
 
@@ -52,6 +53,14 @@ size_t execution_free_bytes(const struct execution *execution) {
     const size_t bytes_max = execution->shard->load.budget.transaction_bytes;
     const size_t bytes = execution_bytes(execution);
     return bytes < bytes_max ? bytes_max - bytes : 0;
+}
+
+bool execution_reserve(struct execution *execution, size_t bytes) {
+    struct execution_run *run = &execution->run;
+    if (large_writes_must_wait(execution->shard, run->job.operation, run->job.origin, bytes)) {
+        run->postponed_bytes = bytes;
+    }
+    return run->postponed_bytes == 0;
 }
 
 static bool fits_memory(const struct execution *execution) {

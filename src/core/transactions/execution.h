@@ -12,6 +12,7 @@
 #include "shared/listeners.h"
 #include "transactions/run_events.h"
 #include "transactions/workspace.h"
+#include "shared/origin.h"
 
 /* The clients that are blocked on a key. Redis would have served them by now if they are SERVED. */
 enum blocked_clients { BLOCKED_NOBODY, BLOCKED_WAITING, BLOCKED_SERVED };
@@ -48,6 +49,7 @@ struct execution_host {
 
 struct execution_job {
     const struct operation *operation;
+    const struct origin *origin;
     const struct script_message *message;
     struct wall_time wall; /* the time of all its commands */
     uint64_t seed;
@@ -76,6 +78,7 @@ struct execution_run {
     size_t read_bytes;             /* of what the host has locked and fetched for it; the host keeps this up to date */
     size_t changed_bytes;          /* of the values of all copies that it has changed */
     size_t logged_bytes;           /* of the operations that changed them */
+    size_t postponed_bytes;        /* that execution_reserve() did not get */
     size_t operations;             /* on keys */
     bool may_serve_blocked;        /* a key has got elements for them since execution_serve_blocked() */
     const struct program *program; /* NULL until it has started, and for a transaction without one */

@@ -76,6 +76,7 @@ static enum execution_end run(struct shard *shard, struct request *request, cons
     const struct execution_host functions = {find_key, find_answer, want_nodes, cannot_wait, has_time};
     struct execution *execution = &shard->runners->lone;
     const struct execution_job job = {.operation = &request->operation,
+                                      .origin = &request->origin,
                                       .message = message,
                                       .wall = request_wall(shard, request),
                                       .seed = rng_next(&shard->rng),
@@ -95,6 +96,9 @@ static enum execution_end run(struct shard *shard, struct request *request, cons
 
 size_t execution_large_bytes(const struct shard *shard, const struct execution *execution,
                              const struct operation *operation) {
+    if (execution->run.postponed_bytes > 0) {
+        return execution->run.postponed_bytes;
+    }
     size_t bytes = buffer_size(&execution->reply);
     for (const struct execution_key *key = execution->run.first_key; key != NULL; key = key->next) {
         const size_t value_bytes = key->copy.is_changed ? object_value_bytes(&key->copy.object) : 0;
@@ -141,7 +145,8 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
         return false;
     }
     const size_t bytes = execution_large_bytes(shard, execution, &request->operation);
-    if (large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
+    if (execution->run.postponed_bytes > 0 ||
+        large_writes_must_wait(shard, &request->operation, &request->origin, bytes)) {
         *draft = key->before;
         if (!is_follower) {
             request_finish_postponed(shard, request, bytes);

@@ -198,6 +198,7 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
     bool is_valid = transaction_decode_message(&transaction->operation, &execution->memory, &run->message);
     ENSURE(is_valid);
     const struct execution_job job = {.operation = &transaction->operation,
+                                      .origin = &transaction->origin,
                                       .message = &run->message,
                                       .wall = transaction->chance.wall,
                                       .seed = transaction->chance.seed,

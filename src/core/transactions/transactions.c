@@ -23,6 +23,7 @@
 #include "transactions/transfer.h"
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
+#include "ring/database.h"
 
 enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3 };
 
@@ -224,8 +225,9 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .reason = transaction->failure == OUTCOME_REFUSED ? transaction->reason : REASON_NONE,
         .detail = blob_view(&detail),
     };
-    if (transaction->is_linearizable && reason_is_limit(result.reason)) {
-        result.reason = REASON_NONE; /* its sender must not run it in parts */
+    if (transaction->is_linearizable && reason_is_limit(result.reason) &&
+        !key_is_internal(transaction->operation.key)) {
+        result.reason = REASON_NONE; /* the Redis front end must not run it in parts */
     }
     if (transaction->failure == OUTCOME_BUSY && transaction->postponed_bytes > 0) {
         result = large_reads_postponement(shard, transaction->postponed_bytes + transaction->read_bytes);
@@ -368,7 +370,8 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
 static void finish_run(struct shard *shard, struct transaction *transaction) {
     const struct execution *execution = transaction_run_execution(transaction);
     const size_t bytes = execution_large_bytes(shard, execution, &transaction->operation);
-    if (large_writes_must_wait(shard, &transaction->operation, &transaction->origin, bytes)) {
+    if (execution->run.postponed_bytes > 0 ||
+        large_writes_must_wait(shard, &transaction->operation, &transaction->origin, bytes)) {
         transaction->postponed_bytes = bytes;
         end_with(shard, transaction, OUTCOME_BUSY, (struct view){0});
         return;

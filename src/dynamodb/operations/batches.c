@@ -180,7 +180,9 @@ void api_batch_get_item(struct api_call *call) {
     if (!read_batch(call, GETS_MAX, read_gets, &batch)) {
         return;
     }
+    call->task.accepts_partial_reads = true;
     items_get(call, batch.requests, batch.count);
+    call->task.accepts_partial_reads = false;
     if (check_outcomes(&batch)) {
         write_responses(&batch);
         write_unprocessed(&batch, VIEW("UnprocessedKeys"), write_unprocessed_keys);

@@ -50,6 +50,28 @@ struct index_size {
     uint64_t bytes;
 };
 
+struct measurement {
+    const struct table *table;
+    const struct table_index *index;
+    struct index_size size;
+};
+
+static void add_sample(void *self, const struct submission *read, const struct result *result, struct arena *scratch) {
+    struct measurement *measurement = self;
+    struct row_page page;
+    uint64_t sampled = 0;
+    (void)read;
+    if (rows_take_result(result, scratch, &page, 1).outcome != OUTCOME_DONE || page.count == 0) {
+        return;
+    }
+    for (uint32_t i = 0; i < page.count; i++) {
+        const struct attribute item = item_of_row(page.rows[i].value);
+        sampled += attribute_item_size(item_in_index(measurement->table, measurement->index, item, scratch));
+    }
+    measurement->size.items += page.total;
+    measurement->size.bytes += sampled * page.total / page.count;
+}
+
 /* The count is exact, and the bytes are estimated from a few items of each bucket. A bucket that fails counts as empty,
  * and is not asked again, so that a table can be described during an outage. */
 static struct index_size measure(struct api_call *call, const struct table *table, const struct table_index *index) {
@@ -59,25 +81,13 @@ static struct index_size measure(struct api_call *call, const struct table *tabl
                                     .bytes_max = SAMPLED_BYTES};
     const struct view query = rows_query(&range, 1, call->arena);
     struct submission *reads = ARENA_ARRAY(call->arena, struct submission, table->bucket_count);
-    struct index_size size = {0};
+    struct measurement measurement = {.table = table, .index = index};
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         reads[bucket].operation = rows_read_operation(bucket_key(table, index, bucket, call->arena), query, false);
     }
     call->task.until = task_moment(&call->task).now;
-    task_submit(&call->task, reads, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
-        struct row_page page;
-        uint64_t sampled = 0;
-        if (rows_take_result(&reads[bucket].result, call->arena, &page, 1).outcome != OUTCOME_DONE || page.count == 0) {
-            continue;
-        }
-        for (uint32_t i = 0; i < page.count; i++) {
-            sampled += attribute_item_size(item_in_index(table, index, item_of_row(page.rows[i].value), call->arena));
-        }
-        size.items += page.total;
-        size.bytes += sampled * page.total / page.count;
-    }
-    return size;
+    task_visit_reads(&call->task, reads, table->bucket_count, &(struct read_visitor){&measurement, add_sample});
+    return measurement.size;
 }
 
 /* ---- the description ---- */

@@ -243,6 +243,15 @@ static void refresh_schemas(struct api_call *call) {
     }
 }
 
+static uint32_t derived_rows_of(const struct api_call *call) {
+    uint32_t rows_max = 0;
+    for (size_t i = 0; i < call->attempt.table_count; i++) {
+        const uint32_t rows = actions_derived_rows(call->attempt.tables[i].table);
+        rows_max = rows > rows_max ? rows : rows_max;
+    }
+    return rows_max;
+}
+
 /* Returns the status of the last program that has run. */
 static enum bucket_status run_groups(struct api_call *call, struct group *groups, size_t count, struct view token,
                                      uint32_t halves) {
@@ -256,6 +265,7 @@ static enum bucket_status run_groups(struct api_call *call, struct group *groups
         for (size_t i = 0; i < count; i++) {
             programs[i].operation = actions_operation(groups[i].actions, groups[i].count, token, call->arena);
         }
+        call->task.derived_rows = derived_rows_of(call);
         task_submit(&call->task, programs, count);
         const size_t submitted = count;
         count = 0;
@@ -286,10 +296,17 @@ void items_write(struct api_call *call, struct item_request *requests, size_t co
     struct group *groups = group_by_bucket(call, requests, count, &group_count);
     set_wants(requests, count);
     (void)run_groups(call, groups, group_count, VIEW(""), HALVES_OF_UNIT);
+    /* Only the leader knows the size of the stored items, so a group can turn out too large for one write. */
+    for (size_t i = 0; i < count && group_count < count; i++) {
+        if (reason_is_limit(requests[i].outcome.reason)) {
+            struct action *action = &requests[i].action;
+            task_renew(&call->task);
+            (void)run_groups(call, &(struct group){.actions = &action, .count = 1}, 1, VIEW(""), HALVES_OF_UNIT);
+        }
+    }
 }
 
 bool items_transact(struct api_call *call, struct item_request *requests, size_t count, struct view token) {
-    enum { TRANSACTION_BYTES_MAX = 4 * 1024 * 1024 };
     struct group all = {.actions = ARENA_ARRAY(call->arena, struct action *, count), .count = count};
     for (size_t i = 0; i < count; i++) {
         all.actions[i] = &requests[i].action;
@@ -298,8 +315,8 @@ bool items_transact(struct api_call *call, struct item_request *requests, size_t
     if (item_requests_have_duplicates(call, requests, count)) {
         return api_check(call, VIEW("Transaction request cannot include multiple operations on one item"));
     }
-    if (all.bytes > TRANSACTION_BYTES_MAX) {
-        return api_check(call, VIEW("Transaction request cannot be larger than 4 MB"));
+    if (all.bytes > ACTIONS_BYTES_MAX) {
+        return api_check(call, VIEW(ACTIONS_TOO_LARGE));
     }
     set_wants(requests, count);
     const enum bucket_status status = run_groups(call, &all, 1, token, HALVES_IN_TRANSACTION);

@@ -160,6 +160,7 @@ static bool set_key_range(struct query *query) {
     const struct table_index *index = query->read.index;
     struct expression *parts = expression_new(EXPRESSION_SERIES, NULL, NULL, call->arena);
     const struct expression *of_key[2] = {NULL, NULL};
+    ENSURE(index->key_count <= 2);
     conjuncts_add(parts, query->expressions.of[CLAUSE_KEY_CONDITION], call->arena);
     for (uint32_t i = 0; i < parts->count && api_check(call, comparison_problem(call, parts->operands[i])); i++) {
         for (uint32_t place = 0; place < index->key_count; place++) {

@@ -19,8 +19,9 @@ static const struct {
     [REJECT_MALFORMED] = {400, CORAL "MalformedHttpRequestException", "The request is not valid HTTP/1.1."},
     [REJECT_LARGE_HEAD] = {431, CORAL "MalformedHttpRequestException",
                            "The request's headers exceed the limit of 100 fields or 16 KiB."},
-    [REJECT_LARGE_BODY] = {413, CORAL "RequestEntityTooLargeException",
-                           "The request's body exceeds the limit of 24 MiB. Split it into smaller requests."},
+    [REJECT_LARGE_BODY] =
+        {413, CORAL "RequestEntityTooLargeException",
+         "The request's body exceeds the limit of 24 MiB, or 3/8 of memory-limit. Split it into smaller requests."},
     [REJECT_SLOW] = {408, CORAL "RequestTimeoutException",
                      "The request did not arrive in time; nothing was done. Send it again."},
     [REJECT_METHOD] = {404, CORAL "UnknownOperationException",

@@ -60,9 +60,9 @@ static bool can_parse(const struct http_session *session) {
 
 /* ---- memory ---- */
 
-/* The service has a copy of the body during a call, so the body counts until the reply. */
+/* During a call, the service counts its own copy of the body. */
 static void account(struct http_session *session) {
-    const bool has_body = session->phase == PHASE_BODY || session->phase == PHASE_CALLING;
+    const bool has_body = session->phase == PHASE_BODY;
     const size_t bytes =
         (has_body ? session->body_bytes : 0) + buffer_size(&session->input) + buffer_size(&session->output);
     transport_account(session->transport, session->held_bytes, bytes);
@@ -132,6 +132,8 @@ static void caller_reply(void *self, int status, struct view json) {
     struct http_session *session = self;
     const struct transport_driver *driver = &session->transport->options.driver;
     ENSURE(session->phase == PHASE_CALLING);
+    /* An SDK retries on the connection that it has. On a new one, a load balancer can choose another node. */
+    session->is_last = session->is_last || status == 503;
     const struct reply_options options = next_reply(session);
     http_reply_write(&session->output, &options, status, json);
     session->call = NULL;
@@ -151,6 +153,7 @@ static void call_service(struct http_session *session) {
     const struct api_caller caller = {.self = session, .may = caller_may, .reply = caller_reply};
     session->phase = PHASE_CALLING;
     session->has_authenticated = true;
+    account(session);
     struct api_call *call = service->call(service->service, &request, &caller);
     session->call = session->phase == PHASE_CALLING ? call : NULL;
     drop_body(session);
@@ -220,7 +223,8 @@ static enum rejection check_request(struct http_session *session, size_t declare
     if (rejection == REJECT_NOTHING) {
         rejection = check_origin(session);
     }
-    return rejection == REJECT_NOTHING && !transport_has_room(transport, declared_bytes) ? REJECT_NO_MEMORY : rejection;
+    return rejection == REJECT_NOTHING && !transport_has_room(transport, 0, declared_bytes) ? REJECT_NO_MEMORY
+                                                                                            : rejection;
 }
 
 static void admit_request(struct http_session *session, size_t declared_bytes) {
@@ -308,7 +312,7 @@ static int on_headers_complete(llhttp_t *parser) {
     session->is_last = llhttp_should_keep_alive(parser) == 0 || parser->method == HTTP_CONNECT;
     if (!is_unambiguous(session)) {
         reject_and_end(session, REJECT_MALFORMED, VIEW(""));
-    } else if (declared_bytes > REQUEST_BYTES_MAX) {
+    } else if (declared_bytes > transport_body_bytes_max(session->transport)) {
         reject_and_end(session, REJECT_LARGE_BODY, VIEW(""));
     } else if (is_health_check(session)) {
         answer_health_check(session);
@@ -329,9 +333,10 @@ static int on_body(llhttp_t *parser, const char *at, size_t size) {
     struct http_session *session = parser->data;
     session->body_bytes += size;
     extend_read_deadline(session, size);
-    if (session->body_bytes > REQUEST_BYTES_MAX) {
+    if (session->body_bytes > transport_body_bytes_max(session->transport)) {
         reject_and_end(session, REJECT_LARGE_BODY, VIEW(""));
-    } else if (session->phase == PHASE_BODY && !transport_has_room(session->transport, size)) {
+    } else if (session->phase == PHASE_BODY &&
+               !transport_has_room(session->transport, session->body_bytes - size, size)) {
         reject(session, REJECT_NO_MEMORY, VIEW(""));
     } else if (session->phase == PHASE_BODY) {
         buffer_append(&session->body, at, size);

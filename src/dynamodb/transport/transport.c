@@ -52,7 +52,20 @@ void transport_account(struct transport *transport, size_t before, size_t after)
     (void)report_memory(transport);
 }
 
-bool transport_has_room(struct transport *transport, size_t bytes) {
+size_t transport_body_bytes_max(const struct transport *transport) {
     const struct memory_budget *budget = transport->options.memory;
-    return budget == NULL || report_memory(transport) + bytes <= budget->full_bytes;
+    return budget != NULL && budget->full_bytes < REQUEST_BYTES_MAX ? budget->full_bytes : REQUEST_BYTES_MAX;
+}
+
+/* A large body leaves room for its task and for small requests, unless it is nearly alone. */
+bool transport_has_room(struct transport *transport, size_t received, size_t more) {
+    const struct memory_budget *budget = transport->options.memory;
+    if (budget == NULL) {
+        return true;
+    }
+    const size_t used = report_memory(transport);
+    if (received + more <= MEMORY_LARGE_BYTES) {
+        return used + more <= budget->full_bytes + budget->tight_bytes;
+    }
+    return used <= received + budget->tight_bytes / 2 || used + more + budget->tight_bytes <= budget->full_bytes;
 }

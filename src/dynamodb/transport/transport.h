@@ -56,7 +56,9 @@ void transport_reject_client(struct transport *transport, enum rejection rejecti
 
 /* A session held `before` bytes, and now holds `after`. */
 void transport_account(struct transport *transport, size_t before, size_t after);
-/* Whether the node's clients may take that much more memory. */
-bool transport_has_room(struct transport *transport, size_t bytes);
+/* A larger body could never be accepted. */
+size_t transport_body_bytes_max(const struct transport *transport);
+/* Whether a body of which `received` bytes have been counted may take `more`. */
+bool transport_has_room(struct transport *transport, size_t received, size_t more);
 
 #endif

@@ -248,6 +248,12 @@ static void test_bodies_count_against_the_memory_budget(void **state) {
     assert_int_equal(rig.transport.held_bytes, 0);
 }
 
+static void test_a_body_that_can_never_fit_is_not_throttled(void **state) {
+    (void)state;
+    send_text(POST "Content-Length: 2000000\r\n\r\n");
+    expect_reply("413 Request");
+}
+
 static void test_a_chunked_body_has_the_same_limit(void **state) {
     (void)state;
     rig.memory.full_bytes = SIZE_MAX;
@@ -370,6 +376,7 @@ int main(void) {
         WITH_RIG(test_requests_that_end_the_connection),
         WITH_RIG(test_the_head_is_bounded),
         WITH_RIG(test_bodies_count_against_the_memory_budget),
+        WITH_RIG(test_a_body_that_can_never_fit_is_not_throttled),
         WITH_RIG(test_a_chunked_body_has_the_same_limit),
         WITH_RIG(test_only_half_sent_requests_time_out),
         WITH_RIG(test_a_client_that_does_not_read_is_stopped),
