@@ -203,6 +203,18 @@ static void repair_all(struct machines *machines) {
     pass_s(machines, SETTLING_S);
 }
 
+/* The first table of a cluster creates a keyspace, and so needs every member. */
+static void await_table(struct machines *machines) {
+    for (const struct machine *machine = machines->of; machine < machines->of + machines->count; machine++) {
+        for (uint32_t waited_s = 0; waited_s < GRACE_S && !machine->probe.has_table; waited_s++) {
+            pass_s(machines, 1);
+        }
+        if (!machine->probe.has_table) {
+            fail(machines, "liveness: a healthy cluster does not create a table", machine);
+        }
+    }
+}
+
 static void break_one(struct machines *machines) {
     struct feature_run *run = machines->run;
     machines->timed_keys.steady_since = run->world.now;
@@ -265,6 +277,7 @@ static void run_episodes(struct feature_run *run, void *state) {
     }
     start(run, state);
     repair_all(machines);
+    await_table(machines);
     break_one(machines);
     break_more(machines);
     repair_all(machines);

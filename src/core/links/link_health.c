@@ -19,6 +19,12 @@ static void observe(const struct shard *shard, struct peer *peer, uint64_t slow_
     health->down_checks = peer_is_alive(shard, peer->member) ? 0 : health->down_checks + 1;
 }
 
+/* A very slow link yields few measurements, so its symptom takes long to rise. */
+static bool explains_impairment(const struct shard *shard, const struct peer *peer, uint64_t slow_ms) {
+    return peer_is_impaired(shard, shard->self) && ring_is_local(shard->ring, peer->member) &&
+           peer->echo_ns >= slow_ms * NS_PER_MS;
+}
+
 void link_health_check(struct shard *shard, struct health_report *report) {
     uint64_t slow_ms = shard->options.deadline_ms / DEADLINE_DIVISOR;
     slow_ms = slow_ms < SLOW_MS_MIN ? SLOW_MS_MIN : slow_ms;
@@ -37,7 +43,7 @@ void link_health_check(struct shard *shard, struct health_report *report) {
             bool is_dead = detection_verdict(shard, peer->member).verdict == VERDICT_DEAD;
             health_report_add(is_dead ? &dead : report,
                               (struct health_entry){.kind = FINDING_LINK_DOWN, .peer = peer->id});
-        } else if (peer->health.slow.is_raised) {
+        } else if (peer->health.slow.is_raised || explains_impairment(shard, peer, slow_ms)) {
             health_report_add(report, (struct health_entry){FINDING_LINK_SLOW, peer->id, buffer_view(&limit)});
         }
     }
