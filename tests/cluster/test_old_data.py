@@ -22,6 +22,7 @@ FOLDER = os.path.join(ROOT, "tests", "cluster", "old_data")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
             "deadline-ms": 20000}  # a busy machine takes its time over a thousand pages
 CACHE_ARCHIVE = "0.3.0-cache.tar.xz"  # of test_old_cache.py
+CLOCKS_ARCHIVE = "0.4.0-clocks.tar.xz"  # of test_bad_machines.py
 YEAR_2100_MS = 4102444800000
 SMALL = 100
 GONE = 25
@@ -324,7 +325,7 @@ def opens_whole(name):
 
 
 def test_what_older_versions_stored_opens_whole():
-    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE})
+    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE, CLOCKS_ARCHIVE})
     assert names
     for name in names:
         opens_whole(name)

@@ -15,8 +15,8 @@
     "`REPLACE`, the command checks for the key as `SETNX` does. To restore a backup, use `gramme restore` instead."
 #define EXPIRES                                                                                                        \
     "The expiry time is stored separately from the value, and the latest change wins, so changing a TTL never brings " \
-    "back an older value. A time in the past deletes the key. Each node expires keys by its own clock, so keep "       \
-    "clocks within about a second of each other."
+    "back an older value. A time in the past deletes the key. Each node expires keys by its own clock, unless "        \
+    "most members disagree with that clock."
 #define LISTS_KEYS                                                                                                     \
     "With `answers-for cluster`, any node answers for the whole cluster, even while nodes are down, and reports each " \
     "key that `GET` would find once. With `answers-for node`, and on the port for Redis Cluster clients, a node "      \
