@@ -206,6 +206,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(cache_index);
     ALLOCATE(eviction);
     ALLOCATE(informed);
+    ALLOCATE(missed_writes);
     ALLOCATE(trees);
     ALLOCATE(sync_answers);
     ALLOCATE(hints);
@@ -330,6 +331,7 @@ static void stored_data_init(struct shard *shard) {
 }
 
 static void catch_up_init(struct shard *shard) {
+    missed_writes_init(shard);
     data_loss_init(shard);
     forced_removal_init(shard);
     recovery_init(shard);

@@ -5,8 +5,8 @@
 #include "front/session.h"
 #include "links/lane.h"
 #include "replica/hint_record.h"
-#include "replica/informed.h"
 #include "replica/label.h"
+#include "replica/missed_writes.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "types/collection.h"
@@ -303,7 +303,7 @@ static void make_ring(struct rig *rig) {
 
 void rig_assume_current(struct rig *rig) {
     for (uint32_t i = 0; i < PARTITIONS; i++) {
-        rig->shard->informed->missed.partitions[i].behind = 0;
+        rig->shard->missed_writes->partitions[i].behind = 0;
     }
 }
 

@@ -131,12 +131,6 @@ bool quorum_has_read(const struct quorum *quorum) {
     return quorum->copies >= quorum->read_quorum && primary_copies_missing(quorum) == 0;
 }
 
-/* N-W+1 replicas overlap every write quorum. With W=N, a fallback may have stood in for the coordinator. */
-uint8_t quorum_overlapping_copies(const struct keyspace *keyspace, uint32_t replicas) {
-    const uint32_t written = keyspace_is_linearizable(keyspace) ? replicas / 2 + 1 : keyspace->write_quorum;
-    return least(greatest(replicas + 1 - least(written, replicas), 2), replicas);
-}
-
 bool quorum_prefers_more(const struct quorum *quorum) {
     return !quorum->is_overdue && quorum->primary_copies < quorum->preferred_copies;
 }

@@ -103,8 +103,6 @@ static inline bool participant_is_missing(const struct participant *participant)
 void quorum_count_copy(struct quorum *quorum, const struct participant *participant, bool is_in_sync);
 /* Whether R and PR are met. */
 bool quorum_has_read(const struct quorum *quorum);
-/* How many replicas a read needs to find a write that its coordinator has missed. */
-uint8_t quorum_overlapping_copies(const struct keyspace *keyspace, uint32_t replicas);
 /* Whether the read is not overdue, and lacks some of its preferred copies. */
 bool quorum_prefers_more(const struct quorum *quorum);
 /* How many copies a read wants: enough for R, PR and the preferred copies that it can still get, or with `asks_all` one

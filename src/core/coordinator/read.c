@@ -55,7 +55,7 @@ static uint8_t preferred_copies(const struct shard *shard, const struct request 
     if (request_is_linearizable(request) || operation_is(&request->operation, TRAIT_SLEEPS)) {
         return quorum->read_quorum;
     }
-    const uint8_t overlapping = quorum_overlapping_copies(request->keyspace, quorum->replica_count);
+    const uint8_t overlapping = missed_writes_overlap(request->keyspace, quorum->replica_count);
     return quorum->read_quorum < overlapping && missed_writes_are_possible(shard, request->partition)
                ? overlapping
                : quorum->read_quorum;

@@ -1,7 +1,6 @@
 #include "queries/census.h"
 
 #include "base/mutant.h"
-#include "coordinator/quorum.h"
 #include "coordinator/region_choice.h"
 #include "queries/barriers.h"
 #include "routing/router.h"
@@ -10,6 +9,7 @@
 #include "links/lane.h"
 #include "queries/commit_polls.h"
 #include "regions/shipping_report.h"
+#include "replica/missed_writes.h"
 #include "replica/trees.h"
 #include "ring/slot.h"
 #include "shared/shard_state.h"
@@ -148,7 +148,7 @@ static uint32_t replicas_asked_first(const struct shard *shard, const struct cen
     const struct keyspace_table *table = shard->options.keyspaces;
     uint32_t count = owners_needed(shard, census);
     for (size_t i = 0; i < table->count && !MUTANT(CENSUS_ASKS_ONE); i++) {
-        const uint32_t overlapping = quorum_overlapping_copies(&table->keyspaces[i], ring_replica_count(census->ring));
+        const uint32_t overlapping = missed_writes_overlap(&table->keyspaces[i], ring_replica_count(census->ring));
         count = overlapping > count ? overlapping : count;
     }
     return census->question == SHARE_COUNT ? LIMIT_REPLICAS : count;

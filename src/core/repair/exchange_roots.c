@@ -9,6 +9,7 @@
 #include "repair/sync_requests.h"
 #include "replica/horizons.h"
 #include "replica/informed.h"
+#include "replica/missed_writes.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/hash_tree.h"

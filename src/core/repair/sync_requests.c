@@ -9,6 +9,7 @@
 #include "repair/sync_source.h"
 #include "replica/horizons.h"
 #include "replica/informed.h"
+#include "replica/missed_writes.h"
 #include "replica/replica.h"
 #include "replica/sync_answers.h"
 #include "shared/shard_state.h"

@@ -22,7 +22,6 @@ void informed_init(struct shard *shard) {
         unsynced_keys_init_all(&informed->unsynced);
     }
     shard->options.unsynced = NULL;
-    missed_writes_init(shard);
 }
 
 void informed_check_doubt(struct shard *shard) {

@@ -5,7 +5,6 @@
 #define GRAMME_CORE_REPLICA_INFORMED_H
 
 #include "base/figure.h"
-#include "replica/missed_writes.h"
 #include "ring/ring.h"
 #include "ring/unsynced_keys.h"
 
@@ -21,7 +20,6 @@ struct informed {
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
     bool *is_withheld;             /* by partition */
     uint32_t withheld_count;
-    struct missed_writes missed;
 };
 
 void informed_init(struct shard *shard);

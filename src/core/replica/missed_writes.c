@@ -2,12 +2,11 @@
 
 #include "links/lane.h"
 #include "links/progress.h"
-#include "replica/informed.h"
 #include "shared/shard_state.h"
 #include "wire/missed_message.h"
 
 static void suspect(struct shard *shard, struct partition partition, uint8_t replicas) {
-    struct missed_partition *missed = &shard->informed->missed.partitions[partition.value];
+    struct missed_partition *missed = &shard->missed_writes->partitions[partition.value];
     replicas &= ring_other_replica_bits(shard->ring, partition, shard->self);
     if (replicas != 0) {
         missed->behind |= replicas;
@@ -17,13 +16,13 @@ static void suspect(struct shard *shard, struct partition partition, uint8_t rep
 
 static void suspect_all(struct shard *shard) {
     for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
-        shard->informed->missed.partitions[i] = (struct missed_partition){0};
+        shard->missed_writes->partitions[i] = (struct missed_partition){0};
         suspect(shard, (struct partition){(uint16_t)i}, UINT8_MAX);
     }
 }
 
 void missed_writes_init(struct shard *shard) {
-    shard->informed->missed = (struct missed_writes){
+    *shard->missed_writes = (struct missed_writes){
         .partitions = ARENA_ARRAY(&shard->permanent, struct missed_partition, ring_partition_count(shard->ring)),
         .running_since = shard_now(shard),
     };
@@ -35,12 +34,12 @@ void missed_writes_adopt(struct shard *shard) {
 }
 
 static bool may_have_missed_since_tick(const struct shard *shard) {
-    return progress_is_late(shard) || shard->load.refused != shard->informed->missed.refusals ||
+    return progress_is_late(shard) || shard->load.refused != shard->missed_writes->refusals ||
            shard->load.disk_is_full || shard->has_failed_store;
 }
 
 void missed_writes_tick(struct shard *shard) {
-    struct missed_writes *missed = &shard->informed->missed;
+    struct missed_writes *missed = shard->missed_writes;
     if (may_have_missed_since_tick(shard)) {
         suspect_all(shard);
     }
@@ -59,7 +58,7 @@ void missed_writes_peer_lost(struct shard *shard, struct member_index peer) {
 
 void missed_writes_synced(struct shard *shard, struct partition partition, struct member_index peer,
                           struct instant as_of) {
-    struct missed_partition *missed = &shard->informed->missed.partitions[partition.value];
+    struct missed_partition *missed = &shard->missed_writes->partitions[partition.value];
     if (as_of.ns > missed->latest.ns) {
         missed->behind &= (uint8_t)~ring_replica_bit(shard->ring, partition, peer);
     }
@@ -84,15 +83,15 @@ void missed_writes_on_notice(struct shard *shard, const struct source *source, s
 }
 
 bool missed_writes_are_possible(const struct shard *shard, struct partition partition) {
-    return shard->informed->missed.partitions[partition.value].behind != 0 || may_have_missed_since_tick(shard);
+    return shard->missed_writes->partitions[partition.value].behind != 0 || may_have_missed_since_tick(shard);
 }
 
 bool missed_writes_may_be_at(const struct shard *shard, struct partition partition, struct member_index peer) {
-    const uint8_t behind = shard->informed->missed.partitions[partition.value].behind;
+    const uint8_t behind = shard->missed_writes->partitions[partition.value].behind;
     return (behind & ring_replica_bit(shard->ring, partition, peer)) != 0;
 }
 
 bool missed_writes_expect_peers(const struct shard *shard) {
     return progress_is_late(shard) || lanes_are_coming_up(shard) ||
-           shard_now(shard).ns < instant_after_ms(shard->informed->missed.running_since, RELINK_MS).ns;
+           shard_now(shard).ns < instant_after_ms(shard->missed_writes->running_since, RELINK_MS).ns;
 }

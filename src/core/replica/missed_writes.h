@@ -9,6 +9,7 @@
 #ifndef GRAMME_CORE_REPLICA_MISSED_WRITES_H
 #define GRAMME_CORE_REPLICA_MISSED_WRITES_H
 
+#include "ring/keyspace.h"
 #include "ring/ring.h"
 #include "shared/origin.h"
 
@@ -41,5 +42,13 @@ bool missed_writes_are_possible(const struct shard *shard, struct partition part
 bool missed_writes_may_be_at(const struct shard *shard, struct partition partition, struct member_index peer);
 /* Whether this shard has only just returned, so that peers which seem unreachable may be about to connect. */
 bool missed_writes_expect_peers(const struct shard *shard);
+
+/* How many replicas a read needs to find a write that one of them has missed. N-W+1 overlap every write quorum. Even
+ * with W=N it takes two, because a fallback node may have stood in for one. */
+static inline uint8_t missed_writes_overlap(const struct keyspace *keyspace, uint32_t replicas) {
+    const uint32_t written = keyspace_is_linearizable(keyspace) ? replicas / 2 + 1 : keyspace->write_quorum;
+    const uint32_t overlapping = written < replicas ? replicas - written + 1 : 2;
+    return (uint8_t)(overlapping < replicas ? overlapping : replicas);
+}
 
 #endif

@@ -194,6 +194,7 @@ struct shard {
     struct cache_index *cache_index;
     struct eviction *eviction;
     struct informed *informed;
+    struct missed_writes *missed_writes;
     struct trees *trees;
     struct sync_answers *sync_answers;
     struct hints *hints;
