@@ -62,10 +62,25 @@ bool share_next(struct reader *answer, struct share *ret_share) {
 }
 
 /* One byte: 0 where there is no key, 1 of a string, else the kind of its elements, none of which is 1. */
+/* A copy with gaps is followed by a deletion of its key at time 0, which release 0.4.0 takes for an older copy. */
 void share_write_key(struct buffer *entries, const struct share_key *key) {
     write_u64(entries, key->time);
     write_u8(entries, !key->is_shown ? 0 : key->kind == VALUE_STRING ? 1 : (uint8_t)key->kind);
     write_sized(entries, key->key);
+    if (key->has_gaps) {
+        write_u64(entries, 0);
+        write_u8(entries, 0);
+        write_sized(entries, key->key);
+    }
+}
+
+static bool take_gap_mark(struct reader *entries, struct view key) {
+    struct reader next = *entries;
+    if (read_u64(&next) != 0 || read_u8(&next) != 0 || !view_equal(read_sized(&next), key) || next.failed) {
+        return false;
+    }
+    *entries = next;
+    return true;
 }
 
 bool share_next_key(struct reader *entries, struct share_key *ret_key) {
@@ -77,6 +92,7 @@ bool share_next_key(struct reader *entries, struct share_key *ret_key) {
     ret_key->is_shown = shown != 0;
     ret_key->kind = shown <= 1 ? VALUE_STRING : (enum value_type)shown;
     ret_key->key = read_sized(entries);
+    ret_key->has_gaps = take_gap_mark(entries, ret_key->key);
     return !entries->failed;
 }
 

@@ -45,6 +45,7 @@ struct share_key {
     bool is_shown;
     enum value_type kind; /* then; a node that knows strings only says that it is one */
     struct view key;
+    bool has_gaps; /* the copy is a collection that lacks some of the writes before `time` */
 };
 
 /* A count may be followed by another with this bit in its partition, which says how many of those keys have expired.

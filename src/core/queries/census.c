@@ -13,7 +13,11 @@
 #include "replica/trees.h"
 #include "ring/slot.h"
 #include "shared/shard_state.h"
+#include "version/object_codec.h"
 #include "wire/vote_message.h"
+
+/* The token of a read is the id of its census, and the key's place among the unclear ones. */
+enum { READS_AT_ONCE = 64 };
 
 struct census {
     struct list_node link;
@@ -32,14 +36,19 @@ struct census {
     struct blob asked;     /* for each of them, bit i: its i-th owner was asked */
     uint32_t waiting;      /* answers; one more while questions go out */
     struct buffer answers; /* sized shares; of THREADS sized answers */
-    bool was_busy;         /* somebody who was asked */
-    bool takes_first;      /* the first of THREADS that tells anything is enough */
-    bool is_answered;      /* by that one: what the others say is only waited for */
+    struct buffer unclear; /* the sized keys that are being read, because their latest copies have gaps */
+    struct buffer read;    /* share entries of the keys that have been read */
+    bool has_failed_read;
+    bool was_busy;    /* somebody who was asked */
+    bool takes_first; /* the first of THREADS that tells anything is enough */
+    bool is_answered; /* by that one: what the others say is only waited for */
 };
 
 static void on_answer(struct shard *shard, uint64_t id, const struct result *result);
+static void on_read(struct shard *shard, uint64_t token, const struct result *result);
 
 static const struct requester requester = {.answer = on_answer};
+static const struct requester key_reader = {.answer = on_read, .traits = REQUESTER_IS_UNCOUNTED};
 
 void census_init(struct shard *shard) {
     list_init(&shard->listing->censuses);
@@ -47,11 +56,17 @@ void census_init(struct shard *shard) {
     buffer_init(&shard->listing->question);
 }
 
+static void release_buffers(struct census *census) {
+    buffer_release(&census->answers);
+    buffer_release(&census->unclear);
+    buffer_release(&census->read);
+}
+
 void census_release(struct shard *shard) {
     struct list_node *node;
     while ((node = list_take_first(&shard->listing->censuses)) != NULL) {
         struct census *census = CONTAINER_OF(node, struct census, link);
-        buffer_release(&census->answers);
+        release_buffers(census);
         ring_free(census->ring);
     }
     buffer_release(&shard->listing->question);
@@ -76,7 +91,7 @@ static void forget(struct shard *shard, struct census *census) {
     list_remove(&census->link);
     blob_give(&shard->blobs, &census->asked);
     blob_give(&shard->blobs, &census->text);
-    buffer_release(&census->answers);
+    release_buffers(census);
     ring_free(census->ring);
     pool_give(&shard->listing->census_pool, census);
 }
@@ -208,13 +223,16 @@ static void choose_owners(struct shard *shard, struct census *census, struct que
 
 /* ---- asking ---- */
 
+static uint32_t left_ms(const struct shard *shard, const struct census *census) {
+    const uint64_t now = shard_now(shard).ns;
+    return census->deadline.ns > now ? (uint32_t)((census->deadline.ns - now) / NS_PER_MS) : 0;
+}
+
 static struct operation operation_of(struct shard *shard, const struct census *census, const struct share_ask *ask) {
-    uint64_t now = shard_now(shard).ns;
-    uint64_t left_ms = census->deadline.ns > now ? (census->deadline.ns - now) / NS_PER_MS : 0;
     buffer_clear(&shard->listing->question);
     share_ask_encode(&shard->listing->question, ask);
     return (struct operation){
-        .kind = OPERATION_LIST, .deadline_ms = (uint32_t)left_ms, .value = buffer_view(&shard->listing->question)};
+        .kind = OPERATION_LIST, .deadline_ms = left_ms(shard, census), .value = buffer_view(&shard->listing->question)};
 }
 
 static struct share_ask ask_of(const struct census *census, struct view asked) {
@@ -409,13 +427,19 @@ struct found {
     struct share_key latest;
 };
 
+static bool is_better(const struct share_key *key, const struct share_key *other) {
+    if (key->time != other->time) {
+        return key->time > other->time;
+    }
+    return key->has_gaps != other->has_gaps ? other->has_gaps : key->is_shown;
+}
+
 static void take_key(struct shard *shard, struct map *keys, const struct share_key *key) {
     uint64_t hash = hash64(key->key, 0);
     for (struct map_node *node = map_first(keys, hash); node != NULL; node = map_next(node)) {
         struct found *found = CONTAINER_OF(node, struct found, node);
         if (view_equal(found->latest.key, key->key)) {
-            bool is_later = key->time > found->latest.time || (key->time == found->latest.time && key->is_shown);
-            found->latest = is_later ? *key : found->latest;
+            found->latest = is_better(key, &found->latest) ? *key : found->latest;
             return;
         }
     }
@@ -424,9 +448,9 @@ static void take_key(struct shard *shard, struct map *keys, const struct share_k
     map_insert(keys, &found->node, hash);
 }
 
-/* Appends those that lie before the place that all have reached; returns how many. */
-static uint64_t merge_keys(struct shard *shard, const struct census *census, struct position reached,
-                           struct buffer *merged) {
+/* Appends those that lie before the place that all have reached; returns how many. The keys that need a read go to
+ * `unclear` instead. */
+static uint64_t merge_keys(struct shard *shard, struct census *census, struct position reached, struct buffer *merged) {
     struct map keys;
     struct reader answers = reader_of(buffer_view(&census->answers));
     struct share share;
@@ -442,10 +466,17 @@ static uint64_t merge_keys(struct shard *shard, const struct census *census, str
             }
         }
     }
+    struct reader read = reader_of(buffer_view(&census->read));
+    for (struct share_key key; share_next_key(&read, &key);) {
+        take_key(shard, &keys, &key);
+    }
+    buffer_clear(&census->unclear);
     struct map_cursor cursor = {0};
     for (struct map_node *node; (node = map_each(&keys, &cursor)) != NULL;) {
         const struct found *found = CONTAINER_OF(node, struct found, node);
-        if (found->latest.is_shown) {
+        if (found->latest.has_gaps) {
+            write_sized(&census->unclear, found->latest.key);
+        } else if (found->latest.is_shown) {
             listing_write_key(merged, found->latest.kind, found->latest.key);
             count++;
         }
@@ -458,6 +489,24 @@ static void answer(struct shard *shard, struct census *census, const struct list
     buffer_clear(&shard->encoded);
     listing_answer_encode(&shard->encoded, told);
     end(shard, census, &(struct result){.outcome = OUTCOME_DONE, .object = buffer_view(&shard->encoded)});
+}
+
+static void read_unclear_keys(struct shard *shard, struct census *census) {
+    struct operation read = {.kind = OPERATION_READ, .deadline_ms = left_ms(shard, census)};
+    if (census->has_failed_read || read.deadline_ms == 0) {
+        refuse(shard, census, OUTCOME_REFUSED,
+               "BUSY listing the keys failed because the replicas of a collection are catching up; retry shortly");
+        return;
+    }
+    struct reader keys = reader_of(buffer_view(&census->unclear));
+    census->waiting++;
+    for (uint32_t place = 0; place < READS_AT_ONCE && reader_left(&keys) > 0; place++) {
+        const struct origin origin = origin_of(&key_reader, census->id * READS_AT_ONCE + place);
+        read.key = read_sized(&keys);
+        census->waiting++;
+        router_route(shard, &read, &origin);
+    }
+    on_answer(shard, census->id, NULL);
 }
 
 static void put_together(struct shard *shard, struct census *census, const struct tallies *tallies) {
@@ -478,7 +527,11 @@ static void put_together(struct shard *shard, struct census *census, const struc
         /* The window was chosen to have that many keys, and the shares name only those that match. */
         told.count = census->text.size > 0 && told.count < census->most ? census->most : told.count;
     }
-    answer(shard, census, &told);
+    if (buffer_size(&census->unclear) > 0) {
+        read_unclear_keys(shard, census);
+    } else {
+        answer(shard, census, &told);
+    }
 }
 
 /* ---- rounds ---- */
@@ -592,6 +645,27 @@ static void on_answer(struct shard *shard, uint64_t id, const struct result *res
     if (census->waiting == 0 || (is_good && census->takes_first && tells_anything(result->object))) {
         conclude(shard, census);
     }
+}
+
+/* The result of a read overrides all copies of its key. */
+static void on_read(struct shard *shard, uint64_t token, const struct result *result) {
+    struct census *census = find(shard, token / READS_AT_ONCE);
+    ENSURE(census != NULL);
+    struct reader keys = reader_of(buffer_view(&census->unclear));
+    for (uint64_t place = 0; place < token % READS_AT_ONCE; place++) {
+        (void)read_sized(&keys);
+    }
+    struct object object = object_empty();
+    if (result->outcome == OUTCOME_DONE &&
+        (result->object.size == 0 || object_decode(result->object, &shard->scratch, &object))) {
+        struct share_key entry = listing_describe(shard, read_sized(&keys), &object);
+        entry.time = UINT64_MAX;
+        entry.has_gaps = false;
+        share_write_key(&census->read, &entry);
+    } else {
+        census->has_failed_read = true;
+    }
+    on_answer(shard, census->id, NULL);
 }
 
 /* ---- being asked ---- */

@@ -11,6 +11,9 @@
  * owner that may lack some of a partition counts for it only where all owners have spoken, as with reads. Of counts,
  * which cannot be merged, all owners in reach are asked, and the middle one is told; of two the greater.
  *
+ * A collection's copy can have the latest write and lack an earlier one, which may have emptied or filled it. If no
+ * complete copy is as recent, the key is read like any other, which merges the copies.
+ *
  * Keys are in the order of partitions, and of places within one. Each answer says how far it reaches; what is told is
  * what lies before the least of these places, which is the cursor: it depends on nobody, so a key that is there from
  * the first call to the last is told, once, whoever dies or comes back meanwhile and whichever node is asked next. How

@@ -1,6 +1,7 @@
 #include "queries/listing.h"
 
 #include "links/lane.h"
+#include "orset/header.h"
 #include "queries/census.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
@@ -328,14 +329,23 @@ static const struct value *shown_value(struct shard *shard, struct view key, con
     return object_shown(object, time, &shard->scratch);
 }
 
+struct share_key listing_describe(struct shard *shard, struct view key, const struct object *object) {
+    const struct value *shown = shown_value(shard, key, object);
+    const struct collection_part *part = object->collection;
+    struct orset_header header;
+    return (struct share_key){.time = object_greatest_time(object).value,
+                              .is_shown = shown != NULL,
+                              .kind = shown == NULL ? VALUE_STRING : value_kind(shown),
+                              .key = key,
+                              .has_gaps = part != NULL && (part->flags & PART_MAY_FORGET) != 0 &&
+                                          orset_header_decode(part->bytes, &shard->scratch, &header) &&
+                                          header.state.partial.count > 0};
+}
+
 /* Deleted keys are told too, with the time: another owner may not have heard of it. */
 static void take_for_share(struct shard *shard, struct listing_request *request, struct view key,
                            const struct object *object) {
-    const struct value *shown = shown_value(shard, key, object);
-    struct share_key told = {.time = object_greatest_time(object).value,
-                             .is_shown = shown != NULL,
-                             .kind = shown == NULL ? VALUE_STRING : value_kind(shown),
-                             .key = key};
+    const struct share_key told = listing_describe(shard, key, object);
     share_write_key(&request->keys, &told);
     request->count += told.is_shown ? 1 : 0;
 }

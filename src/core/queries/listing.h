@@ -62,5 +62,7 @@ uint32_t listing_shard(const struct shard *shard, const struct listing_ask *ask)
 void listing_begin(struct shard *shard, const struct listing_ask *ask, const struct origin *origin);
 /* KEYS or COUNT. The result's object is a sized share. */
 void listing_begin_share(struct shard *shard, const struct share_ask *ask, const struct origin *origin);
+/* The entry of a share for this copy of a key. */
+struct share_key listing_describe(struct shard *shard, struct view key, const struct object *object);
 
 #endif
