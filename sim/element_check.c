@@ -124,11 +124,17 @@ static void note(struct check *check, const struct op_record *writer, uint8_t ev
     check->evidence[writer - check->history->operations] |= evidence;
 }
 
-/* The read shows this write, so it has missed every later change that replaces the write. */
+/* The read shows this write, so it has missed every later change that replaces the write. `noted_ns` is the time
+ * after which the changes of this element have been noted already, since a set's member can match many writes. */
 static void note_missed_changes(struct check *check, const struct key_facts *facts,
-                                const struct element_write_facts *write, const struct op_record *read) {
+                                const struct element_write_facts *write, const struct op_record *read,
+                                uint64_t *noted_ns) {
     const struct element_log *log = &facts->key->log;
     uint64_t landed_ns = excuse_lands_by(facts->key, write->operation).ns;
+    if (landed_ns >= *noted_ns) {
+        return;
+    }
+    *noted_ns = landed_ns;
     for (const struct change *other = write->change; other < log->changes + log->change_count; other++) {
         const struct op_record *later = &check->history->operations[other->operation];
         if (later->start.ns > read->end.ns) {
@@ -151,6 +157,9 @@ static bool may_be_absent_anyway(const struct key_facts *facts, const struct ele
 
 static void gather_evidence(struct check *check, const struct key_facts *facts, const struct sighting *sighting) {
     const struct op_record *read = &check->history->operations[sighting->operation];
+    uint64_t *noted_ns = malloc((sighting->shown_count + 1) * sizeof(*noted_ns));
+    ENSURE(noted_ns != NULL);
+    memset(noted_ns, UINT8_MAX, sighting->shown_count * sizeof(*noted_ns));
     for (size_t index = 0; index < facts->write_count && facts->writes[index].operation->start.ns <= read->end.ns;
          index++) {
         const struct element_write_facts *write = &facts->writes[index];
@@ -160,7 +169,7 @@ static void gather_evidence(struct check *check, const struct key_facts *facts, 
         }
         if (shown != NULL && shown->value == write->change->value) {
             note(check, write->operation, PUT_SEEN);
-            note_missed_changes(check, facts, write, read);
+            note_missed_changes(check, facts, write, read, &noted_ns[shown - sighting->shown]);
         } else if (shown == NULL && (write->first_remover == NULL || write->first_remover->start.ns > read->end.ns)) {
             note(check, write->operation, PUT_MISSED);
         } else if (shown == NULL && write->second_remover_ns > read->end.ns && write->operation->outcome == OP_OK &&
@@ -168,6 +177,7 @@ static void gather_evidence(struct check *check, const struct key_facts *facts, 
             note(check, write->first_remover, REMOVAL_SEEN);
         }
     }
+    free(noted_ns);
 }
 
 static enum excuse excuse_for_torn(const struct history *history, const struct op_record *read,
