@@ -1,4 +1,5 @@
-/* Checks the DynamoDB API under faults (--dynamodb). It has no excuses.
+/* Checks the DynamoDB API under faults (--dynamodb). Its only excuses are that tokens and iterators expire when
+ * clocks jump by hours.
  *
  * Writers transfer money between accounts, raise counters with conditions, and put and delete notes. A reader follows
  * the table's stream all the while (table_model.h). In some runs an operator adds and deletes an index and switches the
@@ -12,6 +13,7 @@
 #include <stdio.h>
 
 enum { HALF = 500000, WRITERS = 4, TABLE_BUCKETS_MAX = 4, PARTITION_KEYS = 11, NAME_SIZE = 256, RECOVERY_S = 40 };
+enum { TOKEN_LIFE_MS = 10 * 60 * 1000 };
 
 #define TABLE               "'TableName':'shop'"
 #define KEY                 "'pk':{'S':'p%u'},'sk':{'N':'%u'}"
@@ -48,6 +50,12 @@ struct writer {
 
 enum tenant_step { TENANT_CREATES, TENANT_FINDS_NOTHING, TENANT_PUTS, TENANT_FINDS_ITEM, TENANT_DELETES, TENANT_STEPS };
 
+struct stream_position {
+    char shard_id[NAME_SIZE];
+    char iterator[NAME_SIZE]; /* empty: it has expired */
+    char sequence[NAME_SIZE]; /* of the last record that was read */
+};
+
 struct shop {
     struct feature_run *run;
     struct ambush ambush;
@@ -61,7 +69,8 @@ struct shop {
 
     struct api_client reader;
     uint32_t bucket; /* that the reader asks for */
-    char iterators[TABLE_BUCKETS_MAX][NAME_SIZE];
+    char arn[NAME_SIZE];
+    struct stream_position positions[TABLE_BUCKETS_MAX];
 
     struct api_client operator_client;
     bool has_late_index; /* as far as the operator knows */
@@ -263,29 +272,56 @@ static void keep_text(struct shop *shop, const struct json_value *json, char *to
     }
 }
 
-/* Returns the number of records. */
-static uint32_t replay(struct shop *shop, const struct json_value *reply) {
+/* Takes the reply to ask_stream(), and returns false if the shard has no more records. */
+static bool replay(struct shop *shop, const struct json_value *reply) {
+    struct stream_position *position = &shop->positions[shop->bucket];
     const struct json_value *records = json_at(reply, "Records");
+    if (json_at(reply, "__type") != NULL) {
+        position->iterator[0] = '\0';
+        return true;
+    }
     if (records == NULL) {
-        return 0;
+        keep_text(shop, json_at(reply, "ShardIterator"), position->iterator);
+        return reply != NULL;
     }
     feature_run_fail(shop->run, table_model_replay(&shop->model, records));
-    keep_text(shop, json_at(reply, "NextShardIterator"), shop->iterators[shop->bucket]);
-    return records->count;
+    for (const struct json_value *record = records->first; record != NULL; record = record->next) {
+        keep_text(shop, json_at(record, "dynamodb.SequenceNumber"), position->sequence);
+    }
+    keep_text(shop, json_at(reply, "NextShardIterator"), position->iterator);
+    return records->count > 0;
+}
+
+static void ask_stream(struct shop *shop, struct api_client *client, uint32_t limit) {
+    const struct stream_position *position = &shop->positions[shop->bucket];
+    if (position->iterator[0] != '\0') {
+        api_client_write(client, "GetRecords", "{'ShardIterator':'%s','Limit':%u}", position->iterator, limit);
+        return;
+    }
+    api_client_write(client, "GetShardIterator", "{'StreamArn':'%s','ShardId':'%s','ShardIteratorType':'%s%s'}",
+                     shop->arn, position->shard_id,
+                     position->sequence[0] != '\0' ? "AFTER_SEQUENCE_NUMBER','SequenceNumber':'" : "TRIM_HORIZON",
+                     position->sequence);
+}
+
+static const char *expected_stream_error(const struct shop *shop) {
+    return shop->run->nemesis.fired[FAULT_FAR_CLOCK] > 0 ? "ExpiredIteratorException" : "";
 }
 
 static void reader_ask(struct api_client *client) {
     struct shop *shop = CONTAINER_OF(client, struct shop, reader);
     if (!shop->is_stopping) {
         shop->bucket = draw_below(shop, shop->bucket_count);
-        api_client_write(client, "GetRecords", "{'ShardIterator':'%s','Limit':%u}", shop->iterators[shop->bucket],
-                         1 + draw_below(shop, 40));
+        ask_stream(shop, client, 1 + draw_below(shop, 40));
     }
 }
 
 static void reader_take(struct api_client *client, const struct api_answer *answer) {
-    api_client_expect(client, answer, "");
-    (void)replay(CONTAINER_OF(client, struct shop, reader), answer->json);
+    struct shop *shop = CONTAINER_OF(client, struct shop, reader);
+    api_client_expect(client, answer, expected_stream_error(shop));
+    if (answer->outcome <= CALL_REJECTED) {
+        (void)replay(shop, answer->json);
+    }
 }
 
 /* ---- the operator changes the schema, without waiting for earlier changes to finish ---- */
@@ -380,8 +416,8 @@ static void clerk_ask(struct api_client *client) {
 
 static void clerk_take(struct api_client *client, const struct api_answer *answer) {
     struct shop *shop = CONTAINER_OF(client, struct shop, clerk);
-    api_client_expect(client, answer, "");
-    if (answer->outcome == CALL_SUCCEEDED) {
+    api_client_expect(client, answer, expected_stream_error(shop));
+    if (answer->outcome <= CALL_REJECTED) {
         (void)json_value_parse(arena_copy(&shop->model.arena, answer->text), SIZE_MAX, &shop->model.arena,
                                &shop->clerk_reply);
     }
@@ -406,19 +442,25 @@ static const struct json_value *clerk_call(struct shop *shop, const char *operat
 #define CLERK_CALL(shop, operation, ...)                                                                               \
     ((void)snprintf((shop)->clerk_body, sizeof((shop)->clerk_body), __VA_ARGS__), clerk_call((shop), (operation)))
 
+/* Makes the call that was written with api_client_write(). */
+static const struct json_value *clerk_call_written(struct shop *shop) {
+    const struct view body = buffer_view(&shop->clerk.body);
+    return CLERK_CALL(shop, shop->clerk.operation, "%.*s", (int)body.size, (const char *)body.data);
+}
+
 static void open_stream(struct shop *shop, const struct json_value *created) {
-    char arn[NAME_SIZE] = "";
-    char shard_id[NAME_SIZE] = "";
+    char *arn = shop->arn;
     keep_text(shop, json_at(created, "TableDescription.LatestStreamArn"), arn);
     const struct json_value *shards =
         json_at(CLERK_CALL(shop, "DescribeStream", "{'StreamArn':'%s'}", arn), "StreamDescription.Shards");
     const struct json_value *shard = shards != NULL ? shards->first : NULL;
     for (uint32_t bucket = 0; bucket < shop->bucket_count; bucket++, shard = shard != NULL ? shard->next : NULL) {
+        char *shard_id = shop->positions[bucket].shard_id;
         keep_text(shop, json_at(shard, "ShardId"), shard_id);
         const struct json_value *reply =
             CLERK_CALL(shop, "GetShardIterator", "{'StreamArn':'%s','ShardId':'%s','ShardIteratorType':'%s'}", arn,
                        shard_id, draw_below(shop, 2) == 0 ? "LATEST" : "TRIM_HORIZON");
-        keep_text(shop, json_at(reply, "ShardIterator"), shop->iterators[bucket]);
+        keep_text(shop, json_at(reply, "ShardIterator"), shop->positions[bucket].iterator);
     }
 }
 
@@ -464,9 +506,9 @@ static bool has_finished_changes(struct shop *shop) {
 
 static bool has_no_expired_items(struct shop *shop) {
     for (shop->bucket = 0; shop->bucket < shop->bucket_count; shop->bucket++) {
-        while (replay(shop, CLERK_CALL(shop, "GetRecords", "{'ShardIterator':'%s'}", shop->iterators[shop->bucket])) >
-               0) {
-        }
+        do {
+            ask_stream(shop, &shop->clerk, 1000);
+        } while (replay(shop, clerk_call_written(shop)));
     }
     return !shop->has_ttl || !table_model_has_expired_items(&shop->model);
 }
@@ -516,9 +558,7 @@ static void audit(struct feature_run *run, void *state) {
     }
     require(shop, global_indexes_match(shop), "dynamodb: a global index has changed without a write");
     ask_total(&shop->clerk);
-    const struct view body = buffer_view(&shop->clerk.body);
-    const struct json_value *accounts =
-        CLERK_CALL(shop, "TransactGetItems", "%.*s", (int)body.size, (const char *)body.data);
+    const struct json_value *accounts = clerk_call_written(shop);
     if (accounts != NULL) {
         check_total(shop, accounts);
     }
@@ -574,8 +614,23 @@ static void start(struct feature_run *run, void *state) {
     }
 }
 
+/* One wrong clock must not end a token. */
+static void excuse_repeated_transfers(struct shop *shop) {
+    const struct cluster *cluster = &shop->run->cluster;
+    uint32_t far_clocks = 0;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        far_clocks += imaxabs(node->clock_offset_ms) >= TOKEN_LIFE_MS ? 1 : 0;
+    }
+    for (const struct writer *writer = shop->writers; far_clocks > 1 && writer < shop->writers + WRITERS; writer++) {
+        if (writer->task == TASK_TRANSFER && (writer->goes_on || writer->client.node != NULL)) {
+            shop->model.writes[writer->write].may_outlive_token = true;
+        }
+    }
+}
+
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
     (void)run;
+    excuse_repeated_transfers(state);
     ambush_watch(&((struct shop *)state)->ambush, node, record);
 }
 

@@ -48,7 +48,8 @@ static const char *replay_record(struct table_model *model, const struct json_va
     model->items[item] = item_of(new, &model->arena);
     write->has_removal_record |= new == NULL;
     write->records = (uint8_t)(write->records + (new != NULL));
-    return write->records > write->items ? "dynamodb: a write has taken effect twice" : NULL;
+    return write->records > write->items && !write->may_outlive_token ? "dynamodb: a write has taken effect twice"
+                                                                      : NULL;
 }
 
 const char *table_model_replay(struct table_model *model, const struct json_value *records) {
@@ -65,7 +66,7 @@ const char *table_model_check_writes(const struct table_model *model) {
         if (write->records > 0 && write->outcome != CALL_SUCCEEDED && write->outcome != CALL_IN_DOUBT) {
             return "dynamodb: a write that has failed is in the stream";
         }
-        if (write->records > 0 && write->records != write->items) {
+        if (write->records % write->items != 0) {
             return "dynamodb: only a part of a transaction is in the stream";
         }
         if ((write->records == 0 && write->outcome == CALL_SUCCEEDED) ||

@@ -16,6 +16,7 @@ struct table_write {
     enum api_outcome outcome; /* of a repeated call: success if any attempt has succeeded */
     uint8_t items;            /* that it changes */
     uint8_t records;          /* that the stream has shown */
+    bool may_outlive_token;   /* a majority of clocks can have jumped past the token's life while it was repeated */
     bool was_deleted;         /* a successful DeleteItem has returned its image */
     bool has_removal_record;
 };
