@@ -10,6 +10,7 @@ import socket
 import sys
 import time
 
+from dynamodb_client import Client, item
 from harness import Cluster, encode, run_tests, wait_until
 from test_loading import start_held
 from test_tls import one_node
@@ -63,8 +64,10 @@ def test_documents():
 
 
 def test_an_isolated_node_stays_ready_but_fails_the_check_for_load_balancers():
-    with Cluster(3) as cluster:
+    with Cluster(3, settings={"deadline-ms": 2000}, dynamodb=True) as cluster:
         node, second, third = cluster.nodes
+        client = Client(node)
+        client.create("items", ["id"], {"id": "S"})
         wait_until(lambda: ask(node, "/health/serving").status == 200, "the node serves")
         third.kill()
         node.wait_reachable(2)
@@ -72,6 +75,8 @@ def test_an_isolated_node_stays_ready_but_fails_the_check_for_load_balancers():
         second.kill()
         wait_until(lambda: ask(node, "/health/serving").status == 503, "the node is isolated")
         assert ask(node, "/health/ready").status == 200
+        assert client.error_of("GetItem", TableName="items", Key=item(id="a"), ConsistentRead=True).status == 503
+        assert client.connection.sock is None, "the retry needs a new connection"
         second.start()
         wait_until(lambda: ask(node, "/health/serving").status == 200, "the node serves again")
 
