@@ -115,12 +115,14 @@ installing: dependencies build
 	@command -v debootstrap >/dev/null || apt-get install -y debootstrap
 	@/usr/bin/python3 tests/package/installing.py
 
-upgrading: dependencies build build/0.2.0/build/release/gramme build/0.3.0/build/release/gramme
+upgrading: dependencies build build/0.2.0/build/release/gramme build/0.3.0/build/release/gramme build/0.4.0/build/release/gramme
 	@export GRAMME_0_2_0=$(CURDIR)/build/0.2.0/build/release/gramme GRAMME_0_3_0=$(CURDIR)/build/0.3.0/build/release/gramme; \
 		/usr/bin/python3 tests/cluster/upgrade_from_0_2_0.py && /usr/bin/python3 tests/cluster/upgrade_from_0_3_0.py
+	@GRAMME_0_4_0=$(CURDIR)/build/0.4.0/build/release/gramme /usr/bin/python3 tests/cluster/upgrade_from_0_4_0.py
 
 COMMIT_OF_0.2.0 = 5abfb0f
 COMMIT_OF_0.3.0 = 5ecd9c4a
+COMMIT_OF_0.4.0 = 9f6ddf4f
 
 build/%/build/release/gramme:
 	@mkdir -p build/$*
@@ -181,7 +183,7 @@ help:
 	@echo "  make soak             inject random faults into five real nodes for SOAK_SECONDS=$(SOAK_SECONDS), then check the data"
 	@echo "  make acceptance       run the long tests on real nodes (over an hour), or those in RUNS='NAME ...'"
 	@echo "  make differential     send COMMANDS=$(COMMANDS) generated commands to Redis and Gramme, and compare the replies"
-	@echo "  make upgrading        build releases 0.2.0 and 0.3.0 from git, and upgrade real clusters from them"
+	@echo "  make upgrading        build releases 0.2.0 to 0.4.0 from git, and upgrade real clusters from them"
 	@echo "  make models-large     model-check the larger scenarios (minutes)"
 	@echo "  make namespaces       test network partitions and encryption in network namespaces (needs root)"
 	@echo "  make installing       install the package on four new machines; check that it builds reproducibly (needs root)"

@@ -83,6 +83,13 @@ class Worker:
         return self
 
 
+def create_bank(client):
+    client.create("bank", ["id"], {"id": "S", "balance": "N"}, buckets=16,
+                  GlobalSecondaryIndexes=[index("by_balance", "balance")],
+                  StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"})
+    client.put_all("bank", [item(id=f"account{number}", balance=BALANCE) for number in range(ACCOUNTS)])
+
+
 def check_afterwards(client, workers):
     balances = [BALANCE] * ACCOUNTS
     paid = {token: transfer for worker in workers for token, transfer in worker.paid.items()}
@@ -100,11 +107,7 @@ def check_afterwards(client, workers):
 def transfers_under_faults(seconds, seed):
     print(f"     seed {seed}", flush=True)
     with LinkedCluster(NODES, dynamodb=True) as cluster, ThreadPoolExecutor(WORKERS) as pool:
-        client = Client(cluster.nodes[0])
-        client.create("bank", ["id"], {"id": "S", "balance": "N"}, buckets=16,
-                      GlobalSecondaryIndexes=[index("by_balance", "balance")],
-                      StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"})
-        client.put_all("bank", [item(id=f"account{number}", balance=BALANCE) for number in range(ACCOUNTS)])
+        create_bank(Client(cluster.nodes[0]))
         stopping = threading.Event()
         running = [pool.submit(Worker(cluster, f"{seed}/{number}", stopping).run) for number in range(WORKERS)]
         faults = Faults(cluster, seed)
