@@ -87,8 +87,10 @@ bool plan_has_switches(const struct run_options *options) {
     return options->switches == SWITCHES_DRAWN ? one_in(options, DRAW_SWITCHES, 4) : options->switches == SWITCHES_SOME;
 }
 
+/* The tokens of DynamoDB's transactions rely on the length of their TTL. */
 bool plan_trusts_own_clocks(const struct run_options *options) {
-    return !options->has_bad_machines && (options->is_basic || one_in(options, DRAW_OWN_CLOCKS, 2));
+    return !options->has_bad_machines && !options->has_tables &&
+           (options->is_basic || one_in(options, DRAW_OWN_CLOCKS, 2));
 }
 
 struct run_options plan_combine(const struct run_options *options) {

@@ -329,7 +329,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     cluster_tables_on_handshake(shard, hello->tables, is_new_run);
     council_greeted(shard, member, hello, is_new_run);
     records_greeted(shard, member, hello);
-    peer_observe_clocks(shard, peer, hello->wall, hello->now);
+    peer_observe_clocks(shard, peer, &(struct message_ping){.wall = hello->wall, .now = hello->now});
     if (peer->shard_count != hello->shard_count) {
         peer->shard_count = hello->shard_count;
         peer_want_lanes(shard, peer);

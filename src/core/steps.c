@@ -1,6 +1,7 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
 #include "coordinator/coordinator.h"
 #include "consensus/acceptor.h"
+#include "consensus/expiry_time.h"
 #include "consensus/leader.h"
 #include "consensus/vote_copies.h"
 #include "routing/delegation.h"
@@ -78,6 +79,7 @@ static void tick_leaders(struct shard *shard) {
         leaders_hand_over_unfit(shard);
     }
     acceptors_tick(shard, participant_wake_leader);
+    expiry_time_tick(shard, participant_wake_leader);
     const enum copies_news news = vote_copies_tick(shard);
     if (news == COPIES_BEGUN) {
         exchange_ask_anew(shard);

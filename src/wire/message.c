@@ -109,6 +109,8 @@ void message_encode_ping(struct buffer *buffer, enum message_kind kind, const st
     write_u64(buffer, message->now.ns);
     if (version >= PROTOCOL_WITH_ECHOES) {
         write_u64(buffer, message->echo.ns);
+        write_u8(buffer, message->knows_median ? 1 : 0);
+        write_varint(buffer, (uint64_t)message->correction_ms);
     }
     if (version >= PROTOCOL_VERSION_NEXT) {
         write_u32(buffer, message->requests);
@@ -121,9 +123,14 @@ bool message_decode_ping(struct view body, struct message_ping *ret_message, uin
     struct message_ping message = {0};
     message.wall.ms = read_u64(&reader);
     message.now.ns = read_u64(&reader);
-    message.echo.ns = version >= PROTOCOL_WITH_ECHOES ? read_u64(&reader) : 0;
+    if (version >= PROTOCOL_WITH_ECHOES) {
+        message.echo.ns = read_u64(&reader);
+        message.knows_median = read_u8(&reader) != 0;
+        message.correction_ms = (int64_t)read_varint(&reader);
+    }
     message.requests = version >= PROTOCOL_VERSION_NEXT ? read_u32(&reader) : 0;
-    if (!reader_finished(&reader) || !time_is_sane(message.wall.ms) || !time_is_sane(message.now.ns)) {
+    if (!reader_finished(&reader) || !time_is_sane(message.wall.ms) || !time_is_sane(message.now.ns) ||
+        !time_is_sane(message.wall.ms + (uint64_t)message.correction_ms)) {
         return false;
     }
     *ret_message = message;

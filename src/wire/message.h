@@ -100,7 +100,10 @@ struct message_ping {
     struct wall_time wall;
     struct instant now;
     struct instant echo; /* in a PONG, the `now` of its PING; from PROTOCOL_WITH_ECHOES on */
-    uint32_t requests;   /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
+    /* From then on too: whether the sender has compared its clock with two others, and what it adds to `wall`. */
+    bool knows_median;
+    int64_t correction_ms;
+    uint32_t requests; /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
 };
 
 enum put_flag {

@@ -36,8 +36,8 @@ enum vote_kind {
 struct vote {
     enum vote_kind kind;
     struct partition partition;
-    uint64_t id; /* of the ballot */
-    struct wall_time wall;
+    uint64_t id;           /* of the ballot */
+    struct wall_time wall; /* only release 0.4.0 reads it */
     bool is_in_sync;
     bool has_promise;
     bool has_list;

@@ -21,7 +21,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 12 if binary == NEXT else 11
+    return 13 if binary == NEXT else 12
 
 
 def check_links(cluster):

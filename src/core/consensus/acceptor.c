@@ -40,7 +40,13 @@ static void set_list(struct shard *shard, struct acceptor *acceptor, const struc
     if (intents.size > 0) {
         list_push_back(&shard->acceptors->with_intents, &acceptor->with_intents);
     }
-    /* A flush must remove these writes, even if their leader has lost its clock. */
+    if (list->time.ms > shard->acceptors->latest_time.ms) {
+        shard->acceptors->latest_time = list->time;
+    }
+    /* A flush must remove these writes and all after a rewind, even if their leader has lost its clock. */
+    if (list->rewind_count > 0) {
+        clock_advance(&shard->clock, list->rewinds[list->rewind_count - 1].written_until);
+    }
     clock_observe(&shard->clock, shard_wall(shard), acceptor->list.latest);
 }
 

@@ -36,6 +36,8 @@ struct acceptors {
     struct list with_intents;
     uint32_t wanted;
     uint32_t loading;
+    struct wall_time latest_time; /* no list has a later one; see expiry_time_tick() */
+    struct instant checks_times_at;
 };
 
 /* The shard's ring or its table of keyspaces has changed, or the shard is starting. */

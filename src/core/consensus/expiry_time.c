@@ -1,6 +1,7 @@
 #include "consensus/expiry_time.h"
 
 #include "base/mutant.h"
+#include "consensus/acceptor.h"
 #include "consensus/leader.h"
 #include "links/lane.h"
 #include "orset/part.h"
@@ -32,35 +33,9 @@ struct wall_time expiry_time_between(const struct object *object, struct wall_ti
     return (struct wall_time){latest.ms > after.ms ? latest.ms : 0};
 }
 
-void expiry_time_hear(struct shard *shard, struct member_index member, struct wall_time clock) {
-    struct leaders *leaders = shard->leaders;
-    const size_t count = shard_member_capacity(shard);
-    const int64_t offset = (int64_t)(clock.ms % (UINT64_C(1) << 62)) - (int64_t)(shard_now(shard).ns / NS_PER_MS);
-    if (leaders->clock_offsets == NULL) {
-        leaders->clock_offsets = memset(ARENA_ARRAY(&shard->permanent, int64_t, count), 0, count * sizeof(int64_t));
-    }
-    leaders->clock_offsets[member.value] = offset;
-    if (offset >= leaders->greatest_clock_offset - CLOCK_SKEW_LIMIT_MS / 2) {
-        leaders->greatest_clock_offset =
-            offset > leaders->greatest_clock_offset ? offset : leaders->greatest_clock_offset;
-        return;
-    }
-    leaders->greatest_clock_offset = offset;
-    for (size_t i = 0; i < count; i++) {
-        if (leaders->clock_offsets[i] > leaders->greatest_clock_offset) {
-            leaders->greatest_clock_offset = leaders->clock_offsets[i];
-        }
-    }
-}
-
 /* An expiry is final, so a fast clock that no majority corrects must not move the time far. */
 static uint64_t plausible_until_ms(const struct shard *shard) {
-    const struct leaders *leaders = shard->leaders;
-    if (leaders->greatest_clock_offset <= 0 || ring_replica_count(shard->ring) == 1) {
-        return UINT64_MAX;
-    }
-    return (uint64_t)leaders->greatest_clock_offset + shard_now(shard).ns / NS_PER_MS +
-           2 * (uint64_t)CLOCK_SKEW_LIMIT_MS;
+    return ring_replica_count(shard->ring) > 1 ? clocks_latest_plausible(shard).ms : UINT64_MAX;
 }
 
 static struct wall_time plausible_clock(const struct shard *shard) {
@@ -110,9 +85,10 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 /* ---- rewinds ---- */
 
+/* A member that is down may still run release 0.4.0. It could neither vote nor lead here until it is upgraded. */
 bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list) {
     return list->time.ms > plausible_clock(shard).ms + STANDSTILL_MS_MAX && list->rewind_count < REWINDS_MAX &&
-           lanes_all_surely_speak(shard, PROTOCOL_WITH_REWINDS) && !MUTANT(TIME_STAYS_AHEAD);
+           lanes_all_speak(shard, PROTOCOL_WITH_REWINDS) && !MUTANT(TIME_STAYS_AHEAD);
 }
 
 /* The hybrid clock covers keys that were written before their keyspace became linearizable. */
@@ -121,7 +97,26 @@ void expiry_time_rewind(struct shard *shard, struct intent_list *list) {
     list->latest = hybrid_time_max(list->latest, shard_time(shard));
     list->rewinds[list->rewind_count++] = (struct rewind){list->time, list->latest};
     list->time = plausible_clock(shard);
-    clock_advance(&shard->clock, list->latest); /* so that a flush covers the later writes */
+}
+
+/* Writes of other keyspaces count as earlier than the rewind until it has happened, so it does not wait for a request.
+ */
+void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition)) {
+    struct acceptors *acceptors = shard->acceptors;
+    if (acceptors->latest_time.ms <= shard_wall(shard).ms + STANDSTILL_MS_MAX ||
+        shard_now(shard).ns < acceptors->checks_times_at.ns) {
+        return;
+    }
+    acceptors->checks_times_at = instant_after_ms(shard_now(shard), STANDSTILL_MS_MAX);
+    acceptors->latest_time.ms = 0;
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        const struct partition partition = {(uint16_t)index};
+        const struct intent_list *list = &acceptors->of[index].list;
+        acceptors->latest_time = list->time.ms > acceptors->latest_time.ms ? list->time : acceptors->latest_time;
+        if (shard->has_leaders && expiry_time_needs_rewind(shard, list) && lanes_is_primary(shard, partition)) {
+            wake_leader(shard, partition);
+        }
+    }
 }
 
 struct wall_time expiry_time_rewound_from(const struct intent_list *list, struct hybrid_time written) {

@@ -21,8 +21,6 @@
 struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until,
                                      struct arena *arena);
 
-/* Takes the clock that a voter has sent. */
-void expiry_time_hear(struct shard *shard, struct member_index member, struct wall_time clock);
 /* The time by which the leader judges expiry now. */
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader);
 /* Returns false and does nothing if the time is far ahead of the other replicas' clocks. */
@@ -37,6 +35,8 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list);
 /* Only for the list that opens a term, because no request may span a rewind. */
 void expiry_time_rewind(struct shard *shard, struct intent_list *list);
+/* Calls `wake_leader` each second for the partitions that need a rewind. */
+void expiry_time_tick(struct shard *shard, void (*wake_leader)(struct shard *shard, struct partition partition));
 /* The time of the first rewind after a write with that timestamp, or 0. */
 struct wall_time expiry_time_rewound_from(const struct intent_list *list, struct hybrid_time written);
 /* Every new write must have a later timestamp than this. */

@@ -503,7 +503,6 @@ void leaders_on_vote(struct shard *shard, const struct source *source, struct vi
     }
     const struct member_index from = source->lane->peer->member;
     struct leader *leader = leader_find(shard, vote.partition);
-    expiry_time_hear(shard, from, vote.wall);
     progress_peer_moved(shard, source->lane->peer);
     if (vote_copies_take(shard, from, &vote)) {
         end_if_outdated(shard, leader);

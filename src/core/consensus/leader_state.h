@@ -53,8 +53,6 @@ struct leaders {
     struct list ready;  /* those that have something to do in the next step */
     struct alarm next_step;
     struct buffer encoded;
-    int64_t *clock_offsets;        /* by member: its wall clock minus this node's monotonic one, in ms; 0: unknown */
-    int64_t greatest_clock_offset; /* of those */
     uint32_t serving;
     uint32_t current;
     uint64_t elections, failed_elections, accepts, confirms;

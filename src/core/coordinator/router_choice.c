@@ -145,7 +145,10 @@ static bool is_last_of_several(const struct shard *shard, struct partition parti
 
 /* The last of several replicas that all await their links takes the operation, or each would coordinate for itself. */
 bool router_may_take_over(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return ring_is_owner(shard->ring, partition, shard->self) && !peer_yields(shard, shard->self, partition) &&
+    /* The sender of a read may reach no other replica. */
+    const bool is_plain_read = operation_is_read(operation) && !router_needs_first_replica(shard, operation);
+    return ring_is_owner(shard->ring, partition, shard->self) &&
+           (is_plain_read || !peer_yields(shard, shard->self, partition)) &&
            may_coordinate(shard, operation, partition) &&
            (!awaits_links(shard, operation, partition) || is_last_of_several(shard, partition));
 }

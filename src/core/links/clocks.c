@@ -14,15 +14,19 @@ static bool is_within(int64_t difference_ms, int64_t limit_ms) {
     return difference_ms <= limit_ms && difference_ms >= -limit_ms;
 }
 
-void clocks_hear(struct shard *shard, struct peer *peer, struct wall_time wall, struct instant now) {
+void clocks_hear(struct shard *shard, struct peer *peer, const struct message_ping *clocks) {
     const int64_t delay_ms =
         peer->round_trip_ns != 0 ? (int64_t)(peer->round_trip_ns / NS_PER_MS) : UNMEASURED_DELAY_MS;
-    const int64_t earliest_ms = (int64_t)wall.ms + (peer->time_offset_ns - (int64_t)now.ns) / (int64_t)NS_PER_MS;
+    const int64_t earliest_ms =
+        (int64_t)clocks->wall.ms + (peer->time_offset_ns - (int64_t)clocks->now.ns) / (int64_t)NS_PER_MS;
     peer->has_wall_offset = true;
-    peer->wall_offset_ms = (int64_t)wall.ms - (int64_t)shard->machine_wall.ms;
+    peer->wall_offset_ms = (int64_t)clocks->wall.ms - (int64_t)shard->machine_wall.ms;
     if (!is_within(earliest_ms - peer->clock.earliest_ms, NOISE_MS) ||
-        !is_within(earliest_ms + delay_ms - peer->clock.latest_ms, NOISE_MS)) {
-        peer->clock = (struct peer_clock){earliest_ms, earliest_ms + delay_ms};
+        !is_within(earliest_ms + delay_ms - peer->clock.latest_ms, NOISE_MS) ||
+        !is_within(clocks->correction_ms - peer->clock.correction_ms, NOISE_MS) ||
+        clocks->knows_median != peer->clock.knows_median) {
+        peer->clock =
+            (struct peer_clock){earliest_ms, earliest_ms + delay_ms, clocks->knows_median, clocks->correction_ms};
         clocks_compare(shard);
     }
 }
@@ -33,26 +37,46 @@ static int compare_offsets(const void *a, const void *b) {
     return (first > second) - (first < second);
 }
 
+static bool has_vote(const struct shard *shard, const struct peer *peer) {
+    return peer->has_wall_offset && ring_is_awaited(shard->ring, peer->member);
+}
+
+static struct median_clock median_of_peer(const struct peer_clock *clock) {
+    const int64_t earliest_ms = clock->earliest_ms + clock->correction_ms;
+    return (struct median_clock){
+        .source = clock->knows_median ? MEDIAN_OF_PEER : MEDIAN_UNKNOWN,
+        .slow_below_ms = earliest_ms - CLOCK_TOLERANCE_MS,
+        .fast_above_ms = clock->latest_ms + clock->correction_ms + CLOCK_TOLERANCE_MS,
+        .if_slow_ms = earliest_ms,
+        .if_fast_ms = earliest_ms,
+    };
+}
+
 void clocks_compare(struct shard *shard) {
+    if (shard->options.trusts_own_clock || MUTANT(CLOCK_UNCORRECTED)) {
+        return;
+    }
     const size_t members = ring_member_count(shard->ring);
     int64_t *earliest = ARENA_ARRAY(&shard->scratch, int64_t, members);
     int64_t *latest = ARENA_ARRAY(&shard->scratch, int64_t, members);
+    struct peer_clock any = {0};
     size_t count = 0;
     for (const struct peer *peer = shard->peers; peer < shard->peers + members; peer++) {
-        if (peer->has_wall_offset && ring_is_awaited(shard->ring, peer->member)) {
+        if (has_vote(shard, peer)) {
+            any = peer->clock;
             earliest[count] = peer->clock.earliest_ms;
             latest[count++] = peer->clock.latest_ms;
         }
     }
-    const size_t majority = (count + 1) / 2 + 1; /* of the peers' clocks and this machine's */
-    if (count < majority || shard->options.trusts_own_clock || MUTANT(CLOCK_UNCORRECTED)) {
-        shard->median_clock = (struct median_clock){0};
+    if (count < 2) {
+        shard->median_clock = median_of_peer(&any);
         return;
     }
+    const size_t majority = (count + 1) / 2 + 1; /* of the peers' clocks and this machine's */
     earliest = sort_stable(earliest, count, sizeof(*earliest), compare_offsets, &shard->scratch);
     latest = sort_stable(latest, count, sizeof(*latest), compare_offsets, &shard->scratch);
     shard->median_clock = (struct median_clock){
-        .is_known = true,
+        .source = MEDIAN_COMPUTED,
         .slow_below_ms = earliest[count - majority] - CLOCK_TOLERANCE_MS,
         .fast_above_ms = latest[majority - 1] + CLOCK_TOLERANCE_MS,
         .if_slow_ms = earliest[count - majority],
@@ -60,10 +84,37 @@ void clocks_compare(struct shard *shard) {
     };
 }
 
+static int64_t monotonic_ms(const struct shard *shard) {
+    return (int64_t)(shard_now(shard).ns / NS_PER_MS);
+}
+
+void clocks_tick(struct shard *shard) {
+    const int64_t own_ms = (int64_t)shard_wall(shard).ms - monotonic_ms(shard);
+    for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        const bool is_wrong = own_ms < peer->clock.earliest_ms - CLOCK_TOLERANCE_MS ||
+                              own_ms > peer->clock.latest_ms + CLOCK_TOLERANCE_MS;
+        if (is_wrong && peer->has_wall_offset && !peer_is_heard(shard, peer)) {
+            peer->has_wall_offset = false;
+            peer->clock = (struct peer_clock){0};
+            clocks_compare(shard);
+        }
+    }
+}
+
+struct wall_time clocks_latest_plausible(const struct shard *shard) {
+    int64_t latest_ms = 0;
+    for (const struct peer *peer = shard->peers;
+         shard->median_clock.source == MEDIAN_UNKNOWN && peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        const int64_t peer_ms = has_vote(shard, peer) ? monotonic_ms(shard) + peer->clock.earliest_ms : 0;
+        latest_ms = peer_ms > latest_ms ? peer_ms : latest_ms;
+    }
+    return (struct wall_time){latest_ms != 0 ? (uint64_t)latest_ms + 2 * (uint64_t)CLOCK_SKEW_LIMIT_MS : UINT64_MAX};
+}
+
 bool clocks_await_peers(const struct shard *shard) {
     const bool is_linking =
         lanes_are_coming_up(shard) || shard_now(shard).ns < instant_after_ms(shard->started, RELINK_MS).ns;
-    if (shard->median_clock.is_known || !is_linking || lanes_reach_all(shard)) {
+    if (shard->median_clock.source != MEDIAN_UNKNOWN || !is_linking || lanes_reach_all(shard)) {
         return false;
     }
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {

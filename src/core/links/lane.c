@@ -313,9 +313,9 @@ uint64_t peer_age_ns(const struct shard *shard, const struct peer *peer, struct 
     return peer->has_time_offset && age_ns > 0 ? (uint64_t)age_ns : 0;
 }
 
-void peer_observe_clocks(struct shard *shard, struct peer *peer, struct wall_time wall, struct instant now) {
-    peer_observe_time(shard, peer, now);
-    clocks_hear(shard, peer, wall, now);
+void peer_observe_clocks(struct shard *shard, struct peer *peer, const struct message_ping *clocks) {
+    peer_observe_time(shard, peer, clocks->now);
+    clocks_hear(shard, peer, clocks);
 }
 
 uint64_t peer_patience_ms(const struct peer *peer) {
@@ -329,7 +329,7 @@ static void peer_observe_pause(struct peer *peer, uint64_t ns) {
 
 void link_heard(struct shard *shard, struct link *link, size_t bytes) {
     link->pinged_at = (struct instant){0};
-    enum { PING_AND_PONG_BYTES = 88 };
+    enum { PING_AND_PONG_BYTES = 104 };
     link->used_at = bytes > PING_AND_PONG_BYTES ? shard_now(shard) : link->used_at;
     if (link->lane != NULL && link->state == LINK_UP) {
         link->lane->peer->bytes_received += bytes;
@@ -540,6 +540,8 @@ static void link_say_ping(struct shard *shard, struct link *link, enum message_k
         .wall = shard->machine_wall, .now = shard_clock(shard), .echo = echo, .requests = shard->load.requests};
     ping.wall.ms +=
         (ping.now.ns - shard_now(shard).ns) / NS_PER_MS; /* both clocks as of now, even late in a long turn */
+    ping.knows_median = shard->median_clock.source == MEDIAN_COMPUTED;
+    ping.correction_ms = (int64_t)shard_wall(shard).ms - (int64_t)shard->machine_wall.ms;
     link_wake(shard, link);
     message_encode_ping(&link->output, kind, &ping, MUTANT(PROTOCOL_UNHEEDED) ? shard_protocol(shard) : link->version);
 }
@@ -553,7 +555,7 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
         return false;
     }
     link->lane->peer->requests = ping.requests;
-    peer_observe_clocks(shard, link->lane->peer, ping.wall, ping.now);
+    peer_observe_clocks(shard, link->lane->peer, &ping);
     if (frame->kind == MESSAGE_PONG) {
         if (link->probed.ns != 0) {
             peer_bound_time(shard, link->lane->peer, ping.now, link->probed);
@@ -758,6 +760,7 @@ void lanes_heartbeat(struct shard *shard) {
     uint64_t now = shard_now(shard).ns;
     bool was_paused = now - shard->last_heartbeat.ns > 2 * HEARTBEAT_MS * NS_PER_MS;
     const bool has_clock_jumped = clock_has_jumped(shard);
+    clocks_tick(shard);
     shard->last_heartbeat = shard_now(shard);
     shard->progress->back = was_paused ? shard_now(shard) : shard->progress->back;
     struct list_node *next;

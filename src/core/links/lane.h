@@ -239,7 +239,7 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
 struct lane *lane_get(struct shard *shard, struct peer *peer, bool is_bulk, uint16_t peer_shard);
 /* Some shard of the peer is heard by this one. */
 bool peer_is_heard(const struct shard *shard, const struct peer *peer);
-void peer_observe_clocks(struct shard *shard, struct peer *peer, struct wall_time wall, struct instant now);
+void peer_observe_clocks(struct shard *shard, struct peer *peer, const struct message_ping *clocks);
 /* A partition for which this shard has a lane to every peer. */
 struct partition lanes_path(const struct shard *shard);
 /* Dials, at the node with the lesser id, every shard of the peer that shares a partition with this shard. A shard

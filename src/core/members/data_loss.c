@@ -6,6 +6,9 @@
 #include "shared/shard_state.h"
 #include "wire/recovery_message.h"
 
+/* Format 1 of the stored record is the first report alone, without a number. Release 0.4.0 ignores what follows it. */
+enum { FORMAT_WITH_MAJORITY = 2 };
+
 static uint64_t later(uint64_t a, uint64_t b) {
     return a > b ? a : b;
 }
@@ -25,7 +28,7 @@ void data_loss_init(struct shard *shard) {
     if (shard_is_first(shard) && reader_left(&reader) > 0 && loss_report_decode(&reader, &loss->report)) {
         loss->stored = loss->report;
         shard->records->of[shard->self.value].condition.loss = loss->report;
-        if (loss_report_decode(&reader, &loss->majority)) {
+        if (read_u8(&reader) == FORMAT_WITH_MAJORITY && loss_report_decode(&reader, &loss->majority)) {
             loss->stored_majority = loss->majority;
         }
     }
@@ -39,6 +42,7 @@ static void store(struct shard *shard) {
     buffer_clear(&shard->encoded);
     loss_report_encode(&shard->encoded, loss->report);
     if (loss->majority.found_ms != 0) {
+        write_u8(&shard->encoded, FORMAT_WITH_MAJORITY);
         loss_report_encode(&shard->encoded, loss->majority);
     }
     struct view record = buffer_view(&shard->encoded);

@@ -14,7 +14,8 @@ void shard_trace_peer(struct shard *shard, enum trace_kind kind, struct member_i
 static struct wall_time corrected_wall(const struct median_clock *median, struct moment moment) {
     const int64_t now_ms = (int64_t)(moment.now.ns / NS_PER_MS);
     const int64_t offset_ms = (int64_t)moment.wall.ms - now_ms;
-    if (!median->is_known || (offset_ms >= median->slow_below_ms && offset_ms <= median->fast_above_ms)) {
+    if (median->source == MEDIAN_UNKNOWN ||
+        (offset_ms >= median->slow_below_ms && offset_ms <= median->fast_above_ms)) {
         return moment.wall;
     }
     const int64_t wall_ms = now_ms + (offset_ms < median->slow_below_ms ? median->if_slow_ms : median->if_fast_ms);

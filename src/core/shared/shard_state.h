@@ -99,7 +99,7 @@ struct shard_calls {
 /* What the other members' clocks say of this machine's (links/clocks.h). Each number is a wall clock minus this shard's
  * monotonic clock. */
 struct median_clock {
-    bool is_known;
+    enum { MEDIAN_UNKNOWN, MEDIAN_COMPUTED, MEDIAN_OF_PEER } source;
     int64_t slow_below_ms, fast_above_ms;
     int64_t if_slow_ms, if_fast_ms; /* the median, which replaces the machine's clock */
 };

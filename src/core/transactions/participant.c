@@ -274,7 +274,10 @@ void participant_take_question(struct shard *shard, const struct operation *oper
     if (!two_phase_message_decode(operation->value, &message) || message.step < TWO_PHASE_COMMITTED ||
         operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
-    } else if (leader_serves(shard, partition)) {
+        return;
+    }
+    leader_check_time(shard, partition);
+    if (leader_serves(shard, partition)) {
         serve_question(shard, question_new(shard, &message, partition, operation, origin));
     } else if (leader_may_serve(shard, partition)) {
         struct question *question = question_new(shard, &message, partition, operation, origin);

@@ -40,7 +40,8 @@ static void rewinds_follow_the_intents(void **state) {
     assert_true(list.rewinds[0].from.ms == 7 && list.rewinds[0].written_until.value == 8);
     intent_list_write(&bytes, &list);
     assert_bytes(&bytes, VIEW(HEAD "\1" REWIND));
-    const struct view malformed[] = {VIEW(HEAD), VIEW(HEAD "\0"), VIEW(HEAD "\5" REWIND REWIND REWIND REWIND REWIND)};
+    const struct view malformed[] = {VIEW(HEAD), VIEW(HEAD "\0"),
+                                     VIEW(HEAD "\11" REWIND REWIND REWIND REWIND REWIND REWIND REWIND REWIND REWIND)};
     for (size_t i = 0; i < sizeof(malformed) / sizeof(malformed[0]); i++) {
         reader = reader_of(malformed[i]);
         (void)intent_list_read(&reader);
