@@ -30,6 +30,7 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_EXPIRY_FAILOVER] = "expiry-failover",
         [EXCUSE_MISSED_RENEWAL] = "missed-renewal",
         [EXCUSE_EVICTING_DELETE] = "evicting-delete",
+        [EXCUSE_CLOCKS_JUMPED] = "clocks-jumped",
     };
     return names[excuse];
 }

@@ -43,6 +43,7 @@ enum excuse {
     EXCUSE_EXPIRY_FAILOVER, /* `expired` is lost or repeated just before a crash or just after the restart */
     EXCUSE_MISSED_RENEWAL,  /* `expired` comes from a node that has missed the end of the TTL */
     EXCUSE_EVICTING_DELETE, /* a command on a cache's key meets the delete that evicts the key */
+    EXCUSE_CLOCKS_JUMPED,   /* a token or a stream iterator of DynamoDB has expired, because clocks were hours off */
     EXCUSE_KINDS,
 };
 

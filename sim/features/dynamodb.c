@@ -276,7 +276,10 @@ static void keep_text(struct shop *shop, const struct json_value *json, char *to
 static bool replay(struct shop *shop, const struct json_value *reply) {
     struct stream_position *position = &shop->positions[shop->bucket];
     const struct json_value *records = json_at(reply, "Records");
-    if (json_at(reply, "__type") != NULL) {
+    const struct json_value *error = json_at(reply, "__type");
+    if (error != NULL) {
+        shop->run->result->excuses.granted[EXCUSE_CLOCKS_JUMPED] +=
+            view_equal(error->text, VIEW("com.amazonaws.dynamodb.v20120810#ExpiredIteratorException")) ? 1 : 0;
         position->iterator[0] = '\0';
         return true;
     }
@@ -666,8 +669,12 @@ static void stop_clients(struct feature_run *run, void *state) {
 }
 
 static void release(struct feature_run *run, void *state) {
-    (void)run;
-    table_model_release(&((struct shop *)state)->model);
+    struct table_model *model = &((struct shop *)state)->model;
+    for (size_t i = 0; i < model->write_count; i++) {
+        run->result->excuses.granted[EXCUSE_CLOCKS_JUMPED] +=
+            model->writes[i].may_outlive_token && model->writes[i].records > model->writes[i].items ? 1 : 0;
+    }
+    table_model_release(model);
 }
 
 const struct feature dynamodb_feature = {
