@@ -71,10 +71,9 @@ static const struct {
     [FINDING_NODE_SLOW] = {"node-slow", SEVERITY_WARNING,
                            "is running slowly: its threads keep stalling; check its CPU limit, swapping, other "
                            "programs on its machine, and SLOWLOG GET"},
-    [FINDING_REQUESTS_FAILING] =
-        {"requests-failing", SEVERITY_CRITICAL,
-         "keeps failing its clients' requests: look for members that are unreachable, full, slow "
-         "or catching up"},
+    [FINDING_REQUESTS_FAILING] = {"requests-failing", SEVERITY_CRITICAL,
+                                  "keeps failing requests: look for members that are unreachable, full, slow "
+                                  "or catching up"},
     [FINDING_REQUESTS_SLOW] =
         {"requests-slow", SEVERITY_WARNING,
          "takes over 250 ms for more than 1% of its requests: SLOWLOG GET shows where the time goes"},

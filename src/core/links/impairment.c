@@ -32,14 +32,17 @@ static bool disk_stalls(const struct shard *shard) {
            (shard->bound_pending && shard_now(shard).ns > instant_after_ms(shard->bound_wanted_at, patience_ms).ns);
 }
 
-/* A peer that has sent other messages since a ping was due is running, so the ping or its answer is in a queue. */
+/* A slow round trip counts until the next one ends, which can take longer still. A peer that has sent other messages
+ * since a ping was due is running, so the ping or its answer is in a queue. */
 static bool link_is_slow(const struct shard *shard, const struct peer *peer) {
     const struct lane *lane = peer->lanes[0][peer_shard_of(shard, peer->member, lanes_path(shard))];
     const struct link *link = lane != NULL ? lane->link : NULL;
-    return (peer->echo_ns > slow_ms(shard) * NS_PER_MS &&
-            shard_now(shard).ns < instant_after_ms(peer->echoed, PROBE_MS).ns) ||
-           (link != NULL && !link->silent && link->probed.ns != 0 &&
-            link->last_heard.ns > instant_after_ms(link->probed, slow_ms(shard)).ns);
+    if (link == NULL || link->state != LINK_UP) {
+        return false;
+    }
+    const uint64_t counts_until_ns = instant_after_ms(peer->echoed, PROBE_MS).ns + 2 * peer->echo_ns;
+    return (peer->echo_ns > slow_ms(shard) * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
+           (link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, slow_ms(shard)).ns);
 }
 
 /* One slow link does not show which of its ends is at fault. */
@@ -72,9 +75,14 @@ static const char *find_symptom(const struct shard *shard) {
 
 /* ---- announcements ---- */
 
+/* On a slow link, the next announcement may still be on its way. */
 static void on_recovery(struct shard *shard, struct alarm *alarm) {
     struct instant next = {UINT64_MAX};
     for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (peer->impaired_until.ns != 0 && peer->impaired_until.ns <= shard_now(shard).ns &&
+            link_is_slow(shard, peer)) {
+            peer->impaired_until = instant_after_ms(shard_now(shard), HEARTBEAT_MS);
+        }
         if (peer->impaired_until.ns > shard_now(shard).ns) {
             next = peer->impaired_until.ns < next.ns ? peer->impaired_until : next;
         } else if (peer->impaired_until.ns != 0) {
@@ -110,11 +118,12 @@ static bool announce(struct shard *shard, const char *symptom) {
     mark_impaired(shard, peer_of(shard, shard->self), symptom);
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
         struct lane *lane = CONTAINER_OF(node, struct lane, all);
-        const bool is_told = !lane->is_bulk && ring_is_local(shard->ring, lane->peer->member) &&
-                             lane->peer->version >= PROTOCOL_WITH_IMPAIRMENT;
-        struct buffer *output = is_told ? lane_open_output(shard, lane, 0) : NULL;
-        if (output != NULL) {
-            message_encode_impaired(output);
+        struct link *link = lane->link;
+        /* A peer that is silent here may still hear this node. */
+        if (link != NULL && link->state == LINK_UP && !lane->is_bulk && link->version >= PROTOCOL_WITH_IMPAIRMENT &&
+            ring_is_local(shard->ring, lane->peer->member) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+            link_wake(shard, link);
+            message_encode_impaired(&link->output);
         }
     }
     return true;
