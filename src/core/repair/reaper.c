@@ -229,6 +229,7 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
     if (aim == PROOF_SHIPPED) {
         return is_same || shipping_lags_less(shard, SHIPPING_LAG_MS_MAX) || MUTANT(RECLAIM_IGNORES_LAG);
     }
+    due_pass_timestamp(shard, &copy->object);
     return (is_same && (page_is(key->key) || due_is_reapable(shard, &copy->object))) || MUTANT(REAP_CHANGED);
 }
 
@@ -579,6 +580,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
         !object_decode(record.object_bytes, &shard->scratch, &object)) {
         return;
     }
+    due_pass_timestamp(shard, &object);
     due_found(shard, DUE_REAPER, scanned->hash, scanned->key, &object);
     if (!floor_leaves_bytes(shard, scanned->key, record.object_bytes)) {
         return;

@@ -1,6 +1,7 @@
 #include "replica/due.h"
 
 #include "base/mutant.h"
+#include "links/clocks.h"
 #include "links/lane.h"
 #include "replica/collection_parts.h"
 #include "replica/partial_expiry.h"
@@ -112,6 +113,14 @@ static bool clock_is_beyond(const struct shard *shard, const struct object *obje
 
 struct wall_time due_last_expiry(const struct object *object) {
     return (struct wall_time){reapable_ms(object) > DUE_MARGIN_MS ? reapable_ms(object) - DUE_MARGIN_MS : 0};
+}
+
+void due_pass_timestamp(struct shard *shard, const struct object *object) {
+    const struct hybrid_time time = object_greatest_time(object);
+    if (is_reached(reapable_ms(object), shard_wall(shard).ms) &&
+        clock_is_far_behind(&shard->clock, shard_wall(shard), time)) {
+        (void)clocks_pass(shard, time);
+    }
 }
 
 bool due_is_reapable(const struct shard *shard, const struct object *object) {

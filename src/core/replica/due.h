@@ -117,6 +117,9 @@ void due_expired_key_purged(struct shard *shard, struct partition partition, uin
 
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
+/* Moves the hybrid clock past an object whose purge would otherwise wait for the timestamp of a clock that was far
+ * ahead and has been corrected. */
+void due_pass_timestamp(struct shard *shard, const struct object *object);
 /* For an object that can be purged: when the last of it expired, or 0 if it was deleted. */
 struct wall_time due_last_expiry(const struct object *object);
 /* The object is a collection that still stores elements which its TTL has hidden. */
