@@ -105,6 +105,10 @@ void witness_receive(struct shard *shard, const struct source *source, uint8_t k
     }
     struct witnessed *of = &shard->witness->of[source->lane->peer->member.value];
     if (kind == MESSAGE_BOUND && message_decode_bound(body, &message) && message.run == source->lane->peer->run) {
+        if (of->store != message.store) {
+            /* A peer that is wiped learns only from this record that it had data, so it is saved at the next tick. */
+            shard->witness->writes_next = shard_now(shard);
+        }
         witness_hear(of, message.store, message.run, message.bound);
         shard->witness->has_news = true;
     } else if (kind == MESSAGE_STORES_BEFORE && message_decode_stores_before(body, before)) {
