@@ -2,6 +2,7 @@
 #include "sim/client_parts.h"
 
 #include "ring/database.h"
+#include "sim/recent_faults.h"
 #include "wire/resp_writer.h"
 
 #include <stdio.h>
@@ -48,7 +49,7 @@ static void note_clocks(struct client *client) {
     struct workload *workload = client->workload;
     struct op_record *operation = &workload->history->operations[client->operation];
     struct op_clocks *clocks = &operation->clocks;
-    struct clock_range now = cluster_clocks(workload->cluster);
+    struct clock_range now = clocks_in_use(workload->cluster, workload->history);
     workload->fastest_clock_ms =
         now.fastest_ms > workload->fastest_clock_ms ? now.fastest_ms : workload->fastest_clock_ms;
     clocks->slowest_ms =

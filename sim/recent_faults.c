@@ -1,5 +1,6 @@
 #include "sim/recent_faults.h"
 
+#include "links/clocks.h"
 #include "shared/shard_state.h"
 #include "sim/machine_faults.h"
 
@@ -53,4 +54,21 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     history->ring_version = ring_version(cluster->ring);
     history->last_fault = later(last, cluster->network.last_wait);
     return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
+}
+
+struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history) {
+    struct clock_range range = cluster_clocks(cluster);
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node_takes_part(node) && node->is_up && !node->is_paused && i < node->shard_count; i++) {
+            const struct shard *shard = node->shards[i].shard;
+            const uint64_t used_ms = shard_wall(shard).ms;
+            const bool is_slower = used_ms + CLOCK_TOLERANCE_MS < range.slowest_ms;
+            const bool is_faster = used_ms > range.fastest_ms + CLOCK_TOLERANCE_MS;
+            if (used_ms != shard->machine_wall.ms && (is_slower || is_faster) && faults_are_recent(cluster, history)) {
+                range.slowest_ms = is_slower ? used_ms : range.slowest_ms;
+                range.fastest_ms = is_faster ? used_ms : range.fastest_ms;
+            }
+        }
+    }
+    return range;
 }

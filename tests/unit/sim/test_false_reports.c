@@ -7,6 +7,7 @@
 #include "sim/features/cache_budget.h"
 #include "sim/final.h"
 #include "sim/parts.h"
+#include "sim/recent_faults.h"
 #include "transactions/redo.h"
 
 #include <setjmp.h>
@@ -181,6 +182,18 @@ static void an_mget_has_time_for_two_requests_and_no_more(void **state) {
     assert_true(run->world.failed);
 }
 
+/* ---- corrected clocks ---- */
+
+static void a_corrected_clock_counts_only_after_a_fault(void **state) {
+    struct run *run = start(state, EVICT_NOTHING, 0);
+    struct cluster *cluster = &run->cluster;
+    struct shard *shard = cluster->nodes[0].shards[0].shard;
+    shard->moment.wall.ms -= 3600000;
+    assert_int_equal(clocks_in_use(cluster, &run->history).slowest_ms, cluster_clocks(cluster).slowest_ms);
+    cluster->nodes[0].repaired = run->world.now;
+    assert_int_equal(clocks_in_use(cluster, &run->history).slowest_ms, shard->moment.wall.ms);
+}
+
 /* ---- redo records ---- */
 
 static void an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt(void **state) {
@@ -219,6 +232,7 @@ int main(void) {
         WITH_RUN(a_copy_that_fits_into_its_root_grows_too),
         WITH_RUN(a_growing_key_is_no_transfer),
         WITH_RUN(an_mget_has_time_for_two_requests_and_no_more),
+        WITH_RUN(a_corrected_clock_counts_only_after_a_fault),
         WITH_RUN(an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt),
         WITH_RUN(a_redo_record_may_be_unseen_only_if_no_running_node_can_store_it),
     };
