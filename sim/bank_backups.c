@@ -28,10 +28,7 @@ static void judge(struct run *run) {
         char prefix[32];
         (void)snprintf(prefix, sizeof(prefix), "account:%u:", branch);
         const int64_t total = backup_contents_sum(&backup->contents, view_of_string(prefix), &run->world.scratch);
-        const int64_t change = total - run->backups.totals[branch];
-        run->backups.totals[branch] = total;
-        if (total != 0 && change != 0 && !bank_excuse_total(&run->bank, &run->history, branch, change) &&
-            !excuse_lost_region(&run->history, view_of_string(prefix))) {
+        if (total != 0 && !excuse_lost_region(&run->history, view_of_string(prefix))) {
             run_report(run, "G21: the accounts of branch %u add up to %lld in a backup", branch, (long long)total);
         }
     }

@@ -4,7 +4,6 @@
 #define GRAMME_SIM_BANK_BACKUPS_H
 
 #include "sim/backup.h"
-#include "sim/bank.h"
 
 struct run;
 struct run_options;
@@ -15,7 +14,6 @@ struct bank_backups {
     struct rng rng;
     uint32_t period_ms_max;
     uint32_t checks_left;
-    int64_t totals[BANK_BRANCHES]; /* in the previous backup; 0 unless a transfer has stayed half done */
 };
 
 /* Starts them in each combined run that has a bank, and in half of the other runs that have one. */

@@ -124,31 +124,6 @@ static bool explain(struct check *check, uint32_t account, int64_t error, const 
     return false;
 }
 
-static bool has_legs_of_sum(const struct bank_transfer *transfer, int64_t total) {
-    for (uint32_t applied = 1; applied < 1U << transfer->leg_count; applied++) {
-        int64_t sum = 0;
-        for (uint32_t leg = 0; leg < transfer->leg_count; leg++) {
-            sum += (applied >> leg & 1) != 0 ? transfer->legs[leg].amount : 0;
-        }
-        if (sum == total) {
-            return true;
-        }
-    }
-    return false;
-}
-
-bool bank_excuse_total(const struct bank *bank, struct history *history, uint32_t branch, int64_t total) {
-    for (size_t i = 0; i < bank->transfer_count; i++) {
-        const struct bank_transfer *transfer = &bank->transfers[i];
-        struct op_record *operation = &history->operations[transfer->operation];
-        if (transfer->legs[0].account / BRANCH_ACCOUNTS == branch && has_legs_of_sum(transfer, total) &&
-            excuse_grant(history, excuse_for_half_done(history, operation), operation)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* A lost region can leave more transfers in doubt than explain() can search. */
 static bool excuse_lost_transfers(struct check *check, uint32_t account) {
     bool has_any = false;

@@ -14,8 +14,4 @@
  * violation. */
 bool bank_check(struct bank *bank, struct history *history, char *violation, size_t violation_bytes);
 
-/* A transfer in doubt whose only copy was damaged can stay half done in the cluster, and then in its backups too.
- * Grants that excuse if some of the legs of one such transfer of the branch add up to exactly `total`. */
-bool bank_excuse_total(const struct bank *bank, struct history *history, uint32_t branch, int64_t total);
-
 #endif

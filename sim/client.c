@@ -110,11 +110,9 @@ static bool client_connect(struct client *client) {
     return client_open(client, node, (uint32_t)rng_below(&client->rng, SIM_SHARDS_MOST));
 }
 
-/* A transaction has a longer deadline (front/pending.c). An MGET whose reads have all been answered can go on with a
- * second request, which repeats them (front/rereads.h). */
+/* Who wants several keys is given more time (front/pending.c). */
 static uint64_t patience_ns(const struct client *client) {
-    const uint64_t requests = client->mget_position > 0 ? 2 : 1;
-    return (client->role == CLIENT_USUAL ? requests : 5) * CLIENT_TIMEOUT_MS * NS_PER_MS;
+    return (client->role == CLIENT_USUAL ? 1 : 5) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
 }
 
 static void client_time_out(struct world *world, struct world_event *event) {

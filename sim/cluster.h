@@ -150,6 +150,7 @@ struct cluster {
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
     uint16_t old_protocol;   /* of the nodes that have not been upgraded yet */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
+    bool has_had_far_clock;  /* see clocks_in_use() */
     bool trusts_own_clocks;  /* see struct shard_options */
     bool delays_trees;       /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */

@@ -521,6 +521,7 @@ static void break_machine(struct nemesis *nemesis, enum fault_class fault) {
         node_set_bandwidth(node, (uint32_t)rng_between(rng, 5, is_severe ? 30 : 300));
     } else {
         const int64_t offset_ms = far_clock_offset_ms(rng);
+        cluster->has_had_far_clock = true;
         for (struct node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
             if (is_severe || other == node) {
                 node_set_clock(other, offset_ms, other->clock_drift_ppm);

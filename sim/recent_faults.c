@@ -58,6 +58,9 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
 
 struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history) {
     struct clock_range range = cluster_clocks(cluster);
+    if (!cluster->has_had_far_clock) {
+        return range;
+    }
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         for (uint32_t i = 0; node_takes_part(node) && node->is_up && !node->is_paused && i < node->shard_count; i++) {
             const struct shard *shard = node->shards[i].shard;

@@ -15,8 +15,9 @@ enum { FAULT_RECOVERY_MS = 7000 };
  * must call this regularly, as sim/convergence.c does. */
 bool faults_are_recent(const struct cluster *cluster, struct history *history);
 
-/* The machines' clocks and, after a recent fault, the corrected ones that the nodes go by. When most clocks jump at
- * once, a node keeps their former time until it hears from its peers (links/clocks.h). */
+/* Returns the range of the machines' clocks. When most clocks jump at once, a node keeps their former time until it
+ * hears from its peers (links/clocks.h). So in a run with such jumps, corrected clocks count while faults are recent.
+ */
 struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history);
 
 #endif

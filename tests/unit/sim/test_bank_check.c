@@ -93,21 +93,6 @@ static void only_transfers_of_a_lost_region_are_excused(void **state) {
     assert_false(holds(books));
 }
 
-static void a_backup_may_have_half_a_transfer_only_if_its_copy_was_damaged(void **state) {
-    struct books *books = *state;
-    struct history *history = &books->history;
-    history->keys[PAYER].partition = history->keys[PAYEE].partition;
-    transfer(books, OP_IN_DOUBT, RECEIPT);
-    transfer(books, OP_OK, RECEIPT);
-    const int64_t half = books->bank.transfers[0].legs[0].amount;
-    assert_false(bank_excuse_total(&books->bank, history, 0, half));
-    excuse_open(&history->keys[PAYER], EXCUSE_LOST_DATA, history->operations[0].start);
-    assert_true(bank_excuse_total(&books->bank, history, 0, half));
-    assert_false(bank_excuse_total(&books->bank, history, 0, half + 1));
-    assert_false(bank_excuse_total(&books->bank, history, 1, half));
-    assert_false(bank_excuse_total(&books->bank, history, 0, books->bank.transfers[1].legs[0].amount));
-}
-
 static void a_refused_transfer_must_be_absent(void **state) {
     transfer(*state, OP_FAILED, BOTH_LEGS);
     assert_violation(*state, "was refused");
@@ -163,7 +148,6 @@ int main(void) {
         WITH_BOOKS(a_transfer_in_doubt_must_be_complete_or_absent),
         WITH_BOOKS(only_transfers_of_a_lost_region_are_excused),
         WITH_BOOKS(a_refused_transfer_must_be_absent),
-        WITH_BOOKS(a_backup_may_have_half_a_transfer_only_if_its_copy_was_damaged),
         WITH_BOOKS(only_a_later_flush_may_remove_an_acknowledged_transfer),
         WITH_BOOKS(a_transfer_must_not_count_twice),
         WITH_BOOKS(markers_must_be_on_all_keys_or_none),

@@ -166,22 +166,6 @@ static void a_growing_key_is_no_transfer(void **state) {
     assert_false(transfer_watch_look(watch, &run->cluster, &run->history, &operation));
 }
 
-/* ---- the time for an MGET ---- */
-
-static void an_mget_has_time_for_two_requests_and_no_more(void **state) {
-    struct run *run = start(state, EVICT_NOTHING, 0);
-    struct client *client = &run->workload.clients[0];
-    assert_true(node_session_open(&run->cluster.nodes[0], 0, &client->session));
-    client->operation = history_begin(&run->history, OP_GET, 0, 0, run->world.now);
-    client->mget_position = 1;
-    client->progressed.ns = run->world.now.ns - CLIENT_TIMEOUT_MS * NS_PER_MS;
-    client->timeout.happen(&run->world, &client->timeout);
-    assert_false(run->world.failed);
-    client->progressed.ns -= CLIENT_TIMEOUT_MS * NS_PER_MS;
-    client->timeout.happen(&run->world, &client->timeout);
-    assert_true(run->world.failed);
-}
-
 /* ---- corrected clocks ---- */
 
 static void a_corrected_clock_counts_only_after_a_fault(void **state) {
@@ -191,6 +175,8 @@ static void a_corrected_clock_counts_only_after_a_fault(void **state) {
     shard->moment.wall.ms -= 3600000;
     assert_int_equal(clocks_in_use(cluster, &run->history).slowest_ms, cluster_clocks(cluster).slowest_ms);
     cluster->nodes[0].repaired = run->world.now;
+    assert_int_equal(clocks_in_use(cluster, &run->history).slowest_ms, cluster_clocks(cluster).slowest_ms);
+    cluster->has_had_far_clock = true;
     assert_int_equal(clocks_in_use(cluster, &run->history).slowest_ms, shard->moment.wall.ms);
 }
 
@@ -231,7 +217,6 @@ int main(void) {
         WITH_RUN(a_client_waits_for_a_transfer_only_while_the_copy_grows),
         WITH_RUN(a_copy_that_fits_into_its_root_grows_too),
         WITH_RUN(a_growing_key_is_no_transfer),
-        WITH_RUN(an_mget_has_time_for_two_requests_and_no_more),
         WITH_RUN(a_corrected_clock_counts_only_after_a_fault),
         WITH_RUN(an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt),
         WITH_RUN(a_redo_record_may_be_unseen_only_if_no_running_node_can_store_it),
