@@ -81,7 +81,9 @@ void flush_hear(struct shard *shard, struct floors floors) {
     if (risen == 0) {
         return;
     }
-    clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
+    if (!MUTANT(FLUSH_UNHELD)) {
+        clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
+    }
     shard->floor.is_any = true;
     flush->flushes++;
     floor_sweep_again(&shard->floor);
