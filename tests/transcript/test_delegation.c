@@ -55,6 +55,22 @@ static void commands_succeed_in_order_during_the_catch_up(void **state) {
     group_free(group);
 }
 
+static void the_delegate_reads_the_siblings_of_a_field(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){0});
+    for (int field = 0; field < ITEMS; field++) {
+        assert_string_equal(group_ask(group, 'A', "HSET k %d value", field), ":1");
+    }
+    group_wipe(group, 'A');
+    group->holds[MESSAGE_CATCH_UP_ANSWER] = true;
+    client(group_rig(group, 'A'), "GRAMME.HGET k 7");
+    group_run(group, 30);
+    group_deliver(group, 'A', MESSAGE_CATCH_UP_ANSWER);
+    assert_non_null(strstr(group_reply(group, 'A', 0), ", value]"));
+    assert_true(delegates(group));
+    group_free(group);
+}
+
 static void a_transaction_locks_all_keys_of_the_partition_at_the_delegate(void **state) {
     (void)state;
     struct group *group = group_with_a_lagging_coordinator();
@@ -159,6 +175,7 @@ static void another_replica_takes_over_from_a_delegate_that_fails(void **state) 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commands_succeed_in_order_during_the_catch_up),
+        cmocka_unit_test(the_delegate_reads_the_siblings_of_a_field),
         cmocka_unit_test(a_transaction_locks_all_keys_of_the_partition_at_the_delegate),
         cmocka_unit_test(the_key_is_taken_back_only_after_all_forwarded_writes),
         cmocka_unit_test(the_key_is_taken_back_only_after_a_transaction_has_committed),

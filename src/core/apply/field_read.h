@@ -14,8 +14,8 @@
 #include "apply/apply.h"
 
 static inline bool field_read_applies(const struct operation *operation, const struct object *object) {
-    return operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size > 0 &&
-           object->collection != NULL;
+    return operation->kind == OPERATION_READ && (operation->flags & OPERATION_AT_FIRST) == 0 &&
+           operation->value.size > 0 && object->collection != NULL;
 }
 
 static inline bool watch_read_applies(const struct operation *operation, const struct object *object) {
