@@ -24,7 +24,8 @@ def test_a_node_with_a_wrong_clock_and_then_a_full_disk():
         disk_does = failing_disk(cluster, full)
         cluster.start()
         make_linearizable(healthy)
-        wait_until(lambda: 39000 < int(slow.info("everything")["gramme_clock_correction_ms"]) < 41000, "it is corrected")
+        wait_until(lambda: 39000 < int(slow.info("everything")["gramme_clock_correction_ms"]) < 41000,
+                   "it is corrected")
         assert slow.ask_all([("SET", key, "first", "NX", "PX", 39000) for key in KEYS]) == ["OK"] * len(KEYS)
         assert healthy.ask_all([("SET", key, "second", "NX") for key in KEYS]) == [None] * len(KEYS)
 
@@ -42,7 +43,8 @@ def write_old_data():
     with Cluster(4, settings=SETTINGS, clock_offsets_ms=[YEAR_2100_MS - int(time.time() * 1000)] * 4) as cluster:
         node = cluster.nodes[0]
         make_linearizable(node)
-        node.ask_all([("SET", "lin:{t}kept", "v", "PX", DAY_MS), ("SET", "lin:{t}gone", "v", "PX", 100), ("SET", "k", "v")])
+        node.ask_all([("SET", "lin:{t}kept", "v", "PX", DAY_MS), ("SET", "lin:{t}gone", "v", "PX", 100),
+                      ("SET", "k", "v")])
         wait_until(lambda: node.ask("GET", "lin:{t}gone") is None, "the key expires")
         for node in cluster.nodes:
             node.stop()

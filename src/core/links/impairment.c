@@ -11,23 +11,23 @@ enum {
     SYMPTOM_S_MIN = 3, /* one stall of under a second can fall into two seconds */
     LAST_TWO_SECONDS = 0x3,
     ANNOUNCEMENT_LASTS_MS = 2000,
-    SLOW_MS_MIN = 200,
-    STEPS_PER_DEADLINE = 5, /* a transaction needs about that many fsyncs or round trips in series */
-    PACE_MS_MAX = 2000,     /* writes pile up before a hung disk, and must not excuse it for ever */
+    DEADLINE_MS_MIN = 1000,
+    FSYNCS_PER_DEADLINE = 5,      /* a transaction needs about that many in series */
+    ROUND_TRIPS_PER_DEADLINE = 8, /* a write needs seven if it waits for the lock of a transaction */
+    PACE_MS_MAX = 2000,           /* writes pile up before a hung disk, and must not excuse it for ever */
 };
 
 /* ---- symptoms ---- */
 
-static uint64_t slow_ms(const struct shard *shard) {
-    const uint64_t ms = shard->options.deadline_ms / STEPS_PER_DEADLINE;
-    return ms > SLOW_MS_MIN ? ms : SLOW_MS_MIN;
+static uint64_t slow_ms(const struct shard *shard, uint32_t steps) {
+    return (shard->options.deadline_ms > DEADLINE_MS_MIN ? shard->options.deadline_ms : DEADLINE_MS_MIN) / steps;
 }
 
 /* Even an idle shard stores its clock's bound every few seconds. */
 static bool disk_stalls(const struct shard *shard) {
     const struct progress *progress = shard->progress;
     const uint64_t pace_ms = progress_pace_ms(progress->bytes);
-    const uint64_t patience_ms = slow_ms(shard) + (pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX);
+    const uint64_t patience_ms = slow_ms(shard, FSYNCS_PER_DEADLINE) + (pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX);
     return (progress->answers_owed > 0 && shard_now(shard).ns > instant_after_ms(progress->moved, patience_ms).ns) ||
            (shard->bound_pending && shard_now(shard).ns > instant_after_ms(shard->bound_wanted_at, patience_ms).ns);
 }
@@ -40,9 +40,10 @@ static bool link_is_slow(const struct shard *shard, const struct peer *peer) {
     if (link == NULL || link->state != LINK_UP) {
         return false;
     }
+    const uint64_t limit_ms = slow_ms(shard, ROUND_TRIPS_PER_DEADLINE);
     const uint64_t counts_until_ns = instant_after_ms(peer->echoed, PROBE_MS).ns + 2 * peer->echo_ns;
-    return (peer->echo_ns > slow_ms(shard) * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
-           (link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, slow_ms(shard)).ns);
+    return (peer->echo_ns > limit_ms * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
+           (link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, limit_ms).ns);
 }
 
 /* One slow link does not show which of its ends is at fault. */
