@@ -28,6 +28,7 @@
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
 #include "wire/vote_message.h"
+#include "links/impairment.h"
 
 /* ---- HELLO ---- */
 
@@ -315,6 +316,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     bool is_new_run = peer->run != hello->run;
     if (is_new_run) {
         peer->has_time_offset = false; /* another process, perhaps after a boot: its monotonic time began anew */
+        impairment_forget(shard, peer);
     }
     peer->run = hello->run;
     link->run = hello->run;

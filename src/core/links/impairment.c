@@ -76,6 +76,13 @@ static const char *find_symptom(const struct shard *shard) {
 
 /* ---- announcements ---- */
 
+void impairment_forget(struct shard *shard, struct peer *peer) {
+    if (peer->impaired_until.ns != 0) {
+        peer->impaired_until.ns = 0;
+        shard_trace_peer(shard, TRACE_RECOVERED, peer->member, NULL);
+    }
+}
+
 /* On a slow link, the next announcement may still be on its way. */
 static void on_recovery(struct shard *shard, struct alarm *alarm) {
     struct instant next = {UINT64_MAX};
@@ -86,9 +93,8 @@ static void on_recovery(struct shard *shard, struct alarm *alarm) {
         }
         if (peer->impaired_until.ns > shard_now(shard).ns) {
             next = peer->impaired_until.ns < next.ns ? peer->impaired_until : next;
-        } else if (peer->impaired_until.ns != 0) {
-            peer->impaired_until.ns = 0;
-            shard_trace_peer(shard, TRACE_RECOVERED, peer->member, NULL);
+        } else {
+            impairment_forget(shard, peer);
         }
     }
     if (next.ns != UINT64_MAX) {

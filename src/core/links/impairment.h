@@ -13,6 +13,8 @@
 #include "shared/alarm.h"
 #include "shared/origin.h"
 
+struct peer;
+
 struct impairment {
     uint64_t second;     /* of the latest tick */
     uint32_t history;    /* a bit for each recent second in which this shard had a symptom; the latest is lowest */
@@ -23,6 +25,8 @@ struct impairment {
 
 void impairment_tick(struct shard *shard);
 void impairment_receive(struct shard *shard, const struct source *source, struct view body);
+/* Call it when the peer has restarted. Its new process takes its keys back at once, so this node must agree. */
+void impairment_forget(struct shard *shard, struct peer *peer);
 /* Whether the shard should keep writing to its disk, to find out if the disk is still slow. */
 bool impairment_probes_disk(const struct shard *shard);
 
