@@ -6,7 +6,8 @@
  * may have missed a write that came before it. The reads behind that command are then repeated in one transaction, and
  * so is the command itself if it reads several keys. Their replies are held back meanwhile, and then replaced.
  *
- * If the transaction fails, the first replies stand. Reads are therefore as available as they are without this. */
+ * If the transaction fails, the first replies stand. So they do if a read has outlasted its deadline, which takes a
+ * failure. Reads are therefore as available as they are without this. */
 #ifndef GRAMME_FRONT_REREADS_H
 #define GRAMME_FRONT_REREADS_H
 
@@ -17,8 +18,10 @@ void rereads_keep(struct front *front, struct pending *pending, enum read_place 
 
 static inline void rereads_note_result(const struct front *front, struct pending *pending,
                                        const struct result *result) {
-    if (result->unchanged_us != 0 &&
-        result->unchanged_us * NS_PER_US <= front->now.ns - pending->begun.ns + NS_PER_US) {
+    const uint64_t taken_ns = front->now.ns - pending->begun.ns;
+    if (taken_ns > front->options.deadline_ms * NS_PER_MS) {
+        pending->is_recent = false;
+    } else if (result->unchanged_us != 0 && result->unchanged_us * NS_PER_US <= taken_ns + NS_PER_US) {
         pending->is_recent = pending->read != READ_UNORDERED;
     }
 }

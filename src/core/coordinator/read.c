@@ -644,10 +644,10 @@ bool read_can_settle(const struct request *request) {
 }
 
 void read_on_deadline(struct shard *shard, struct request *request, bool makes_progress) {
-    if (request_is_local(request) && !request->read.has_second_deadline &&
+    const struct instant second = instant_after_ms(request->begun, 2 * (uint64_t)request->operation.deadline_ms);
+    if (request_is_local(request) && shard_now(shard).ns < second.ns &&
         (makes_progress || missed_writes_expect_peers(shard))) {
-        request->read.has_second_deadline = true;
-        request_set_deadline(shard, request, request->operation.deadline_ms, 0);
+        timers_schedule(&shard->timers, &request->deadline.timer, second);
         return;
     }
     request->quorum.is_overdue = true;

@@ -95,11 +95,10 @@ struct request_read {
     uint64_t first_late; /* requests with this id or a greater one arrived after the read began */
     enum own_copy own;
     struct digest own_digest;
-    struct blob own_object;   /* a GET keeps a small copy, which is cheaper than loading it again */
-    bool has_merged;          /* another node's object was merged into this node's copy */
-    bool is_overdue;          /* the hedging timer has fired */
-    bool has_second_deadline; /* see read_on_deadline() */
-    uint64_t sole_holder;     /* with regions: this node's sole_holder_bit(), if fewer than W nodes had what it read */
+    struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
+    bool has_merged;        /* another node's object was merged into this node's copy */
+    bool is_overdue;        /* the hedging timer has fired */
+    uint64_t sole_holder;   /* with regions: this node's sole_holder_bit(), if fewer than W nodes had what it read */
 };
 
 /* The version that was assigned to a write, and the key's local actor before and after it. */
