@@ -1,5 +1,7 @@
 #include "sim/field_owner.h"
 
+#include "sim/recent_faults.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -162,7 +164,7 @@ static void take(struct line_client *client, const struct resp_reply *reply) {
     struct field_owner *owner = CONTAINER_OF(client, struct field_owner, client);
     struct run_result *result = owner->run->result;
     reply = reply != NULL && owner->is_transaction && reply->count > 0 ? &reply->items[0] : reply;
-    field_owner_note_clocks(owner, cluster_clocks(client->cluster));
+    field_owner_note_clocks(owner, corrected_clocks(client->cluster));
     if (reply == NULL || view_starts_with(reply->text, VIEW("INDOUBT")) || owner->is_lost) {
         result->in_doubt++;
         owner->is_lost = owner->is_lost || owner->verb->writes;
@@ -202,7 +204,7 @@ static void ask(struct line_client *client, struct buffer *request) {
     for (uint64_t draw = rng_below(rng, WEIGHTS); draw >= owner->verb->weight; owner->verb++) {
         draw -= owner->verb->weight;
     }
-    owner->clocks = cluster_clocks(client->cluster);
+    owner->clocks = corrected_clocks(client->cluster);
     /* A hash with two fields often ends. */
     owner->field = (uint32_t)rng_below(rng, owner->key % 3 == 0 ? 2 : OWNED_FIELDS);
     owner->written.value++;

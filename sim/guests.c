@@ -54,6 +54,13 @@ static uint64_t least_ns(uint64_t a, uint64_t b) {
     return a < b ? a : b;
 }
 
+/* News that waits in the queue of a narrow link has not been heard. It may take a request and an answer. */
+static uint64_t queued_ns(const struct guests *guests, const struct node *node) {
+    const struct network *network = &guests->cluster->network;
+    const uint64_t longest_ns = 2 * network->longest_queue_ns[node->index];
+    return node->bytes_per_ms != 0 || ns_since(guests, node->repaired) < longest_ns ? longest_ns : 0;
+}
+
 /* The other one has known for so long: each way, and with time for a word. What it knew when the link came up it told
  * at once. */
 static bool hear_each_other(const struct guests *guests, const struct node *node, const struct node *other,
@@ -76,7 +83,8 @@ static bool hear_each_other(const struct guests *guests, const struct node *node
                                  ns_since(guests, guests->heard[other->index][node->index]));
     uint64_t awake_ns = least_ns(ns_since(guests, node->resumed), ns_since(guests, other->resumed));
     return known_ns > linked_ns + TOLD_MS * NS_PER_MS ||
-           least_ns(known_ns, least_ns(heard_ns, awake_ns)) > HEARD_MS * NS_PER_MS;
+           least_ns(known_ns, least_ns(heard_ns, awake_ns)) >
+               HEARD_MS * NS_PER_MS + queued_ns(guests, node) + queued_ns(guests, other);
 }
 
 static bool could_know_better(const struct guests *guests, const struct node *node, const struct guest_user *user) {

@@ -209,6 +209,9 @@ static uint64_t through_interface(struct network *network, uint32_t node, uint64
     const uint64_t queued_ns =
         (*busy_until_ns > now_ns ? *busy_until_ns - now_ns : 0) + bytes * NS_PER_MS / bytes_per_ms;
     *busy_until_ns = now_ns + (queued_ns < QUEUE_S_MAX * NS_PER_S ? queued_ns : QUEUE_S_MAX * NS_PER_S);
+    if (*busy_until_ns - now_ns > network->longest_queue_ns[node]) {
+        network->longest_queue_ns[node] = *busy_until_ns - now_ns;
+    }
     note_wait(network, *busy_until_ns);
     return due_ns > *busy_until_ns ? due_ns : *busy_until_ns;
 }

@@ -55,6 +55,7 @@ struct network {
     bool cut[SIM_PLACES][SIM_PLACES];                                   /* [from][to]: nothing passes; streams wait */
     uint64_t slow_ns[SIM_PLACES][SIM_PLACES];                           /* added to each delivery */
     uint64_t sends_until_ns[SIM_PLACES], receives_until_ns[SIM_PLACES]; /* for a node with narrow links */
+    uint64_t longest_queue_ns[SIM_PLACES];                              /* that its narrow links have had */
     struct region_link links[SIM_REGIONS_MAX][SIM_REGIONS_MAX];
     uint32_t unsent[SIM_PLACES]; /* a bit for each node to which this one sends nothing more before it crashes */
     /* Each message that is sent to another region. The body is that of its first frame. */

@@ -56,7 +56,7 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
 }
 
-struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history) {
+struct clock_range corrected_clocks(const struct cluster *cluster) {
     struct clock_range range = cluster_clocks(cluster);
     if (!cluster->has_had_far_clock) {
         return range;
@@ -67,11 +67,18 @@ struct clock_range clocks_in_use(const struct cluster *cluster, struct history *
             const uint64_t used_ms = shard_wall(shard).ms;
             const bool is_slower = used_ms + CLOCK_TOLERANCE_MS < range.slowest_ms;
             const bool is_faster = used_ms > range.fastest_ms + CLOCK_TOLERANCE_MS;
-            if (used_ms != shard->machine_wall.ms && (is_slower || is_faster) && faults_are_recent(cluster, history)) {
+            if (used_ms != shard->machine_wall.ms) {
                 range.slowest_ms = is_slower ? used_ms : range.slowest_ms;
                 range.fastest_ms = is_faster ? used_ms : range.fastest_ms;
             }
         }
     }
     return range;
+}
+
+struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history) {
+    const struct clock_range machines = cluster_clocks(cluster);
+    const struct clock_range corrected = corrected_clocks(cluster);
+    const bool do_differ = corrected.slowest_ms != machines.slowest_ms || corrected.fastest_ms != machines.fastest_ms;
+    return do_differ && faults_are_recent(cluster, history) ? corrected : machines;
 }

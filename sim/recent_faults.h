@@ -16,8 +16,9 @@ enum { FAULT_RECOVERY_MS = 7000 };
 bool faults_are_recent(const struct cluster *cluster, struct history *history);
 
 /* Returns the range of the machines' clocks. When most clocks jump at once, a node keeps their former time until it
- * hears from its peers (links/clocks.h). So in a run with such jumps, corrected clocks count while faults are recent.
- */
+ * hears from its peers (links/clocks.h). So in a run with such jumps, the range includes the corrected clocks. */
+struct clock_range corrected_clocks(const struct cluster *cluster);
+/* Returns corrected_clocks() while faults are recent, and otherwise only the range of the machines' clocks. */
 struct clock_range clocks_in_use(const struct cluster *cluster, struct history *history);
 
 #endif

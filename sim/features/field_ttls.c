@@ -6,6 +6,7 @@
 #include "sim/field_races.h"
 #include "sim/final.h"
 #include "sim/parts.h"
+#include "sim/recent_faults.h"
 
 enum { OWNERS = 6, RECLAIM_S_MAX = 600, LOOK_S = 10 };
 
@@ -18,7 +19,7 @@ struct fields {
 
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
     struct fields *fields = state;
-    const struct clock_range clocks = cluster_clocks(&run->cluster);
+    const struct clock_range clocks = corrected_clocks(&run->cluster);
     (void)node;
     for (uint32_t i = 0; i < OWNERS; i++) {
         field_owner_note_clocks(&fields->owners[i], clocks);
