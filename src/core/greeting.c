@@ -170,6 +170,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
     if (!lane->is_bulk) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
+        impairment_greet(shard, link);
         cluster_tables_on_link_up(shard, link);
         recovery_link_up(shard, link);
         readiness_update(shard);

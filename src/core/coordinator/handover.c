@@ -17,12 +17,8 @@ static void schedule_check(struct shard *shard) {
     timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), CHECK_MS));
 }
 
-static void begin(struct shard *shard, struct partition partition, enum handover_state state,
-                  struct member_index peer) {
+static struct handover *handover_of(struct shard *shard, struct partition partition) {
     struct coordinator *coordinator = shard->coordinator;
-    if (!ring_is_local(shard->ring, peer) || shard->peers[peer.value].version < PROTOCOL_WITH_HANDOVER) {
-        return;
-    }
     if (coordinator->handovers == NULL) {
         coordinator->handovers = ARENA_ARRAY(&shard->permanent, struct handover, ring_partition_count(shard->ring));
         for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
@@ -30,9 +26,18 @@ static void begin(struct shard *shard, struct partition partition, enum handover
             list_init(&coordinator->handovers[i].queue);
         }
     }
-    coordinator->handovers[partition.value].state = state;
-    coordinator->handovers[partition.value].peer = peer;
-    coordinator->handovers_began = shard_now(shard);
+    return &coordinator->handovers[partition.value];
+}
+
+static void begin(struct shard *shard, struct partition partition, enum handover_state state,
+                  struct member_index peer) {
+    if (!ring_is_local(shard->ring, peer) || shard_of_partition(shard, partition) != shard->options.shard_index) {
+        return;
+    }
+    struct handover *handover = handover_of(shard, partition);
+    handover->state = state;
+    handover->peer = peer;
+    shard->coordinator->handovers_began = shard_now(shard);
     schedule_check(shard);
 }
 
@@ -44,13 +49,38 @@ void handover_adopt(struct shard *shard, const struct ring *before) {
         const struct partition partition = {(uint16_t)i};
         const struct member_index former = ring_preference(before, partition)[0];
         const struct member_index next = ring_preference(shard->ring, partition)[0];
-        if (member_index_equal(former, next) || shard_of_partition(shard, partition) != shard->options.shard_index) {
+        if (member_index_equal(former, next)) {
             continue;
         }
         if (member_index_equal(former, shard->self)) {
             begin(shard, partition, HANDOVER_GIVING, next);
         } else if (member_index_equal(next, shard->self)) {
             begin(shard, partition, HANDOVER_TAKING, former);
+        }
+    }
+}
+
+/* A sender may learn of a recovery a moment after the former coordinator, and then tries the replicas after that one.
+ * They refuse too, so that the sender ends up at the recovered node. */
+void handover_follow_impairments(struct shard *shard) {
+    for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
+        const struct partition partition = {(uint16_t)i};
+        const struct member_index *replicas = ring_preference(shard->ring, partition);
+        const uint32_t former = handover_of(shard, partition)->yielding;
+        uint32_t next = 0;
+        while (next + 1 < ring_replica_count(shard->ring) && peer_yields(shard, replicas[next], partition)) {
+            next++;
+        }
+        handover_of(shard, partition)->yielding = next;
+        if (former == next || former >= ring_replica_count(shard->ring)) {
+            continue;
+        }
+        if (member_index_equal(replicas[former], shard->self)) {
+            begin(shard, partition, HANDOVER_GIVING, replicas[next]);
+        } else if (member_index_equal(replicas[next], shard->self)) {
+            begin(shard, partition, HANDOVER_TAKING, replicas[former]);
+        } else if (next < former) {
+            begin(shard, partition, HANDOVER_GIVEN, replicas[next]);
         }
     }
 }

@@ -1,5 +1,6 @@
-/* When a membership change commits, some partitions get another coordinator. The nodes learn of that at different
- * times, and the former coordinator still has writes in progress. Each such partition is therefore handed over:
+/* When a membership change commits, or a node becomes impaired or recovers, some partitions get another coordinator.
+ * The nodes learn of that at different times, and the former coordinator still has writes in progress. Each such
+ * partition is therefore handed over:
  *
  *     former coordinator     GIVING --its writes and locks have ended; sends HANDED_OVER--> GIVEN --time limit--> none
  *     new coordinator        TAKING --HANDED_OVER, or the former one is unreachable, or the time limit--> none
@@ -17,6 +18,8 @@
 
 /* The shard's ring has replaced `before`. */
 void handover_adopt(struct shard *shard, const struct ring *before);
+/* A member has become impaired, or has recovered. */
+void handover_follow_impairments(struct shard *shard);
 /* Whether this node has just stopped being the coordinator that the operation needs. */
 bool handover_refuses(const struct shard *shard, const struct operation *operation, struct partition partition);
 /* The queue in which the operation's request must wait for the former coordinator, or NULL. */

@@ -11,6 +11,7 @@ enum handover_state { HANDOVER_NONE, HANDOVER_GIVING, HANDOVER_GIVEN, HANDOVER_T
 struct handover {
     enum handover_state state;
     struct member_index peer; /* the other of the two coordinators */
+    uint32_t yielding;        /* how many of the first replicas leave the partition to the next one */
     bool has_writes;          /* only during a check */
     struct list queue;
 };

@@ -12,7 +12,7 @@
  *
  * Invariants:
  * - This node stores nothing until R nodes are known to have had its copy, so it never shows a write that is withdrawn.
- * - The key stays locked throughout.
+ * - The key stays locked throughout, and this node does not purge the copy that the delta builds on.
  * - The dots of a proposal that may be stored somewhere are never assigned again (versioning_retire_actor()). */
 #ifndef GRAMME_CORE_COORDINATOR_OPTIMISTIC_H
 #define GRAMME_CORE_COORDINATOR_OPTIMISTIC_H
@@ -28,6 +28,7 @@ bool optimistic_suits_draft(const struct draft *draft);
 /* Sends the draft's delta to the other replicas. `elements` is for the trace. */
 void optimistic_propose(struct shard *shard, struct request *request, const struct copy *copy,
                         const struct draft *draft, const struct element_write *elements);
+bool optimistic_is_proposing(const struct shard *shard, struct view key);
 /* Confirms, withdraws or fails the proposal if enough replicas have answered. */
 void optimistic_advance(struct shard *shard, struct request *request);
 /* Sends the proposal to the remaining replicas. */

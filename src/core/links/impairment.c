@@ -80,6 +80,7 @@ void impairment_forget(struct shard *shard, struct peer *peer) {
     if (peer->impaired_until.ns != 0) {
         peer->impaired_until.ns = 0;
         shard_trace_peer(shard, TRACE_RECOVERED, peer->member, NULL);
+        shard->up.impairment_changed(shard);
     }
 }
 
@@ -102,16 +103,27 @@ static void on_recovery(struct shard *shard, struct alarm *alarm) {
     }
 }
 
-static void mark_impaired(struct shard *shard, struct peer *peer, const char *symptom) {
+static void mark_impaired(struct shard *shard, struct peer *peer, uint32_t lasts_ms, const char *symptom) {
     struct alarm *recovery = &shard->impairment->recovery;
     const bool is_news = peer->impaired_until.ns == 0;
-    peer->impaired_until = instant_after_ms(shard_now(shard), ANNOUNCEMENT_LASTS_MS);
-    if (!timer_is_scheduled(&recovery->timer)) {
+    const struct instant until = instant_after_ms(shard_now(shard), lasts_ms);
+    peer->impaired_until = until.ns > peer->impaired_until.ns ? until : peer->impaired_until;
+    if (!timer_is_scheduled(&recovery->timer) || recovery->timer.due.ns > peer->impaired_until.ns) {
         recovery->ring = on_recovery;
         timers_schedule(&shard->timers, &recovery->timer, peer->impaired_until);
     }
     if (is_news) {
         shard_trace_peer(shard, TRACE_IMPAIRED, peer->member, symptom);
+        shard->up.impairment_changed(shard);
+    }
+}
+
+void impairment_greet(struct shard *shard, struct link *link) {
+    const uint64_t until_ns = peer_of(shard, shard->self)->impaired_until.ns;
+    if (until_ns > shard_now(shard).ns && !link->lane->is_bulk && link->version >= PROTOCOL_WITH_IMPAIRMENT &&
+        ring_is_local(shard->ring, link->lane->peer->member) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+        link_wake(shard, link);
+        message_encode_impaired(&link->output, (uint16_t)((until_ns - shard_now(shard).ns) / NS_PER_MS));
     }
 }
 
@@ -122,24 +134,20 @@ static bool announce(struct shard *shard, const char *symptom) {
         return false;
     }
     shard->impairment->announced = shard_now(shard);
-    mark_impaired(shard, peer_of(shard, shard->self), symptom);
+    mark_impaired(shard, peer_of(shard, shard->self), ANNOUNCEMENT_LASTS_MS, symptom);
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
-        struct lane *lane = CONTAINER_OF(node, struct lane, all);
-        struct link *link = lane->link;
+        struct link *link = CONTAINER_OF(node, struct lane, all)->link;
         /* A peer that is silent here may still hear this node. */
-        if (link != NULL && link->state == LINK_UP && !lane->is_bulk && link->version >= PROTOCOL_WITH_IMPAIRMENT &&
-            ring_is_local(shard->ring, lane->peer->member) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
-            link_wake(shard, link);
-            message_encode_impaired(&link->output);
+        if (link != NULL && link->state == LINK_UP) {
+            impairment_greet(shard, link);
         }
     }
     return true;
 }
 
 void impairment_receive(struct shard *shard, const struct source *source, struct view body) {
-    (void)body;
     if (source->lane != NULL) {
-        mark_impaired(shard, source->lane->peer, NULL);
+        mark_impaired(shard, source->lane->peer, message_decode_impaired(body), NULL);
     } else {
         (void)announce(shard, NULL);
     }
@@ -167,7 +175,7 @@ void impairment_tick(struct shard *shard) {
         lanes_all_speak(shard, PROTOCOL_WITH_IMPAIRMENT) && announce(shard, impairment->symptom)) {
         for (uint32_t index = 0; index < shard->options.shard_count; index++) {
             if (index != shard->options.shard_index) {
-                message_encode_impaired(mail_output(shard, index));
+                message_encode_impaired(mail_output(shard, index), ANNOUNCEMENT_LASTS_MS);
             }
         }
     }

@@ -13,6 +13,7 @@
 #include "shared/alarm.h"
 #include "shared/origin.h"
 
+struct link;
 struct peer;
 
 struct impairment {
@@ -25,6 +26,8 @@ struct impairment {
 
 void impairment_tick(struct shard *shard);
 void impairment_receive(struct shard *shard, const struct source *source, struct view body);
+/* If this node is impaired, tells the peer for how much longer. Call it when a link has come up. */
+void impairment_greet(struct shard *shard, struct link *link);
 /* Call it when the peer has restarted. Its new process takes its keys back at once, so this node must agree. */
 void impairment_forget(struct shard *shard, struct peer *peer);
 /* Whether the shard should keep writing to its disk, to find out if the disk is still slow. */

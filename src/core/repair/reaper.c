@@ -361,7 +361,8 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_PRUNES) {
         bool is_done = replica_prune(shard, message->partition, key->key, copy, proof_entry(key->what));
         reaper->pruned += is_done ? 1 : 0;
-    } else if (message->aim == PROOF_REAPS && replica_reap(shard, message->partition, key->key, copy)) {
+    } else if (message->aim == PROOF_REAPS && !shard->up.is_proposing(shard, key->key) &&
+               replica_reap(shard, message->partition, key->key, copy)) {
         reaper->reaped++;
         if (copy->was.is_key) {
             due_expired_key_purged(shard, message->partition, trees_place(shard, key->key));

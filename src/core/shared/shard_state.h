@@ -46,6 +46,10 @@ struct shard_calls {
     void (*pass_expiries)(struct shard *shard, struct partition partition);
     /* Answers a question of a keyspace's switch (repair/equalizing.h). */
     bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
+    /* A member has become impaired, or has recovered (links/impairment.h). */
+    void (*impairment_changed)(struct shard *shard);
+    /* Whether an optimistic write still has to merge its delta into the key's copy (coordinator/optimistic.h). */
+    bool (*is_proposing)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
