@@ -98,7 +98,7 @@ if(NOT GRAMME_PURE_ONLY)
     gramme_layer(cli DEPENDS server PACKAGES PkgConfig::jansson)
     gramme_main(gramme SOURCE src/cli/main.c LAYER cli)
 
-    # The next protocol, to upgrade a cluster to and back (tests/cluster/test_upgrade.py); not shipped.
+    # The next protocol, to upgrade a cluster to and back (tests/cluster/upgrade/test_upgrade.py); not shipped.
     gramme_main(gramme-next SOURCE src/cli/main.c LAYER cli)
     if(TARGET gramme-next)
         set_target_properties(gramme-next PROPERTIES EXCLUDE_FROM_ALL ON)

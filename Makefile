@@ -101,15 +101,15 @@ fuzz: dependencies
 	@scripts/fuzz $(FUZZ_SECONDS)
 
 acceptance: dependencies build
-	@ACCEPTANCE_SECONDS=$(ACCEPTANCE_SECONDS) /usr/bin/python3 tests/cluster/acceptance.py $(RUNS)
+	@ACCEPTANCE_SECONDS=$(ACCEPTANCE_SECONDS) scripts/run-script tests/cluster/acceptance.py $(RUNS)
 
 differential: dependencies build
 	@scripts/install-redis
 	@/usr/bin/python3 tests/clients/differential.py --commands $(COMMANDS)
 
 namespaces: dependencies build
-	@/usr/bin/python3 tests/cluster/safe_machines.py
-	@/usr/bin/python3 tests/cluster/namespaces.py
+	@scripts/run-script tests/cluster/long_runs/untrusted_network.py
+	@scripts/run-script tests/cluster/long_runs/namespaces.py
 
 installing: dependencies build
 	@command -v debootstrap >/dev/null || apt-get install -y debootstrap
@@ -117,8 +117,8 @@ installing: dependencies build
 
 upgrading: dependencies build build/0.2.0/build/release/gramme build/0.3.0/build/release/gramme build/0.4.0/build/release/gramme
 	@export GRAMME_0_2_0=$(CURDIR)/build/0.2.0/build/release/gramme GRAMME_0_3_0=$(CURDIR)/build/0.3.0/build/release/gramme; \
-		/usr/bin/python3 tests/cluster/upgrade_from_0_2_0.py && /usr/bin/python3 tests/cluster/upgrade_from_0_3_0.py
-	@GRAMME_0_4_0=$(CURDIR)/build/0.4.0/build/release/gramme /usr/bin/python3 tests/cluster/upgrade_from_0_4_0.py
+		scripts/run-script tests/cluster/upgrade/upgrade_from_0_2_0.py && scripts/run-script tests/cluster/upgrade/upgrade_from_0_3_0.py
+	@GRAMME_0_4_0=$(CURDIR)/build/0.4.0/build/release/gramme scripts/run-script tests/cluster/upgrade/upgrade_from_0_4_0.py
 
 COMMIT_OF_0.2.0 = 5abfb0f
 COMMIT_OF_0.3.0 = 5ecd9c4a
@@ -130,7 +130,7 @@ build/%/build/release/gramme:
 	@build/$*/scripts/build release gramme
 
 soak: dependencies build
-	@/usr/bin/python3 tests/cluster/soak.py $(SOAK_SECONDS)
+	@scripts/run-script tests/cluster/workloads/soak.py $(SOAK_SECONDS)
 
 models: dependencies
 	@models/check

@@ -1,6 +1,6 @@
 /* Estimates of the memory that a command needs for the elements of collections. A decoded element takes many times its
  * encoded size, so a command checks this against its budget (core/shared/budget.h) before it decodes or writes them.
- * tests/cluster/test_memory_bounds.py compares the estimates with the peaks of a real node. */
+ * tests/cluster/limits/test_memory_bounds.py compares the estimates with the peaks of a real node. */
 #ifndef GRAMME_TYPES_ELEMENT_COST_H
 #define GRAMME_TYPES_ELEMENT_COST_H
 

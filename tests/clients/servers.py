@@ -10,7 +10,7 @@ import tempfile
 TESTS = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(TESTS, "cluster"))
 # pylint: disable=wrong-import-position
-import certificates
+from support import certificates
 import harness
 
 

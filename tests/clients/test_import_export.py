@@ -46,7 +46,7 @@ def test_everything_goes_there_and_back():
 
 
 def test_files_of_other_versions():
-    """tests/cluster/moving_from_redis.py has written these with real servers."""
+    """tests/cluster/long_runs/moving_from_redis.py has written these with real servers."""
     refused = {"redis-5.0": [], "redis-6.2": [], "redis-7.2": [], "redis-7.4": [], "redis-8.8": ["array", "vectors"],
                "valkey-9.1": []}
     assert len(glob.glob(f"{FILES}/*.rdb")) == len(refused)

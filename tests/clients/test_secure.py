@@ -10,7 +10,7 @@ import redis
 from servers import MOVED_OFFSET, harness
 from test_clients import INSTALLED, install_npm_clients
 
-from certificates import Authority  # beside harness
+from support.certificates import Authority  # in tests/cluster
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 

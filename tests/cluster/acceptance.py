@@ -26,23 +26,23 @@ import sys
 import threading
 import time
 
-from all_killed import all_killed
-from backlog import backlog
-from backup_and_flush import backup_and_flush
-from bank import bank
-from counters import counters
-from growing import growing
+from data_types.test_consumer_groups import work_off
+from faults.test_partitions import check, errors_of, figures, settle
 from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
-from dynamodb_faults import transfers_under_faults
-from history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
-from killing import killing
-from linearizable import linearizable
-from links import LinkedCluster
-from long_regions import region_added_and_lost, regions_separated
-from moving_from_redis import live_import, redis_versions, there_and_back
-from test_consumer_groups import work_off
-from test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
-from test_partitions import check, errors_of, figures, settle
+from long_runs.all_killed import all_killed
+from long_runs.backlog import backlog
+from long_runs.backup_and_flush import backup_and_flush
+from long_runs.growing import growing
+from long_runs.kills_during_moves import killing
+from long_runs.long_regions import region_added_and_lost, regions_separated
+from long_runs.moving_from_redis import live_import, redis_versions, there_and_back
+from storage.test_edited_disk import PERIOD_S, key, load, met_all, one_key_changed_and_one_removed, value
+from support.links import LinkedCluster
+from workloads.bank import bank
+from workloads.counters import counters
+from workloads.dynamodb_faults import transfers_under_faults
+from workloads.history import FAILED, IN_DOUBT, OK, Load, availability, outcome_of
+from workloads.linearizable import linearizable
 
 sys.path.append(os.path.join(ROOT, "tests", "clients"))
 import job_libraries  # noqa: E402

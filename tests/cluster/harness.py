@@ -1,6 +1,8 @@
 """Runs real nodes on this machine for the tests of this folder: configurations in a temporary folder, free ports on
 loopback, processes that are gone when the test is, however it ends.
 
+Start the programs in the subfolders with scripts/run-script, which puts this folder on the import path.
+
 GRAMME names the binary; without it, build/release/gramme beside the sources. With
 GRAMME_TEST_CONSISTENCY=linearizable, every cluster's default keyspace is linearizable, unless the test chooses.
 

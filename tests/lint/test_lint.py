@@ -121,8 +121,11 @@ def test_the_exempt_list_may_only_shrink():
         commit_list("one.sh\ntwo.sh\n")
         commit_list("one.sh\n")
         assert not lint(tree)
-        Path(tree, "one.sh").unlink()
-        assert "one.sh no longer exists" in lint(tree)["the exempt list"]
+        Path(tree, "one.sh").rename(Path(tree, "moved.sh"))
+        commit_list("moved.sh\n")
+        assert not lint(tree)
+        Path(tree, "moved.sh").unlink()
+        assert "moved.sh no longer exists" in lint(tree)["the exempt list"]
         commit_list("two.sh\n")
         assert "two.sh was added" in lint(tree)["the exempt list"]
 

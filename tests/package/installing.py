@@ -22,7 +22,7 @@ from machine import PATH, Machine
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from harness import run_tests  # noqa: E402
-from namespaces import INSIDE, Network, enter_namespace  # noqa: E402
+from long_runs.namespaces import INSIDE, Network, enter_namespace  # noqa: E402
 
 BUILT = os.path.join(ROOT, "build", "package")
 SYSTEM = os.path.join(BUILT, "debian-12")

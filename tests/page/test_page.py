@@ -5,8 +5,8 @@ import sys
 
 from browser import PHONE, browser
 from harness import Cluster, run_tests, wait_until
-from regions import RegionCluster, ask
-from test_dynamodb_data import create, index, item, put, strings
+from support.regions import RegionCluster, ask
+from dynamodb.test_dynamodb_data import create, index, item, put, strings
 
 SETTINGS = {"storage": "memory", "partitions": 64}
 

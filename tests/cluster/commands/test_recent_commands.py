@@ -1,0 +1,200 @@
+"""Commands and options that need several nodes' keys, or that came after Redis 7.0, with their expected replies."""
+
+import shlex
+import sys
+from concurrent.futures import ThreadPoolExecutor
+
+import harness
+from harness import ReplyError
+
+ABC_DIGEST = "78af5f94892f3950"
+SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 20000}
+
+
+def plain(reply):
+    if isinstance(reply, list):
+        return [plain(item) for item in reply]
+    return f"-{reply}" if isinstance(reply, ReplyError) else reply.decode() if isinstance(reply, bytes) else reply
+
+
+def alone(connection, *words):
+    connection.send(harness.encode(*words))
+    return plain(connection.read_reply(errors_raise=False))
+
+
+def in_multi(connection, *words):
+    connection.command("MULTI")
+    queued = alone(connection, *words)
+    connection.command("INCR", "user:transactions")
+    replies = alone(connection, "EXEC")
+    return replies[0] if queued == "QUEUED" else queued
+
+
+def in_script(connection, *words):
+    return alone(connection, "EVAL", "return redis.pcall(unpack(ARGV))", 0, *words)
+
+
+def expect(connection, steps, run=alone):
+    """An expected error need only be the start of the real one."""
+    for line, expected in steps:
+        reply = run(connection, *shlex.split(line))
+        is_error = isinstance(expected, str) and expected.startswith("-")
+        assert str(reply).startswith(expected) if is_error else reply == expected, (run.__name__, line, reply)
+
+
+def expect_everywhere(cluster, steps):
+    for database, run in enumerate((alone, alone, in_multi, in_script)):
+        with cluster.nodes[database % 3].connect() as connection:
+            connection.command("SELECT", database)
+            expect(connection, steps, run)
+
+
+def test_writes_that_compare(cluster):
+    expect_everywhere(cluster, [
+        ("set k a ifeq ''", None), ("delex k ifne a", 0), ("digest k", None), ("set k a ifne b", "OK"),
+        ("set k b ifeq A", None), ("set k b ifeq x get", "a"), ("set k b IfEq a get exat 99999999999", "a"),
+        ("set k abc ifeq b keepttl", "OK"), ("expiretime k", 99999999999), ("digest k", ABC_DIGEST),
+        (f"set k c ifdne {ABC_DIGEST}", None), ("set k c ifdeq 12", "-ERR must be exactly 16"),
+        (f"set k 1 ifdeq {ABC_DIGEST.upper()}", "OK"), ("ttl k", -1), ("incr k", 2), ("delifeq k 1", 0),
+        ("set k v ifeq 2 nx", "-ERR syntax"), ("set k v ifeq", "-ERR syntax"), ("delex k if 2", "-ERR Invalid cond"),
+        ("delifeq k 2", 1), ("set k abc", "OK"), ("delex k ifne abc", 0), (f"delex k ifdeq {ABC_DIGEST}", 1),
+        ("sadd k m", 1), ("set k v ifne m", "-WRONGTYPE"), ("delifeq k m", "-WRONGTYPE"), ("digest k", "-WRONGTYPE"),
+        ("delex k ifeq m", "-ERR Key should be of string type"), ("delex k", 1)])
+    with cluster.nodes[0].connect() as connection:
+        assert "together are longer" in alone(connection, "SET", "k", "a" * 9_000_000, "IFEQ", "b" * 9_000_000)
+
+
+def test_one_of_several_comparing_clients_wins(cluster):
+    def advance(node):
+        replies = harness.replies(node, [harness.encode("SET", "turn", n + 1, "IFEQ", n) for n in range(100)])
+        return [n for n, reply in enumerate(replies) if reply == "OK"]
+
+    harness.replies(cluster.nodes[0], [harness.encode("SET", "turn", 0)])
+    with ThreadPoolExecutor() as pool:
+        assert sorted(sum(pool.map(advance, cluster.nodes), [])) == list(range(100))
+
+
+def test_a_full_keyspace_lets_a_lock_be_released(cluster):
+    with cluster.nodes[0].connect() as connection:
+        expect(connection, [("set full:lock me", "OK"), ("gramme.keyspace set full: maxmemory 1", "OK")])
+        harness.wait_until(lambda: "is full" in alone(connection, "SET", "full:lock", "me", "IFEQ", "me"), "full")
+        expect(connection, [("delex full:lock ifeq me", 1), ("gramme.keyspace del full:", "OK")])
+
+
+def test_monitor_shows_exec_as_it_was_typed(cluster):
+    with cluster.nodes[0].connect() as monitor, cluster.nodes[0].connect() as connection:
+        monitor.command("MONITOR")
+        expect(connection, [("multi", "OK"), ("ping", "QUEUED"), ("Exec", ["PONG"])])
+        assert [monitor.read_reply().split()[-1] for _ in range(3)] == ['"multi"', '"ping"', '"Exec"']
+
+
+def test_sort_with_patterns(cluster):
+    expect_everywhere(cluster, [
+        ("rpush ids 1 2 3", 3), ("mset w1 30 w2 -4 h3 text", "OK"), ("hset h1 f b", 1), ("hset h2 f a", 1),
+        ("sort ids by w*", ["2", "3", "1"]), ("sort_ro ids by w* desc limit 0 2", ["1", "3"]),
+        ("sort ids by h*->f alpha get # get h*->f get h*", ["3", None, "text", "2", "a", None, "1", "b", None]),
+        ("sort ids desc limit 1 1 get w* get none", ["-4", None]), ("sort ids by w* by none", ["1", "2", "3"]),
+        ("sort ids by h*->f", "-ERR One or more scores"), ("sort w1 by w*", "-WRONGTYPE"),
+        ("sort_ro ids by w* store out", "-ERR syntax"), ("sort ids store first by w* get w* store out", 3),
+        ("lrange out 0 -1", ["-4", "", "30"]), ("sort none by w* store out", 0), ("exists out first", 0),
+        (f"sort ids get {'x' * 65536}* limit 0 1", [None]),
+        ("sort ids by w* store ids", 3), ("lrange ids 0 -1", ["2", "3", "1"])])
+
+
+def test_sort_reads_more_keys_than_it_has_in_flight(cluster):
+    numbers = range(700)
+    with cluster.nodes[0].connect() as connection:
+        connection.command("SADD", "many", *numbers)
+        connection.command("MSET", *[word for n in numbers for word in (f"weight:{n}", -n)])
+        for run in (alone, in_multi):
+            reply = run(connection, "SORT", "many", "BY", "weight:*", "GET", "weight:*")
+            assert reply == [str(-n) for n in reversed(numbers)]
+        assert "needs more memory" in alone(connection, "SORT", "many", *["GET", "x" * 60000 + "*"] * 10)
+        assert "131072 keys" in alone(connection, "SORT", "many", *["GET", "w*"] * 200, "STORE", "too-many")
+
+
+def test_a_user_must_be_able_to_read_all_that_a_pattern_can_name(cluster):
+    with cluster.nodes[0].connect() as connection:
+        expect(connection, [("acl setuser sorter on nopass +@all ~user:* ~one? %W~log:* '~star\\*'", "OK"),
+                            ("rpush user:ids 1", 1), ("set user:1 ada", "OK"), ("auth sorter any", "OK")])
+        for run, denied in ((alone, "-NOPERM"), (in_multi, "-NOPERM"), (in_script, "-ERR The user")):
+            expect(connection, [("sort user:ids get user:*", ["ada"]), ("sort user:ids get user:* store log:1", 1),
+                                ("set log:2 a ifeq b", denied), ("georadius user:g 0 0 1 m storedist x", denied)], run)
+            expect(connection, [(f"sort_ro user:ids get # {option}", denied)
+                                for option in ("get *", "by user*", "get one*", "get log:*", "get star*")], run)
+
+
+def test_georadius_stores(cluster):
+    expect_everywhere(cluster, [
+        ("geoadd places 13 38 store 14 38 far", 2), ("georadius places 13 38 500 km store near count 1", 1),
+        ("geohash near far", [None]), ("georadiusbymember places store 1 km", ["store"]),
+        ("georadiusbymember places far 500 km store unused storedist near", 2), ("zscore near far", "0"),
+        ("georadius places 0 0 1 m store near withdist", "-ERR STORE option in GEORADIUS is not compatible"),
+        ("georadius places 0 0 1 m store near", 0), ("exists near unused", 0),
+        ("command getkeys georadius places 0 0 1 m store near", ["places", "near"])])
+
+
+def test_rank_with_score(cluster):
+    expect_everywhere(cluster, [
+        ("zadd z 1 a 2.5 b", 2), ("zrank z b withscore", [1, "2.5"]), ("zrevrank z b WITHSCORE", [0, "2.5"]),
+        ("zrank z c withscore", None), ("zrank z b withscores", "-ERR syntax"), ("zrank z b x y", "-ERR wrong number")])
+
+
+def test_the_last_entry_of_a_stream(cluster):
+    expect_everywhere(cluster, [
+        ("xread streams x +", None), ("xadd x 1 f a", "1-0"), ("xadd x 2 f b", "2-0"),
+        ("xread count 5 streams none x + +", [["x", [["2-0", ["f", "b"]]]]]), ("xdel x 2", 1),
+        ("xread streams x +", [["x", [["1-0", ["f", "a"]]]]])])
+    with cluster.nodes[0].connect() as reader, cluster.nodes[1].connect() as writer:
+        reader.send(harness.encode("XREAD", "BLOCK", 0, "STREAMS", "later", "+"))
+        harness.wait_until(lambda: cluster.nodes[0].info("clients")["blocked_clients"] == "1", "the reader waits")
+        writer.command("XADD", "later", 1, "f", "v")
+        assert plain(reader.read_reply()) == [["later", [["1-0", ["f", "v"]]]]]
+        expect(writer, [("xgroup create x g 0", "OK"), ("xgroup createconsumer x g c", 1)])
+        assert alone(writer, "XINFO", "CONSUMERS", "x", "g")[0][::2] == ["name", "pending", "idle", "inactive"]
+
+
+def test_the_keys_of_a_slot(cluster):
+    keys = sorted(f"{{tag}}{n:01000}" for n in range(600))  # more than one answer of a replica holds
+    with cluster.nodes[1].connect() as connection:
+        connection.command("SELECT", 5)
+        connection.command("MSET", *[word for key in keys for word in (key, "v")])
+        slot = connection.command("CLUSTER", "KEYSLOT", "tag")
+
+        def listed(*words):
+            replies = []
+            harness.wait_until(lambda: replies.append(alone(connection, "CLUSTER", *words)) or
+                               not str(replies[-1]).startswith(("-BUSY", "-LOADING")), "the keys are listed")
+            return replies[-1]
+
+        assert [listed("COUNTKEYSINSLOT", number) for number in (slot, slot + 1, 0, 16383)] == [600, 0, 0, 0]
+        assert sorted(listed("GETKEYSINSLOT", slot, 1000)) == keys
+        assert [len(listed("GETKEYSINSLOT", slot, count)) for count in (0, 7)] == [0, 7]
+        assert listed("COUNTKEYSINSLOT", 16384) == "-ERR Invalid slot"
+
+
+def test_commands_about_the_node(cluster):
+    with cluster.nodes[2].connect() as connection:
+        reply = alone(connection, "MEMORY", "STATS")
+        assert reply[0] == "total.allocated" and reply[1] > 1_000_000 and "keys.count" in reply, reply
+        expect(connection, [
+            ("cluster myshardid", alone(connection, "CLUSTER", "MYID")), ("auth nobody x", "-WRONGPASS"),
+            ("cluster FAILOVER", "-ERR 'cluster|failover' is not supported: Gramme has no primary"),
+            ("config set maxmemory 1gb MAXMEMORY 2gb", "-ERR CONFIG SET failed")])
+        assert "not allowed from script" in in_script(connection, "CLUSTER", "RESET")
+        assert alone(connection, "ACL", "LOG")[0][-6::2] == ["entry-id", "timestamp-created", "timestamp-last-updated"]
+
+
+def test_waitaof_confirms_only_what_is_on_disk(cluster):
+    unconfirmed = [("waitaof 1 0 0", "-ERR WAITAOF cannot confirm"), ("waitaof 0 0 0", [0, 0])]
+    with cluster.nodes[0].connect() as connection:
+        expect(connection, [("set durable v", "OK"), ("waitaof 1 1 0", [1, 1]),
+                            ("waitaof 2 0 0", "-ERR value is out of range"), ("waitaof 1 0 -1", "-ERR timeout")])
+        connection.command("GRAMME.KEYSPACE", "SET", "fast:", "durability", "interval")
+        expect(connection, unconfirmed)
+    with harness.Cluster(1, settings={"storage": "memory"}) as volatile, volatile.nodes[0].connect() as connection:
+        expect(connection, unconfirmed)
+
+
+if __name__ == "__main__":
+    sys.exit(harness.run_tests_on(harness.Cluster(3, settings=SETTINGS), globals()))

@@ -1,0 +1,1 @@
+"""Collections, queues and streams."""

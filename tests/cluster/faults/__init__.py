@@ -1,0 +1,1 @@
+"""Nodes that are killed, paused and partitioned."""

@@ -1,0 +1,1 @@
+"""Memory limits, eviction and overload."""

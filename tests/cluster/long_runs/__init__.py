@@ -1,0 +1,1 @@
+"""The runs of `make acceptance` and `make namespaces`."""

@@ -1,0 +1,1 @@
+"""INFO, metrics, alerts and health checks."""

@@ -1,0 +1,137 @@
+"""The shipped alerts page when no node is left to report a finding, notice lasting trouble, and keep their names."""
+
+import json
+import re
+import sys
+import tempfile
+from pathlib import Path
+from typing import Any
+
+import yaml
+from harness import ROOT, run_tests
+from monitoring.test_metrics import promtool
+
+ALERTS = Path(ROOT, "examples/monitoring/alerts.yml")
+ALERTS_OF_0_2_0 = ALERTS.with_name("alerts-0.2.0.yml")
+
+# Operators' routes and silences use these names, so none of them may disappear. Add the names of each new release.
+KEPT_FROM_0_2_0 = {"GrammeNodeDown", "GrammeNodeNotReady", "GrammeTrouble", "GrammeWritesInDoubt"}
+ADDED_IN_0_3_0 = {"GrammeClientsAffected", "GrammeDataLost", "GrammeRegionBehind"}
+ADDED_IN_0_4_0 = {"GrammeClusterDown", "GrammeElectionsFailing", "GrammeIndexBacklog", "GrammeKeyspaceSwitching",
+                  "GrammeTransactionsStuck"}
+# The other names of 0.2.0, and the finding that each one reports.
+ONLY_IN_0_2_0 = {"GrammeCertificateEnds": "certificate-expiring", "GrammeClientsTurnedAway": "clients-full",
+                 "GrammeFenceWaits": "purge-stuck", "GrammeHintsOld": "hints-old",
+                 "GrammeMemberOutOfReach": "unreachable", "GrammeMoveStuck": "change-stuck",
+                 "GrammePartitionsUninformed": "catch-up-slow", "GrammeReadsRefused": "no-read-quorum",
+                 "GrammeSlow": "requests-slow", "GrammeUsersDiffer": "users-differ",
+                 "GrammeWritesRefused": "no-write-quorum"}
+# The rule of alerts.yml that reports the findings of each severity.
+GENERAL_ALERTS = {"critical": "GrammeClientsAffected", "warning": "GrammeTrouble"}
+
+# The values of `up` and of `gramme_loading`, one for each minute.
+SERVING = ("1x30", "0x30")
+DOWN = ("1 0x29", "0 stale")
+UNLISTED = ("1 stale", "0 stale")
+LOADING = ("1x30", "1x30")
+
+
+def case(nodes, pages):
+    series = [{"series": f'{metric}{{job="gramme",instance="{index}"}}', "values": values}
+              for index, node in enumerate(nodes) for metric, values in zip(("up", "gramme_loading"), node)]
+    query = {"expr": 'count(ALERTS{alertstate="firing",severity="page"})', "eval_time": "30m",
+             "exp_samples": [{"labels": "{}", "value": 1}] if pages else []}
+    return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
+
+
+def check(cases: list[dict[str, object]], files: tuple[Path, ...] = (ALERTS,)) -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, "test.yml")
+        path.write_text(json.dumps({"rule_files": [str(file) for file in files], "tests": cases}))
+        code, output = promtool("test", "rules", path)
+    assert code == 0, output
+
+
+def test_an_outage_pages():
+    cases = [case([DOWN] * 3, pages=True), case([UNLISTED] * 3, pages=True), case([DOWN, LOADING], pages=True),
+             case([SERVING, SERVING, DOWN], pages=False), case([SERVING, SERVING, LOADING], pages=False)]
+    check(cases)
+
+
+def alert_case(alert: str, metric: str, nodes: list[str], fires: bool) -> dict[str, object]:
+    """`nodes` has the metric's values at each node, one for each minute."""
+    series = [{"series": f'{metric}{{job="gramme",instance="{index}"}}', "values": values}
+              for index, values in enumerate(nodes)]
+    query = {"expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})', "eval_time": "15m",
+             "exp_samples": [{"labels": "{}", "value": 1}] if fires else []}
+    return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
+
+
+def test_linearizable_keys_alert_only_on_lasting_trouble() -> None:
+    stuck = ("GrammeTransactionsStuck", "gramme_stuck_transactions")
+    elections = ("GrammeElectionsFailing", "gramme_failed_elections_total")
+    switching = ("GrammeKeyspaceSwitching", "gramme_keyspaces_switching")
+    check([alert_case(*stuck, ["0x9 1x5", "0x15"], fires=True),
+           alert_case(*stuck, ["0x9 1x2 0x2", "0x12 1x2"], fires=True),  # another leader has inherited it
+           alert_case(*stuck, ["0x13 1 0"], fires=False),
+           alert_case(*elections, ["0+5x15", "0x15"], fires=True),
+           alert_case(*elections, ["0x2 300x12"], fires=False),
+           alert_case(*elections, ["0x12 300+300x2"], fires=False),
+           alert_case(*switching, ["0x9 1x5"] * 3, fires=True),
+           alert_case(*switching, ["0x13 1x1"] * 3, fires=False)])
+
+
+def test_an_index_backlog_alerts_only_if_it_stays() -> None:
+    backlog = ("GrammeIndexBacklog", "gramme_dynamodb_index_backlog")
+    check([alert_case(*backlog, ["0x2 600x12", "0x2 600x12"], fires=True),
+           alert_case(*backlog, ["20x15"] * 3, fires=False),
+           alert_case(*backlog, ["0x10 90000x4"], fires=False)])
+
+
+def rules_of(file: Path) -> dict[str, dict[str, Any]]:
+    return {rule["alert"]: rule for group in yaml.safe_load(file.read_text("utf-8"))["groups"]
+            for rule in group["rules"]}
+
+
+def severity_of(finding: str) -> str:
+    match = re.search(rf'"{finding}",\s+SEVERITY_(\w+)', Path(ROOT, "src/wire/finding.c").read_text("utf-8"))
+    assert match, f"there is no finding {finding}"
+    return match[1].lower()
+
+
+def test_no_released_name_disappears() -> None:
+    missing = (KEPT_FROM_0_2_0 | ADDED_IN_0_3_0 | ADDED_IN_0_4_0) - rules_of(ALERTS).keys()
+    missing |= ONLY_IN_0_2_0.keys() - rules_of(ALERTS_OF_0_2_0).keys()
+    assert not missing, missing
+
+
+def test_the_names_of_0_2_0_have_the_rules_of_the_main_file() -> None:
+    general_rules = rules_of(ALERTS)
+    for alert, rule in rules_of(ALERTS_OF_0_2_0).items():
+        finding = ONLY_IN_0_2_0[alert]
+        general = general_rules[GENERAL_ALERTS[severity_of(finding)]]
+        query = re.sub(r"\{.*\}", f'{{name="{finding}"}}', general["expr"].partition(" unless ")[0])
+        expected = general | {"alert": alert, "expr": query, "labels": general["labels"] | {"naming": "0.2.0"}}
+        assert rule == expected, (rule, expected)
+
+
+def finding_case(alerts: dict[str, str]) -> dict[str, object]:
+    """`alerts` maps findings that last for 15 minutes to the only alert that may fire for each of them."""
+    series = [{"series": f'gramme_finding{{job="gramme",name="{finding}",severity="{severity_of(finding)}"}}',
+               "values": "1+0x15"} for finding in alerts]
+    query = {"expr": 'count by (alertname, name) (max_over_time(ALERTS{alertstate="firing"}[15m]))', "eval_time": "15m",
+             "exp_samples": [{"labels": f'{{alertname="{alert}",name="{finding}"}}', "value": 1}
+                             for finding, alert in alerts.items()]}
+    return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
+
+
+def test_a_finding_fires_under_one_name() -> None:
+    general = {finding: GENERAL_ALERTS[severity_of(finding)]
+               for finding in (*ONLY_IN_0_2_0.values(), "overloaded", "disk-slow")}
+    renamed = {finding: alert for alert, finding in ONLY_IN_0_2_0.items()}
+    check([finding_case(general)])
+    check([finding_case(general | renamed)], (ALERTS, ALERTS_OF_0_2_0))
+
+
+if __name__ == "__main__":
+    sys.exit(run_tests(globals()))

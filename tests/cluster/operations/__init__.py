@@ -1,0 +1,1 @@
+"""Configuring, starting and stopping a node, and the operator's procedures."""

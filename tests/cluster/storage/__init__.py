@@ -1,0 +1,1 @@
+"""Failing disks, and damaged or lost files."""

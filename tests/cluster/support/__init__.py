@@ -1,0 +1,1 @@
+"""Clients, proxies and fault injectors that the tests share."""

@@ -1,0 +1,1 @@
+"""Rolling restarts, upgrades, and the data of older releases."""

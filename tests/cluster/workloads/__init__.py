@@ -1,0 +1,1 @@
+"""Load generators and their checkers, for both short tests and long runs."""
