@@ -50,6 +50,7 @@ static void write_acknowledgement(struct client *client, const char *key, char l
 static void write_command(struct client *client, uint32_t value, const char *options, char line[SCENARIO_LINE_BYTES]) {
     const struct group_request *wanted = &client->consumer.request;
     const char *key = client->workload->history->keys[wanted->key].name;
+    const struct stream_id from = client->workload->groups->claim_from;
     switch (wanted->action) {
     case ACTION_ADD:
         snprintf(line, SCENARIO_LINE_BYTES, "XADD %s * v " SCENARIO_VALUE, key, value);
@@ -66,7 +67,8 @@ static void write_command(struct client *client, uint32_t value, const char *opt
                  options, key, wanted->action == ACTION_READ_NEW ? ">" : "0");
         break;
     case ACTION_CLAIM:
-        snprintf(line, SCENARIO_LINE_BYTES, "XAUTOCLAIM %s g%u c%u 0 0 %s", key, wanted->group, client->index, options);
+        snprintf(line, SCENARIO_LINE_BYTES, "XAUTOCLAIM %s g%u c%u 0 %llu-%llu %s", key, wanted->group, client->index,
+                 (unsigned long long)from.ms, (unsigned long long)from.number, options);
         break;
     case ACTION_ACKNOWLEDGE:
         write_acknowledgement(client, key, line);
@@ -133,7 +135,7 @@ void groups_ask(struct client *client, uint32_t key, enum operation_name name) {
     const struct group_request step = client->workload->groups->draining;
     struct scenario_request request;
     char options[32];
-    snprintf(options, sizeof(options), "COUNT %d", step.action == ACTION_CLAIM ? INT32_MAX : DRAIN_COUNT);
+    snprintf(options, sizeof(options), "COUNT %d", DRAIN_COUNT);
     prepare(&request, client, name == OP_SCENARIO_READ ? (struct group_request){ACTION_LIST, key, 0} : step, options);
     scenario_request_send_alone(&request);
 }
@@ -198,6 +200,9 @@ void groups_take_answer(struct client *client, struct op_record *operation, cons
         take_entries(client, operation, &reply->items[0].items[1]);
     } else if (action == ACTION_CLAIM) {
         take_entries(client, operation, &reply->items[1]);
+        if (groups->draining.action == ACTION_CLAIM) {
+            (void)stream_id_parse(reply->items[0].text, 0, &groups->claim_from);
+        }
     } else if (action == ACTION_REWIND) {
         groups->rewound[operation->key - groups->first_key] = operation->start;
     } else if (action == ACTION_LIST && groups->is_drained) {
@@ -238,7 +243,10 @@ static void drain_group(struct workload *workload, uint32_t key, uint32_t group)
                            "a group never runs out of entries");
         }
     }
-    (void)drain_step(workload, (struct group_request){ACTION_CLAIM, key, group});
+    /* With the simulator's tiny steps, one claim of all entries could work for longer than a client waits. */
+    do {
+        (void)drain_step(workload, (struct group_request){ACTION_CLAIM, key, group});
+    } while (!workload->world->failed && stream_id_compare(workload->groups->claim_from, STREAM_ID_MIN) != 0);
 }
 
 void groups_drain(struct workload *workload) {

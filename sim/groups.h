@@ -58,6 +58,7 @@ struct groups {
     struct instant rewound[GROUP_STREAMS]; /* when the last acknowledged XGROUP SETID began */
     bool is_drained;
     struct group_request draining;
+    struct stream_id claim_from; /* where the drain's next XAUTOCLAIM starts */
 };
 
 /* Adds the streams' keys to the history. */
