@@ -329,6 +329,22 @@ struct undelivered stream_cursor_next(const struct stream_cursor *cursor, const 
     return finding.found;
 }
 
+/* The limits keep the cursor small. Entries beyond them are delivered again once their writes are applied. */
+void stream_cursor_cover(struct stream_cursor *cursor, const struct collection *elements,
+                         const struct undelivered *delivered) {
+    enum { RUNS_MAX = 64, PASSES_MAX = 16 };
+    struct arena *arena = elements->arena;
+    struct dot_set dots = {0};
+    for (uint32_t i = 0; i < delivered->count && dots.count < RUNS_MAX; i++) {
+        if (collection_awaits(elements, delivered->entries[i].dot)) {
+            dots = dot_set_union(dots, dot_set_of_dot(delivered->entries[i].dot, arena), arena);
+        }
+    }
+    if (dots.count > 0 && cursor->pass_count < PASSES_MAX) {
+        add_pass(cursor, delivered->reached, dots, arena);
+    }
+}
+
 struct stream_id stream_cursor_top(const struct stream_cursor *cursor) {
     return cursor->pass_count == 0 ? cursor->start
                                    : stream_id_max(cursor->start, cursor->passes[cursor->pass_count - 1].last);

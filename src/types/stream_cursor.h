@@ -74,6 +74,10 @@ struct undelivered {
 };
 
 struct undelivered stream_cursor_next(const struct stream_cursor *cursor, const struct stream *stream, int64_t limit);
+/* Call this before encoding the move of a delivery. A move covers only the writes that the replica has applied in full,
+ * but an unfinished catch-up can bring entries of other writes. */
+void stream_cursor_cover(struct stream_cursor *cursor, const struct collection *elements,
+                         const struct undelivered *delivered);
 
 /* The greatest id that the group has delivered or was told to skip. */
 struct stream_id stream_cursor_top(const struct stream_cursor *cursor);

@@ -181,6 +181,7 @@ static void deliver_new(struct type_call *call, const struct group_read *read, i
             move.oldest_pending = stream_id_min(move.oldest_pending, move.first);
         }
         cursor.entries_read = group_count_delivery(&cursor, &read->stream, &next);
+        stream_cursor_cover(&cursor, read->group.elements, &next);
         group_set_cursor(&read->group, &cursor, &move);
     }
     see_consumer(call, &read->group, next.count > 0 && is_pending);

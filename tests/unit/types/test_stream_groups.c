@@ -1,5 +1,6 @@
 /* Consumer groups on replicas that miss writes and merge. The differential test compares their replies with Redis. */
 #include "budget.h"
+#include "orset/merge.h"
 #include "orset_rig.h"
 #include "types/orset_source.h"
 #include "types/stream_call.h"
@@ -135,6 +136,25 @@ static void an_entry_that_arrives_after_a_newer_one_of_its_writer_is_found(void 
     add(b, 1, 2, 1);
     replica_receive(a, b);
     assert_string_equal(read_new(a, 9), "2-0");
+    heal(a, b);
+    assert_string_equal(read_new(a, 9), "1-0");
+}
+
+static void an_entry_from_an_unfinished_catch_up_is_delivered_once(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    struct replica *b = replica_copy(a, 2);
+    add(b, 1, 2, 1);
+    struct orset *source = replica_open(b);
+    struct update update = update_of(source);
+    const struct view second = element_key(VALUE_ENTRY, stream_id_name((struct stream_id){2, 0}, &b->arena), &b->arena);
+    (void)update_add_cells(&update, source, range_of_key(second, &b->arena), SIZE_MAX / 2);
+    struct orset *set = replica_open(a);
+    (void)orset_merge(set, &update, (struct view){0});
+    replica_commit(a, set);
+    assert_string_equal(read_new(a, 9), "2-0");
+    add(a, 3, 3, 1);
+    assert_string_equal(read_new(a, 9), "3-0");
     heal(a, b);
     assert_string_equal(read_new(a, 9), "1-0");
 }
@@ -397,6 +417,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(late_entries_are_delivered_once_and_first, rig_teardown),
         cmocka_unit_test_teardown(an_entry_that_arrives_after_a_newer_one_of_its_writer_is_found, rig_teardown),
+        cmocka_unit_test_teardown(an_entry_from_an_unfinished_catch_up_is_delivered_once, rig_teardown),
         cmocka_unit_test_teardown(both_values_of_one_id_are_delivered, rig_teardown),
         cmocka_unit_test_teardown(only_an_explicit_id_skips_late_entries, rig_teardown),
         cmocka_unit_test_teardown(a_concurrent_read_does_not_undo_a_rewind, rig_teardown),
