@@ -120,6 +120,26 @@ static void only_one_of_two_deletions_finds_the_key(void **state) {
     group_free(group);
 }
 
+/* The inner nodes are damaged too, so the replica has to search for the leaves of the deleted tree. */
+static void damaged_tree_nodes_are_freed_without_a_scrub(void **state) {
+    (void)state;
+    struct group *group = group_with_a_set();
+    struct disk *disk = &group_rig(group, 'C')->disk;
+    for (int member = 0; member < 4 * MEMBERS; member++) {
+        assert_string_equal(group_ask(group, 'A', "SADD k %080d", member), ":1");
+    }
+    group_run(group, 500); /* the sweep that follows a start ends */
+    for (struct disk_record *record = disk->records; record < disk->records + disk->record_count; record++) {
+        record->is_damaged = storage_holds_nodes(record->partition) && buffer_size(&record->bytes) > 0;
+    }
+    expect(group, 'A', "DEL k", ":1");
+    group_run(group, 300);
+    for (size_t i = 0; i < disk->record_count; i++) {
+        assert_false(disk->records[i].is_damaged);
+    }
+    group_free(group);
+}
+
 static void deleted_tree_nodes_are_freed_at_every_replica(void **state) {
     (void)state;
     struct group *group = group_with_a_set();
@@ -182,6 +202,7 @@ int main(void) {
         cmocka_unit_test(a_transaction_keeps_the_ttl_unless_it_empties_the_collection),
         cmocka_unit_test(a_string_in_place_of_a_collection_sees_the_key_and_its_ttl),
         cmocka_unit_test(only_one_of_two_deletions_finds_the_key),
+        cmocka_unit_test(damaged_tree_nodes_are_freed_without_a_scrub),
         cmocka_unit_test(deleted_tree_nodes_are_freed_at_every_replica),
         cmocka_unit_test(a_scan_takes_several_batches_if_the_elements_are_long),
         cmocka_unit_test(blocked_clients_get_one_item_each),

@@ -2,7 +2,6 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
-#include "replica/cache_index.h"
 #include "replica/collection_work.h"
 #include "replica/replica.h"
 #include "replica/staging.h"
@@ -57,7 +56,7 @@ static void scan_on(struct shard *shard) {
                                      scans_nodes ? storage_nodes_of(sweep->partition) : sweep->partition,
                                      sweep->next_hash,
                                      UINT64_MAX,
-                                     sweep->state == SWEEP_PROBING ? 1 : shard->options.scan_records,
+                                     sweep->state == SWEEP_PROBING ? 1 : load_scan_records(shard),
                                      SCAN_BYTES};
     sweep->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
@@ -152,7 +151,6 @@ static bool is_live(const struct buffer *live, uint64_t generation) {
 }
 
 static void delete_orphans(struct shard *shard, const struct storage_scanned *records, uint32_t count) {
-    struct storage *storage = &shard->options.storage;
     struct node_sweep *sweep = shard->node_sweep;
     if (sweep->next_hash == 0 || buffer_size(&shard->tree_nodes->born) > 0) {
         sort_live(shard);
@@ -161,9 +159,7 @@ static void delete_orphans(struct shard *shard, const struct storage_scanned *re
         bool is_useless =
             records[i].status == STORAGE_DAMAGED || !is_live(&sweep->live, tree_nodes_generation_of(records[i].key));
         if (is_useless && !MUTANT(NODES_UNSWEPT)) {
-            cache_index_node_scanned(shard, records[i].key, 0);
-            (void)storage->remove(storage->self, STORAGE_OBJECTS, storage_nodes_of(sweep->partition),
-                                  arena_copy(&shard->scratch, records[i].key), DURABILITY_INTERVAL, 0);
+            tree_nodes_delete_record(shard, sweep->partition, records[i].key);
         }
     }
 }

@@ -204,6 +204,15 @@ bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation) {
 
 /* ---- reading and writing ---- */
 
+void tree_nodes_delete_record(struct shard *shard, struct partition partition, struct view key) {
+    struct storage *storage = &shard->options.storage;
+    cache_index_node_scanned(shard, key, 0);
+    (void)storage->remove(storage->self, STORAGE_OBJECTS, storage_nodes_of(partition), arena_copy(&shard->scratch, key),
+                          DURABILITY_INTERVAL, 0);
+}
+
+/* A tree takes a damaged node for a missing one, and may never look at it again. The record is therefore deleted at
+ * once: if it became readable again, nothing would free it. */
 static enum forest_status read_record(struct shard *shard, struct partition partition, struct view key,
                                       struct view *ret_node) {
     struct storage *storage = &shard->options.storage;
@@ -214,8 +223,10 @@ static enum forest_status read_record(struct shard *shard, struct partition part
         return FOREST_WAITING;
     case STORAGE_ERROR:
         return FOREST_UNREADABLE;
-    case STORAGE_ABSENT:
     case STORAGE_DAMAGED:
+        tree_nodes_delete_record(shard, partition, key);
+        break;
+    case STORAGE_ABSENT:
         break;
     }
     return FOREST_DAMAGED;

@@ -61,6 +61,8 @@ void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct
  * ahead. */
 enum forest_status tree_nodes_load_from_disk(struct shard *shard, struct node_owner owner, struct tree_node_id id,
                                              struct view *ret_node);
+/* For a node that is damaged, or whose header is gone. */
+void tree_nodes_delete_record(struct shard *shard, struct partition partition, struct view key);
 /* The store has read a record of a partition of nodes. */
 void tree_nodes_on_read(struct shard *shard, struct view record_key);
 
