@@ -174,6 +174,21 @@ bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *tr
     return transaction->origin.kind == ORIGIN_MESSAGE;
 }
 
+bool lock_leases_extend_transfer(struct shard *shard, struct transaction *transaction, struct instant until) {
+    const struct source *source = &transaction->origin.source;
+    struct lock_leases *leases = &transaction->leases;
+    if (source->lane != NULL && shard_now(shard).ns > transaction->until.ns &&
+        shard_now(shard).ns > leases->awaited_until.ns) {
+        return false;
+    }
+    if (source_is_heard(source)) {
+        transaction->until = until;
+        leases->awaited_until = instant_after_ms(until, transaction->operation.deadline_ms);
+        router_ask_for_time(shard, &transaction->origin, transaction_left_ms(shard, transaction));
+    }
+    return true;
+}
+
 struct instant lock_leases_commit_deadline(const struct transaction *transaction) {
     const struct instant reserved = transaction->leases.commit_until;
     return reserved.ns > transaction->until.ns ? reserved : transaction->until;

@@ -29,6 +29,11 @@ bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *tr
 /* The transaction waits until then for the writes that it has sent. */
 struct instant lock_leases_commit_deadline(const struct transaction *transaction);
 
+/* A transfer renews its locks itself. This gives it time until then, and asks a forwarding node to wait as long.
+ * Returns false if that node has stopped waiting. The transfer must then end, or it could overwrite what the client
+ * writes after its INDOUBT. */
+bool lock_leases_extend_transfer(struct shard *shard, struct transaction *transaction, struct instant until);
+
 /* The time that one extension gives. */
 uint32_t lock_leases_period_ms(const struct shard *shard, const struct transaction *transaction);
 /* The lease to ask for with a lock; 0: until the deadline. */

@@ -80,9 +80,10 @@ struct lock_leases {
     uint32_t awaited; /* answers */
     uint32_t work;    /* since the last look at the deadline */
     uint32_t extended_attempts;
-    uint64_t run_ns;             /* that this attempt's script has run */
-    struct instant commit_until; /* 0 unless the commit has more time than the locks */
-    bool is_long;                /* this attempt has needed more time */
+    uint64_t run_ns;              /* that this attempt's script has run */
+    struct instant commit_until;  /* 0 unless the commit has more time than the locks */
+    struct instant awaited_until; /* by the node that has forwarded a transfer */
+    bool is_long;                 /* this attempt has needed more time */
 };
 
 struct transaction {

@@ -361,6 +361,7 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
             transfer_new(shard, transaction->number, write, locks, transaction->key_count, transaction->chance.wall);
         list_push_back(&shard->transactions->with_transfers, &transaction->with_transfer);
         shard->transactions->transfers++;
+        (void)lock_leases_extend_transfer(shard, transaction, transfer_deadline(transaction->transfer));
     }
     transaction->phase = PHASE_TRANSFERRING;
     transaction_run_end(transaction);
@@ -673,9 +674,10 @@ static void commit_transfer(struct shard *shard, struct transaction *transaction
 
 static void end_transfer_round(struct shard *shard, struct transaction *transaction) {
     enum transfer_state state = transfer_end_round(shard, transaction->transfer);
-    transaction->until = transfer_deadline(transaction->transfer);
-    router_send_still_working(shard, &transaction->origin);
-    if (state == TRANSFER_FAILED) {
+    if (!lock_leases_extend_transfer(shard, transaction, transfer_deadline(transaction->transfer)) ||
+        (state == TRANSFER_FINISHED && !source_is_heard(&transaction->origin.source))) {
+        end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
+    } else if (state == TRANSFER_FAILED) {
         end_with(shard, transaction, OUTCOME_REFUSED, transfer_error(transaction->transfer));
     } else if (state == TRANSFER_FINISHED) {
         commit_transfer(shard, transaction);
