@@ -19,7 +19,6 @@
 #include "repair/fence.h"
 #include "repair/readiness.h"
 #include "repair/recovery.h"
-#include "replica/collection_parts.h"
 #include "replica/due.h"
 #include "replica/label.h"
 #include "replica/replica_answers.h"
@@ -90,7 +89,7 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
         return "the peer belongs to another cluster (cluster-id differs)";
     }
     if (hello->version < PROTOCOL_VERSION_LEAST) {
-        return "the peer runs a release before 0.3.0: upgrade all nodes to 0.3.0 first, or stop them all and then "
+        return "the peer runs a release before 0.4.0: upgrade all nodes to 0.4.0 first, or stop them all and then "
                "upgrade";
     }
     if (common_version(shard, hello) == 0) {
@@ -121,12 +120,6 @@ static const char *hello_refusal(const struct shard *shard, const struct message
         !digest_equal(hello->keyspaces, keyspace_table_digest(shard->options.keyspaces))) {
         return "keyspace tables differ: every node needs the same keyspaces in its configuration; use GRAMME.KEYSPACE "
                "to change them on all nodes";
-    }
-    if (shard->has_leaders && common_version(shard, hello) < PROTOCOL_WITH_LEADERS) {
-        return "the peer runs release 0.3.0, which has no linearizable keyspaces: upgrade it";
-    }
-    if (collections_have_ttl_claims(shard) && common_version(shard, hello) < PROTOCOL_WITH_TTL_CLAIMS) {
-        return "the peer runs release 0.3.0, which cannot read this cluster's collections: upgrade it";
     }
     if (is_connected_as_another(shard, *ret_member, hello->run)) {
         return "another process with that node-id is connected: two nodes share a node-id, or the node has just "

@@ -24,7 +24,6 @@
 #include "queries/publish.h"
 #include "regions/shipping.h"
 #include "repair/exchange.h"
-#include "repair/farewell.h"
 #include "repair/fence.h"
 #include "repair/filling.h"
 #include "repair/hints.h"
@@ -51,7 +50,7 @@
 #include "wire/witness_message.h"
 #include "links/impairment.h"
 
-/* The answer belongs to a shipment, a sync, a hint or a former replica's record that was handed off, or a request. */
+/* The answer belongs to a shipment, a sync, a hint that was handed off, or a request. */
 static void take_put_answer(struct shard *shard, const struct source *source, struct view body) {
     struct message_put_answer answer;
     if (source->lane == NULL || !message_decode_put_answer(body, &answer)) {
@@ -85,8 +84,6 @@ struct message_route {
 };
 
 static const struct message_route routes[UINT8_MAX + 1] = {
-    [MESSAGE_FAREWELL] = {.of_several = farewell_receive},
-    [MESSAGE_FAREWELL_ANSWER] = {.of_several = farewell_receive},
     [MESSAGE_CATCH_UP] = {.of_several = catch_ups_receive},
     [MESSAGE_CATCH_UP_ANSWER] = {.of_several = catch_ups_receive},
     [MESSAGE_FILL] = {.of_several = filling_receive},
@@ -164,9 +161,6 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_ALL_SAME] = {.of_several = exchange_on_message},
     [MESSAGE_ROOTS] = {.of_several = exchange_on_message},
     [MESSAGE_SAME] = {.of_several = exchange_on_message},
-    [MESSAGE_TREE] = {.of_several = exchange_on_message},
-    [MESSAGE_KEYS] = {.of_several = exchange_on_message},
-    [MESSAGE_WANT] = {.of_several = exchange_on_message},
     [MESSAGE_SYNC_OFFER] = {.of_several = sync_requests_receive},
     [MESSAGE_SYNC_REQUEST] = {.of_several = sync_requests_receive},
     [MESSAGE_SYNC_END] = {.of_several = sync_requests_receive},

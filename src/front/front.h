@@ -78,8 +78,6 @@ struct front_port {
     bool (*moved)(void *self, struct view key, uint32_t port_offset, struct buffer *text);
     /* Appends "name:value\r\n" lines to a section of INFO. */
     void (*information)(void *self, struct view section, struct buffer *text);
-    /* Whether every member is known to support that version of the protocol between nodes. */
-    bool (*all_speak)(void *self, uint16_t protocol);
     /* WAIT: the least write quorum of all keyspaces. */
     uint8_t (*least_write_quorum)(void *self);
     /* NULL: no key is linearizable, or the front runs the commands of a transaction. */

@@ -43,16 +43,12 @@ enum overlap ordering_overlap_of(const struct call *call) {
     return call->front->options.ordering == ORDERING_BULK && is_bulk ? OVERLAP_WRITES : OVERLAP_NONE;
 }
 
-/* A node of release 0.3.0 neither holds back reads nor reports the age of a value. A MULTI block that runs command by
- * command is one that was too large for a transaction, and would take too long in order. */
+/* A MULTI block that runs command by command was too large for a transaction, and would take too long in order. */
 static bool keeps_order(const struct call *call) {
     const struct session *session = call->session;
-    const struct front_port *port = &call->front->port;
-    const bool knows_protocol = session->in_flight > 0 && session->order.overlap != OVERLAP_ANY;
     return call->front->options.ordering != ORDERING_PER_KEY &&
            session->order.position >= session->order.unordered_until &&
-           (session->batch == NULL || !session->batch->is_running) &&
-           (knows_protocol || port->all_speak(port->self, PROTOCOL_WITH_ORDERING));
+           (session->batch == NULL || !session->batch->is_running);
 }
 
 static bool is_key_free(const struct call *call) {

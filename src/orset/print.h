@@ -1,5 +1,5 @@
 /* A print is a hash of what a key holds, which WATCH keeps and EXEC compares. It stays the same while the key does not
- * change, whichever replicas are read. Release 0.2.0 computes the same print for a key without a collection part. */
+ * change, whichever replicas are read. */
 #ifndef GRAMME_ORSET_PRINT_H
 #define GRAMME_ORSET_PRINT_H
 
@@ -10,7 +10,7 @@
  * A value that is not live counts beside a live one, because it may hide that (version/shown.h). */
 uint64_t object_print(const struct object *object, struct wall_time now);
 
-/* Release 0.3.0 knows neither of the next two prints. They are 0 if the first one is. */
+/* The next two prints are 0 if the first one is. */
 
 /* Covers the sum of the counters instead of each one, so that a fold (version/fold.h) is no change. */
 uint64_t object_summed_print(const struct object *object, struct wall_time now);

@@ -12,7 +12,6 @@
 enum {
     ACCESS_KEY_ID_BYTES = 20, /* capital letters and digits, as in AWS */
     ACCESS_KEY_RANDOM_BYTES = 16,
-    PROTOCOL_WITH_ACCESS_KEYS = 11, /* an older member cannot read a table that has one */
 };
 
 void access_key_id_write(const uint8_t random[ACCESS_KEY_RANDOM_BYTES], struct buffer *text);

@@ -7,8 +7,6 @@
 #include "base/codec.h"
 #include "base/identity.h"
 
-enum { PROTOCOL_WITH_COMMIT_POLLS = 11 };
-
 /* The values are sent. */
 enum poll_verb { POLL_PEEK = 0, POLL_PAUSE = 1, POLL_RESUME = 2, POLL_VERB_COUNT };
 
@@ -43,7 +41,7 @@ struct commit_summary {
     uint32_t pause_ms;             /* for how long transactions wait at most */
     bool owes_hints;
     bool has_other_regions;
-    bool has_old_member; /* which cannot be polled */
+    bool has_old_member; /* runs release 0.3.0, which cannot be polled; only release 0.4.0 reports one */
     /* So many members of one region have not answered that they could acknowledge writes on their own. */
     bool lacks_local_quorum;
     bool lacks_remote_quorum;

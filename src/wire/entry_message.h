@@ -9,8 +9,6 @@
 #include "base/identity.h"
 #include "wire/frame.h"
 
-enum { PROTOCOL_WITH_ENTRY_NODE = 11 };
-
 enum {
     MESSAGE_ENTRY_VOTE = 25,
     MESSAGE_ENTRY_CHOICE = 26, /* within a node, from its first shard */

@@ -27,8 +27,6 @@ bool message_decode_used(struct view body, struct message_used *ret_message);
 
 /* ---- horizons, as anti-entropy sends them and a shard stores them ---- */
 
-enum { PROTOCOL_WITH_HORIZON_LISTS = 11 };
-
 struct horizon_report {
     struct hybrid_time greatest;
     struct view list; /* (sized prefix, u64 horizon) for each keyspace; empty: `greatest` applies to all keys */

@@ -145,68 +145,6 @@ bool message_next_partition(struct reader *list, struct partition *ret_partition
     return true;
 }
 
-void message_encode_tree(struct buffer *buffer, const struct message_tree *message) {
-    size_t begun = frame_begin(buffer, MESSAGE_TREE);
-    write_u16(buffer, message->partition.value);
-    for (uint32_t segment = 0; segment < EXCHANGE_SEGMENTS; segment++) {
-        write_u64(buffer, message->segments[segment]);
-    }
-    frame_end(buffer, begun);
-}
-
-bool message_decode_tree(struct view body, struct message_tree *ret_message) {
-    struct reader reader = reader_of(body);
-    ret_message->partition.value = read_u16(&reader);
-    for (uint32_t segment = 0; segment < EXCHANGE_SEGMENTS; segment++) {
-        ret_message->segments[segment] = read_u64(&reader);
-    }
-    return reader_finished(&reader);
-}
-
-size_t message_begin_keys(struct buffer *buffer, enum exchange_message_kind kind, struct partition partition,
-                          uint64_t place_from, uint64_t place_last) {
-    size_t begun = frame_begin(buffer, (uint8_t)kind);
-    write_u16(buffer, partition.value);
-    write_u64(buffer, place_from);
-    write_u64(buffer, place_last);
-    return begun;
-}
-
-void message_add_key(struct buffer *buffer, const struct exchange_key *key) {
-    write_sized(buffer, key->key);
-    write_u64(buffer, key->entry);
-}
-
-bool exchange_next_key(struct reader *list, struct exchange_key *ret_key) {
-    struct exchange_key key = {.key = read_sized(list)};
-    key.entry = read_u64(list);
-    if (list->failed || key.key.size > LIMIT_KEY_BYTES) {
-        return false;
-    }
-    *ret_key = key;
-    return true;
-}
-
-bool message_decode_keys(struct view body, struct message_keys *ret_message) {
-    struct reader reader = reader_of(body);
-    struct message_keys message = {0};
-    struct exchange_key key;
-    message.partition.value = read_u16(&reader);
-    message.place_from = read_u64(&reader);
-    message.place_last = read_u64(&reader);
-    if (reader.failed || message.place_from > message.place_last) {
-        return false;
-    }
-    message.list = view_slice(body, reader.position, reader_left(&reader));
-    while (reader_left(&reader) > 0) {
-        if (!exchange_next_key(&reader, &key)) {
-            return false;
-        }
-    }
-    *ret_message = message;
-    return true;
-}
-
 void message_encode_sync_request(struct buffer *buffer, const struct message_sync_request *message) {
     size_t begun = frame_begin(buffer, MESSAGE_SYNC_REQUEST);
     write_u64(buffer, message->id);

@@ -1,5 +1,5 @@
-/* Messages of the exchange between two owners of a partition (repair/exchange.h). Keys lie in the order of their
- * places, then of their bytes. Decoders borrow, and refuse trailing bytes. */
+/* Messages of the exchange between two owners of a partition (repair/exchange.h). Decoders borrow, and refuse trailing
+ * bytes. */
 #ifndef GRAMME_WIRE_EXCHANGE_MESSAGE_H
 #define GRAMME_WIRE_EXCHANGE_MESSAGE_H
 
@@ -11,21 +11,13 @@
 enum exchange_message_kind {
     MESSAGE_ROOTS = 30,          /* what I have, partition by partition */
     MESSAGE_SAME = 31,           /* of those, the ones that asked and are the same here */
-    MESSAGE_TREE = 32,           /* of one that is not: its segments */
-    MESSAGE_KEYS = 33,           /* of a range of places: keys and what stands for their objects */
-    MESSAGE_WANT = 34,           /* of that range: keys whose objects I lack, or have another of */
     MESSAGE_SUMMARY = 35,        /* all roots of what we both own, as one digest */
     MESSAGE_SUMMARY_ANSWER = 36, /* mine of the same */
     MESSAGE_ALL_SAME = 37,       /* to that: they are equal */
-    /* From PROTOCOL_WITH_SYNCS on, these replace TREE, KEYS and WANT: */
-    MESSAGE_SYNC_OFFER = 150,   /* u16* partitions that differ, and whose roots asked for an answer */
-    MESSAGE_SYNC_REQUEST = 151, /* u64 id, u16 partition, digest of the ring, u8 is mutual */
-    MESSAGE_SYNC_END = 152,     /* u64 id, u16 partition, u8 outcome, horizons as in a summary */
+    MESSAGE_SYNC_OFFER = 150,    /* u16* partitions that differ, and whose roots asked for an answer */
+    MESSAGE_SYNC_REQUEST = 151,  /* u64 id, u16 partition, digest of the ring, u8 is mutual */
+    MESSAGE_SYNC_END = 152,      /* u64 id, u16 partition, u8 outcome, horizons as in a summary */
 };
-
-enum { PROTOCOL_WITH_SYNCS = 11 };
-
-enum { EXCHANGE_SEGMENTS = 256 };
 
 /* SUMMARY, SUMMARY_ANSWER, ALL_SAME. What is no answer to anything has zeros there. */
 struct message_summary {
@@ -42,27 +34,8 @@ struct message_summary {
  * list of partitions. */
 struct exchange_root {
     struct partition partition;
-    bool wants_answer; /* the sender needs to hear that the roots are equal, or to get the tree */
+    bool wants_answer; /* the sender needs to hear that the roots are equal, or to be offered a sync */
     struct digest root;
-};
-
-/* Of TREE: half of each segment's sum suffices to tell them apart. */
-struct message_tree {
-    struct partition partition;
-    uint64_t segments[EXCHANGE_SEGMENTS];
-};
-
-/* KEYS and WANT: the range, then the list, read with exchange_next_key(). */
-struct message_keys {
-    struct partition partition;
-    uint64_t place_from;
-    uint64_t place_last;
-    struct view list;
-};
-
-struct exchange_key {
-    struct view key;
-    uint64_t entry; /* KEYS: the low half of its entry in the tree */
 };
 
 struct message_roots {
@@ -106,10 +79,6 @@ size_t message_begin_same(struct buffer *buffer, uint32_t losses);
 size_t message_begin_sync_offer(struct buffer *buffer);
 /* To SAME or SYNC_OFFER. */
 void message_add_partition(struct buffer *buffer, struct partition partition);
-void message_encode_tree(struct buffer *buffer, const struct message_tree *message);
-size_t message_begin_keys(struct buffer *buffer, enum exchange_message_kind kind, struct partition partition,
-                          uint64_t place_from, uint64_t place_last);
-void message_add_key(struct buffer *buffer, const struct exchange_key *key);
 /* Ends what a message_begin_...() began. */
 void message_end(struct buffer *buffer, size_t begun);
 
@@ -118,10 +87,6 @@ bool message_decode_same(struct view body, uint32_t *ret_losses, struct reader *
 /* False at the end; then reader_finished() tells whether it was one. */
 bool message_next_root(struct reader *roots, struct exchange_root *ret_root);
 bool message_next_partition(struct reader *list, struct partition *ret_partition);
-bool message_decode_tree(struct view body, struct message_tree *ret_message);
-/* False on anything malformed, the list included. */
-bool message_decode_keys(struct view body, struct message_keys *ret_message);
-bool exchange_next_key(struct reader *list, struct exchange_key *ret_key);
 
 void message_encode_sync_request(struct buffer *buffer, const struct message_sync_request *message);
 bool message_decode_sync_request(struct view body, struct message_sync_request *ret_message);

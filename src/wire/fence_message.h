@@ -23,12 +23,10 @@ enum proof_aim {
                     */
     PROOF_STABLE,  /* a collection part is unchanged, so it may forget (orset/upkeep.h) */
     PROOF_SHIPPED, /* the prover has no old write of a hash that another region lacks, so its expired fields may go */
-    PROOF_EXPIRED, /* a collection hides the elements born before a time; from PROTOCOL_WITH_TTL_CLAIMS on */
-    PROOF_FOLDS,   /* an object has these counters of ended processes (version/fold.h); from PROTOCOL_WITH_FOLDS on */
+    PROOF_EXPIRED, /* a collection hides the elements born before a time */
+    PROOF_FOLDS,   /* an object has these counters of ended processes (version/fold.h) */
     PROOF_AIMS,
 };
-
-enum { PROTOCOL_WITH_FOLDS = 11 };
 
 struct message_fence {
     uint64_t heard;   /* the greatest number that the sender knows of */

@@ -5,7 +5,7 @@
 #include "base/codec.h"
 #include "ring/ring.h"
 
-enum { PROTOCOL_WITH_HANDOVER = 11, MESSAGE_HANDED_OVER = 17 };
+enum { MESSAGE_HANDED_OVER = 17 };
 
 void message_encode_handed_over(struct buffer *buffer, struct partition partition);
 bool message_decode_handed_over(struct view body, struct partition *ret_partition);

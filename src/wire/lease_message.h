@@ -6,7 +6,6 @@
 #include "base/codec.h"
 #include "base/identity.h"
 
-enum { PROTOCOL_WITH_WRITE_LEASES = 11 };
 enum lease_message_kind { MESSAGE_RENEW_LEASE = 15, MESSAGE_LEASE_RENEWED = 16 };
 
 struct message_lease {

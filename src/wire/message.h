@@ -20,18 +20,16 @@
  * messages a version knows exactly its own fields, so what a later one appended must not be sent to it: encoders are
  * told the link's version, and decoders refuse what is not of it. A message of an unknown kind is passed over.
  *
- *      10  release 0.3.0. Releases before it are refused.
- *      11  release 0.4.0. Each addition has its own PROTOCOL_WITH_ name.
- *      12  everything that is new since release 0.4.0, named in the same way.
+ *      11  release 0.4.0. Releases before it are refused.
+ *      12  everything that is new since release 0.4.0. Each addition has its own PROTOCOL_WITH_ name.
  *      13  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
-    PROTOCOL_VERSION_LEAST = 10,
+    PROTOCOL_VERSION_LEAST = 11,
     PROTOCOL_VERSION = 12,
     PROTOCOL_VERSION_NEXT = 13,
     PROTOCOL_WITH_ECHOES = 12,
-    PROTOCOL_WITH_TTL_CLAIMS = 11, /* orset/ttl_claims.h, and PROOF_EXPIRED */
 };
 
 /* What both ends speak; 0: there is none. */

@@ -1,4 +1,4 @@
-/* Protocol 10 sends an operation as one of 15 kinds, 31 flags and three numbers whose meaning depends on both. Only
+/* An operation is sent as one of 15 kinds, 31 flags and three numbers whose meaning depends on both. Only
  * this file knows that form. */
 #include "wire/operation.h"
 
@@ -19,7 +19,7 @@ enum {
 enum { HAS_AGE = 1 << 3, HAS_ABSENCE = 1 << 4, HAS_REASON = 1 << 5, HAS_WRITTEN = 1 << 6, HAS_REGIONS = 1 << 7 };
 /* In the byte of a result's reason. */
 enum { HAS_JUDGED_AT = 1 << 7 };
-/* In the byte of an operation's kind. A footprint needs protocol 11, as linearizable keys do. */
+/* In the byte of an operation's kind. */
 enum { HAS_FOOTPRINT = 1 << 6, HAS_CLIENT = 1 << 7 };
 
 enum wire_kind {

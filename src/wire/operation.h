@@ -142,14 +142,14 @@ struct operation {
             uint64_t backdated_to;
         } update;
         struct {
-            bool is_watch; /* it begins a WATCH, and has AT_FIRST. From PROTOCOL_WITH_ABSENT_WATCHES on */
+            bool is_watch; /* it begins a WATCH, and has AT_FIRST */
         } read;
         struct {
             uint32_t bytes_max; /* a larger collection is answered with its header; 0: with an error */
         } read_whole;
         struct {
             uint32_t timeout_ms; /* 0: it does not sleep, but the next sleeper is woken if there is an item */
-            uint32_t waited_ms;  /* since the client first blocked, and at least 1; 0 from a node of protocol 10 */
+            uint32_t waited_ms;  /* since the client first blocked, and at least 1 */
             int64_t waiter;      /* tells the clients of one node apart; each sleeps once on a key */
         } wait_for_item;
         struct {
@@ -334,7 +334,7 @@ static inline bool operation_is_watch(const struct operation *operation) {
 
 /* When a blocking command reached its node, or 0. If the collection has had an addition since, the client may have left
  * before that. The command then writes nothing, and its result has REASON_NEW_ITEMS. Its reply is 1, unless it only
- * leases an item. From PROTOCOL_WITH_REASONS on. */
+ * leases an item. */
 static inline uint64_t operation_arrival_ms(const struct operation *operation) {
     const bool has_arrival = operation->kind == OPERATION_UPDATE && (operation->flags & OPERATION_FOR_MOVE) == 0;
     return has_arrival ? operation->update.arrival_ms : 0;

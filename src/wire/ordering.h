@@ -2,9 +2,6 @@
 #ifndef GRAMME_WIRE_ORDERING_H
 #define GRAMME_WIRE_ORDERING_H
 
-/* From this version on, nodes hold back reads, report the age of values, run pipelines and order messages. */
-enum { PROTOCOL_WITH_ORDERING = 11 };
-
 enum ordering {
     ORDERING_BULK,   /* in order, but consecutive plain writes with the same command on different keys may overlap */
     ORDERING_STRICT, /* in order */

@@ -6,9 +6,8 @@
 #include "base/identity.h"
 
 enum publish_message_kind {
-    MESSAGE_PUBLISH = 94, /* one message without an answer: between regions, and to and from nodes of protocol 10 */
-    MESSAGE_SHOWN = 96,   /* within a node: the payload is a note (core_send_note()) */
-    /* From PROTOCOL_WITH_ORDERING on: */
+    MESSAGE_PUBLISH = 94,      /* one message without an answer, between regions */
+    MESSAGE_SHOWN = 96,        /* within a node: the payload is a note (core_send_note()) */
     MESSAGE_TO_SEQUENCE = 181, /* a publication, for the sequencer to pass on to every node */
     MESSAGE_PUBLICATION = 182, /* a publication, for the subscribers of a node or a shard */
     MESSAGE_SUBSCRIBERS = 183, /* its answer */

@@ -25,8 +25,6 @@ enum question {
     QUESTIONS,
 };
 
-enum { PROTOCOL_WITH_CATCH_UP_QUESTION = 11 };
-
 struct message_question {
     enum question question;
     uint64_t attempt; /* of the one that asks */

@@ -5,8 +5,6 @@
 
 #include <stdbool.h>
 
-enum { PROTOCOL_WITH_REASONS = 11 };
-
 enum reason {
     REASON_NONE = 0,
     REASON_LIMIT = 1,           /* one of Gramme's own limits (limit_errors.h) */

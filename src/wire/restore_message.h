@@ -5,7 +5,6 @@
 #include "version/object.h"
 #include "wire/operation.h"
 
-enum { PROTOCOL_WITH_CHECKED_RESTORES = 11 };
 /* A larger collection is built under a temporary key (cli/restore/staging.h). */
 enum { RESTORE_ELEMENTS_MAX = 4096, RESTORE_ELEMENTS_BYTES_MAX = 2 * 1024 * 1024 };
 

@@ -6,8 +6,6 @@
 #include "base/arena.h"
 #include "base/codec.h"
 
-enum { PROTOCOL_WITH_ABSENT_WATCHES = 11 };
-
 /* A key that must be as it was: a print of what it held (orset/print.h). */
 struct watched_key {
     struct view key; /* its stored name (ring/database.h) */
@@ -15,8 +13,7 @@ struct watched_key {
     union {
         /* When it was watched, for a hash with fields that have yet to expire, or 0. */
         uint64_t since_ms;
-        /* If `print` is 0: a write with this timestamp or a later one is a change. 0 before
-         * PROTOCOL_WITH_ABSENT_WATCHES. */
+        /* If `print` is 0: a write with this timestamp or a later one is a change. */
         uint64_t changed_from;
     };
     uint64_t first_expiry_ms; /* of the fields that the hash stored at `since_ms` */

@@ -37,9 +37,6 @@ enum thread_question {
     THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
 };
 
-/* Since this protocol, other nodes also ask THREAD_CLIENTS, THREAD_KILL, THREAD_UNBLOCK and THREAD_MASTER_NAME. */
-enum { PROTOCOL_WITH_CLIENT_QUESTIONS = 11 };
-
 /* Reads the next shard's answer. Returns false after the last. */
 static inline bool threads_read(struct reader *answers, struct view *ret_answer) {
     if (reader_left(answers) == 0 || answers->failed) {

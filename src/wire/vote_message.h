@@ -4,7 +4,7 @@
 
 #include "wire/intent_list.h"
 
-enum { MESSAGE_BALLOT = 200, MESSAGE_VOTE = 201, PROTOCOL_WITH_LEADERS = 11 };
+enum { MESSAGE_BALLOT = 200, MESSAGE_VOTE = 201 };
 
 enum ballot_kind {
     BALLOT_PRE_VOTE = 1, /* would an election disturb a leader? It changes nothing */

@@ -13,7 +13,6 @@
 #include "wire/event_message.h"
 #include "wire/eviction_message.h"
 #include "wire/exchange_message.h"
-#include "wire/farewell_message.h"
 #include "wire/fence_message.h"
 #include "wire/filling_message.h"
 #include "wire/gossip_message.h"
@@ -75,9 +74,6 @@ static void check_exchange(uint8_t kind, struct view body) {
     struct reader list;
     struct exchange_root root;
     struct partition partition;
-    struct message_tree tree;
-    struct message_keys keys;
-    struct exchange_key key;
     if (kind == MESSAGE_ROOTS && message_decode_roots(body, &roots)) {
         while (reader_left(&roots.roots) > 0 && message_next_root(&roots.roots, &root)) {
         }
@@ -90,26 +86,6 @@ static void check_exchange(uint8_t kind, struct view body) {
     } else if (kind == MESSAGE_SAME && message_decode_same(body, &losses, &list)) {
         while (reader_left(&list) > 0 && message_next_partition(&list, &partition)) {
         }
-    } else if (kind == MESSAGE_TREE) {
-        (void)message_decode_tree(body, &tree);
-    } else if ((kind == MESSAGE_KEYS || kind == MESSAGE_WANT) && message_decode_keys(body, &keys)) {
-        list = reader_of(keys.list);
-        while (reader_left(&list) > 0 && exchange_next_key(&list, &key)) {
-            ENSURE(key.key.size <= LIMIT_KEY_BYTES);
-        }
-    }
-}
-
-static void check_farewell(uint8_t kind, struct view body) {
-    struct message_farewell farewell;
-    struct message_farewell_answer answer;
-    struct message_fill fill;
-    if (kind == MESSAGE_FAREWELL) {
-        (void)message_decode_farewell(body, &farewell);
-    } else if (kind == MESSAGE_FAREWELL_ANSWER) {
-        (void)message_decode_farewell_answer(body, &answer);
-    } else {
-        (void)message_decode_fill(body, &fill);
     }
 }
 
@@ -595,8 +571,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_publication(kind, body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
-    } else if (kind >= MESSAGE_FAREWELL && kind <= MESSAGE_FILL) {
-        check_farewell(kind, body);
+    } else if (kind == MESSAGE_FILL) {
+        (void)message_decode_fill(body, &(struct message_fill){0});
     } else if (kind >= MESSAGE_ROOTS && kind <= MESSAGE_ALL_SAME) {
         check_exchange(kind, body);
     } else if (kind >= MESSAGE_SYNC_OFFER && kind <= MESSAGE_SYNC_END) {

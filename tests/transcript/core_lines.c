@@ -4,7 +4,7 @@
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
-#include "wire/farewell_message.h"
+#include "wire/exchange_message.h"
 #include "wire/filling_message.h"
 #include "wire/group_message.h"
 #include "wire/handover_message.h"
@@ -474,9 +474,6 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CATCH_UP:
     case MESSAGE_CATCH_UP_ANSWER:
         print_format(&rig->log, frame->kind == MESSAGE_CATCH_UP ? "catch-up request" : "catch-up answer");
-        break;
-    case MESSAGE_FAREWELL:
-        print_format(&rig->log, "farewell");
         break;
     case MESSAGE_FILL:
         print_fill(rig, frame->body);

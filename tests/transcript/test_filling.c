@@ -6,7 +6,7 @@
 #include "replica/label.h"
 #include "shared/shard_state.h"
 
-enum { MANY_SEGMENTS = 20, NEXT_PLACE = 500 };
+enum { NEXT_PLACE = 500 };
 
 static struct rig *rig_at_rest(void) {
     struct rig *rig = rig_new((struct rig_options){.exchange_period_ms = 3600000});
@@ -15,15 +15,12 @@ static struct rig *rig_at_rest(void) {
     return rig;
 }
 
-/* The tree of one that has something in that many segments. */
-static void tree_from(struct rig *rig, char peer, struct partition partition, uint32_t segments) {
-    struct message_tree tree = {.partition = partition};
-    struct buffer frames;
-    for (uint32_t segment = 0; segment < segments; segment++) {
-        tree.segments[segment] = 7;
-    }
-    buffer_init(&frames);
-    message_encode_tree(&frames, &tree);
+/* The peer has data in the partition, and this node has none. */
+static void root_from(struct rig *rig, char peer, struct partition partition) {
+    struct buffer frames = {0};
+    const size_t begun = message_begin_roots(&frames, &(struct message_roots){.ring = ring_digest(rig->ring)});
+    message_add_root(&frames, &(struct exchange_root){.partition = partition, .root = {7, 7}});
+    message_end(&frames, begun);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }
@@ -63,10 +60,10 @@ static void fill_from(struct rig *rig, char peer, const char *key) {
 static void who_lacks_much_asks_on_for_parcel_after_parcel(void **state) {
     (void)state;
     struct rig *rig = rig_at_rest();
-    tree_from(rig, 'B', rig_partition(rig, "k"), MANY_SEGMENTS);
+    root_from(rig, 'B', rig_partition(rig, "k"));
     says_nothing(rig); /* no keys are compared */
     assert_true(filling_is_wanted(rig->shard, rig_partition(rig, "k")));
-    tree_from(rig, 'C', rig_partition(rig, "k"), 1);
+    root_from(rig, 'C', rig_partition(rig, "k"));
     says_nothing(rig); /* nor with another one, while it is filled */
     pass_ms(rig, 100);
     says(rig, "B: fill, from 0 on");
@@ -85,7 +82,7 @@ static void who_lacks_much_asks_on_for_parcel_after_parcel(void **state) {
 static void now_and_then_it_waits_until_all_that_came_is_durable(void **state) {
     (void)state;
     struct rig *rig = rig_at_rest();
-    tree_from(rig, 'B', rig_partition(rig, "k"), MANY_SEGMENTS);
+    root_from(rig, 'B', rig_partition(rig, "k"));
     pass_ms(rig, 100);
     says(rig, "B: fill, from 0 on");
     rig->shard->filling->unsynced = FILLING_SYNC_BYTES - 1;
@@ -100,7 +97,7 @@ static void several_partitions_are_filled_at_the_same_time(void **state) {
     (void)state;
     struct rig *rig = rig_at_rest();
     for (uint16_t index = 0; index < FILLING_PULLS + 1; index++) {
-        tree_from(rig, 'B', (struct partition){index}, MANY_SEGMENTS);
+        root_from(rig, 'B', (struct partition){index});
     }
     pass_ms(rig, 100);
     uint32_t coming = 0;
@@ -115,21 +112,12 @@ static void several_partitions_are_filled_at_the_same_time(void **state) {
 static void a_parcel_that_does_not_come_leaves_the_rest_to_exchange(void **state) {
     (void)state;
     struct rig *rig = rig_at_rest();
-    tree_from(rig, 'B', rig_partition(rig, "k"), MANY_SEGMENTS);
+    root_from(rig, 'B', rig_partition(rig, "k"));
     pass_ms(rig, FILLING_PATIENCE_MS - 100);
     assert_true(filling_is_wanted(rig->shard, rig_partition(rig, "k")));
     pass_ms(rig, 300);
     assert_false(filling_is_wanted(rig->shard, rig_partition(rig, "k")));
     assert_true(filling_is_idle(rig->shard->filling));
-    rig_free(rig);
-}
-
-static void few_differences_are_compared_key_by_key(void **state) {
-    (void)state;
-    struct rig *rig = rig_at_rest();
-    tree_from(rig, 'B', rig_partition(rig, "k"), EXCHANGE_SEGMENTS_APART);
-    assert_true(filling_is_idle(rig->shard->filling));
-    assert_int_equal(rig->shard->exchange->job_count, EXCHANGE_SEGMENTS_APART);
     rig_free(rig);
 }
 
@@ -156,7 +144,6 @@ int main(void) {
         cmocka_unit_test(now_and_then_it_waits_until_all_that_came_is_durable),
         cmocka_unit_test(several_partitions_are_filled_at_the_same_time),
         cmocka_unit_test(a_parcel_that_does_not_come_leaves_the_rest_to_exchange),
-        cmocka_unit_test(few_differences_are_compared_key_by_key),
         cmocka_unit_test(an_owner_serves_what_it_has_but_not_just_after_its_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,7 +100,7 @@ static void a_greeting_that_does_not_fit_ends_the_link(void **state) {
         {no_member, "refused: the peer is not a member of this cluster..."},
         {our_own_id, "refused: the peer has this node's own id..."},
         {a_later_protocol, "refused: no protocol version in common..."},
-        {an_earlier_protocol, "refused: the peer runs a release before 0.3.0: upgrade all nodes to 0.3.0 first..."},
+        {an_earlier_protocol, "refused: the peer runs a release before 0.4.0: upgrade all nodes to 0.4.0 first..."},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct rig *rig = alone();

@@ -79,25 +79,11 @@ static void an_overdue_publication_is_sent_directly(void **state) {
     rig_free(rig);
 }
 
-static void a_node_of_protocol_10_gets_its_own_format(void **state) {
-    (void)state;
-    struct rig *rig = rig_with_subscriber((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST});
-    client(rig, "PUBLISH a x");
-    says(rig, "B bulk: publish a x", "C bulk: publish a x", "client: :1", "client 1: [message, a, x]");
-    struct buffer frames = {0};
-    message_encode_publish(&frames, MESSAGE_PUBLISH, &message);
-    peer_sends(rig, 'B', 0, false, &frames);
-    says(rig, "client 1: [message, a, x]");
-    buffer_release(&frames);
-    rig_free(rig);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_reply_counts_the_subscribers_of_all_nodes),
         cmocka_unit_test(the_sequencer_passes_a_publication_on),
         cmocka_unit_test(an_overdue_publication_is_sent_directly),
-        cmocka_unit_test(a_node_of_protocol_10_gets_its_own_format),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

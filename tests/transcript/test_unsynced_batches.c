@@ -7,6 +7,7 @@
 #include "replica/hint_count.h"
 #include "shared/shard_state.h"
 #include "wire/exchange_message.h"
+#include "wire/region_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
     struct rig *rig = rig_new(options);
@@ -123,7 +124,16 @@ static void anti_entropy_waits(void **state) {
     (void)state;
     struct rig *rig = as_replica();
     struct buffer frames = {0};
-    message_end(&frames, message_begin_keys(&frames, MESSAGE_KEYS, rig_partition(rig, "k"), 0, UINT64_MAX));
+    struct message_sync question;
+    pass_ms(rig, 100);
+    message_encode_sync_request(
+        &frames,
+        &(struct message_sync_request){.id = 1, .partition = rig_partition(rig, "k"), .ring = ring_digest(rig->ring)});
+    peer_sends(rig, 'C', 0, false, &frames);
+    const struct view asked = rig->sent[rig->sent_count - 1].frame;
+    assert_true(message_decode_sync(view_slice(asked, FRAME_HEADER_BYTES, asked.size - FRAME_HEADER_BYTES), &question));
+    buffer_clear(&frames);
+    message_encode_sync_answer(&frames, &(struct message_sync_answer){.id = question.id, .verdict = SYNC_SEGMENTS});
     peer_sends(rig, 'C', 0, false, &frames);
     buffer_release(&frames);
     is_said_only_after_the_fsync(rig, "C: repair");

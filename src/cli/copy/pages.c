@@ -3,7 +3,7 @@
 #include "base/float_text.h"
 #include "rdb/group.h"
 #include "types/stream_id.h"
-#include "wire/old_reasons.h"
+#include "cli/copy/limit_replies.h"
 #include "server/clock.h"
 
 enum { PAGE_COUNT_FIRST = 16, PAGE_COUNT_MAX = 4096, PAGE_BYTES = 1024 * 1024 };
@@ -166,7 +166,7 @@ static void visit_elements(struct pager *pager) {
     set_cursor(pager, VIEW(""), VIEW("0"));
     for (bool has_more = true; has_more && pager->status == PAGES_READ;) {
         const struct resp_reply *reply = ask_page(pager, count);
-        if (count > 1 && reply_is_error(reply) && reason_of_error_text(reply->text) == REASON_LIMIT) {
+        if (count > 1 && reply_is_error(reply) && error_reports_limit(reply->text)) {
             count = 1;
             continue;
         }

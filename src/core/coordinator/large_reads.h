@@ -6,8 +6,6 @@
 
 #include "shared/origin.h"
 
-enum { PROTOCOL_WITH_POSTPONED_READS = 11 };
-
 bool large_reads_may_postpone(const struct shard *shard, const struct operation *operation,
                               const struct origin *origin);
 /* BUSY, with the size as a varint in `context`. */

@@ -17,9 +17,8 @@ uint32_t write_lease_ms(const struct shard *shard, size_t bytes) {
 }
 
 static bool is_renewable(const struct request *request) {
-    const struct lane *lane = request->origin.source.lane;
-    return lane != NULL && lane->peer->version >= PROTOCOL_WITH_WRITE_LEASES &&
-           operation_is_repeatable_write(&request->operation) && !request_has(request, OPERATION_DELEGATED);
+    return request->origin.source.lane != NULL && operation_is_repeatable_write(&request->operation) &&
+           !request_has(request, OPERATION_DELEGATED);
 }
 
 bool write_lease_is_held(const struct shard *shard, const struct request *request) {

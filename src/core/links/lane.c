@@ -145,7 +145,7 @@ static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_u
     /* A cluster gets regions only after all its members have connected, and admits no older node from then on. */
     trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version == PROTOCOL_VERSION_LEAST);
     /* The same holds for linearizable keyspaces. */
-    trusts_unheard = trusts_unheard || (shard->has_leaders && version <= PROTOCOL_WITH_LEADERS);
+    trusts_unheard = trusts_unheard || (shard->has_leaders && version == PROTOCOL_VERSION_LEAST);
     for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});

@@ -50,9 +50,8 @@ static enum fitness own_fitness(const struct shard *shard) {
 /* The channel to a member that takes part, or NULL if there is no connection. */
 static const struct lane *voter_lane(const struct shard *shard, struct member_index member) {
     const struct peer *peer = &shard->peers[member.value];
-    const bool takes_part = ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) &&
-                            peer_first_is_up(shard, member) &&
-                            peer->lanes[0][0]->link->version >= PROTOCOL_WITH_ENTRY_NODE;
+    const bool takes_part =
+        ring_is_awaited(shard->ring, member) && ring_is_local(shard->ring, member) && peer_first_is_up(shard, member);
     return takes_part ? peer->lanes[0][0] : NULL;
 }
 

@@ -8,8 +8,7 @@
  * - A node that is unreachable from here stays a candidate while most of the other voters confirm it, so one broken
  *   link changes nothing.
  * - Each side of a network partition that has a quorum chooses a node. The choice of the larger side wins afterwards.
- *
- * Nodes of release 0.3.0 do not vote, and are never chosen. */
+ * */
 #ifndef GRAMME_CORE_MEMBERS_ENTRY_NODE_H
 #define GRAMME_CORE_MEMBERS_ENTRY_NODE_H
 

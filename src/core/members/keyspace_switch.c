@@ -11,9 +11,6 @@
 enum { SWITCH_MS_MAX = 60000, SLOW_SWITCH_MS = 10000 };
 
 const char *keyspace_switch_problem(const struct shard *shard) {
-    if (!lanes_all_surely_speak(shard, PROTOCOL_WITH_LEADERS)) {
-        return "ERR linearizable keyspaces need every member to be running, with a release later than 0.3.0";
-    }
     return ring_phase(shard->ring) == RING_REST && advance_is_over(shard)
                ? NULL
                : "BUSY a keyspace cannot change its consistency or its home during a membership change; nothing was "

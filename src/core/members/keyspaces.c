@@ -185,8 +185,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         keyspace_switch_begin(shard, during, &table);
         return;
     }
-    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace)) &&
-        lanes_all_surely_speak(shard, PROTOCOL_WITH_CATCH_UP_QUESTION) && !MUTANT(POLICY_IGNORES_RETURN)) {
+    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace)) && !MUTANT(POLICY_IGNORES_RETURN)) {
         keyspace_switch_begin_catch_up(shard, &table);
         return;
     }

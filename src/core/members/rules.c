@@ -122,11 +122,8 @@ static const char *change_problem(const struct shard *shard, const struct member
     case MEMBERSHIP_WEIGHT:
         return is_there ? NULL : "no such member";
     case MEMBERSHIP_MOVE:
-        return NULL;
     case MEMBERSHIP_REGION:
-        return lanes_all_surely_speak(shard, PROTOCOL_VERSION_LEAST)
-                   ? NULL
-                   : "regions need every member to be running, with release 0.3.0 or later";
+        return NULL;
     case MEMBERSHIP_REPLICAS:
         return event->replica_count != ring_configured_replica_count(shard->ring)
                    ? NULL

@@ -11,9 +11,8 @@ enum {
     WRITE_ID_TABLE_SHIFT = 48,
 };
 
-static const char needs_all[] =
-    "NOREPLICAS the first change of this kind needs every member while a node is new or may run release 0.2.0, or a "
-    "membership change is settling, and some are unreachable; nothing was done";
+static const char needs_all[] = "NOREPLICAS the first change of this kind needs every member while a node is new or a "
+                                "membership change is settling, and some are unreachable; nothing was done";
 static const char too_many[] =
     "BUSY too many changes of this kind are in progress on this node; nothing was done. Retry shortly";
 
@@ -257,7 +256,7 @@ static bool vouches_for(const struct cluster_table *table, uint64_t version) {
     return table->version == version && !may_have_forgotten && !consensus_is_under_way(&paxos->machine);
 }
 
-/* Release 0.3.0 checks only the functions and the settings. */
+/* Only the functions and the settings are checked. */
 static bool may_check(const struct cluster_table *table, const struct table_change *change, struct view record) {
     struct table_record after;
     return table->kind->id != TABLE_USERS && !change->is_renewal && change->check_until.ns == 0 &&
@@ -308,12 +307,6 @@ static void continue_check(const struct cluster_table *table, struct table_chang
     }
 }
 
-/* Version 1 of a newer table locks out older releases, and a member that has not connected may still run one. */
-static bool may_lock_out_member(const struct cluster_table *table) {
-    return table->version == 0 && table->kind->id != TABLE_USERS && !table->shard->has_trees &&
-           !lanes_all_surely_speak(table->shard, PROTOCOL_VERSION_LEAST);
-}
-
 static void propose(struct cluster_table *table, struct table_change *change) {
     struct shard *shard = table->shard;
     struct buffer record;
@@ -326,8 +319,6 @@ static void propose(struct cluster_table *table, struct table_change *change) {
         end(shard, change, &result);
     } else if (may_check(table, change, buffer_view(&record))) {
         begin_check(table, change);
-    } else if (may_lock_out_member(table)) {
-        end_with(shard, change, OUTCOME_REFUSED, needs_all);
     } else {
         change->state = CHANGE_PROPOSED;
         change->base = table->version;

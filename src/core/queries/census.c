@@ -169,10 +169,6 @@ static uint32_t replicas_asked_first(const struct shard *shard, const struct cen
     return census->question == SHARE_COUNT ? LIMIT_REPLICAS : count;
 }
 
-static bool speaks(const struct shard *shard, struct member_index member, uint16_t protocol) {
-    return member_index_equal(member, shard->self) || shard->peers[member.value].version >= protocol;
-}
-
 /* Bitmaps of what each member is to be asked, NULL for those who are not; in scratch memory. */
 struct questions {
     uint8_t **of;
@@ -248,7 +244,6 @@ static struct share_ask ask_of(const struct census *census, struct view asked) {
 /* What one node asks the threads of others. Nothing else is answered to them. */
 struct thread_rule {
     enum thread_question question;
-    uint16_t protocol; /* a member with an older one is not asked */
     bool takes_first;
     bool reaches_all_regions;
     bool awaits_all_regions;
@@ -264,13 +259,13 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_KILL_FUNCTIONS},
     {.question = THREAD_LONG_FUNCTION, .takes_first = true},
     {.question = THREAD_LIBRARY_WANTED, .takes_first = true},
-    {.question = THREAD_CLIENTS, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
-    {.question = THREAD_KILL, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
-    {.question = THREAD_UNBLOCK, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
-    {.question = THREAD_MASTER_NAME, .protocol = PROTOCOL_WITH_CLIENT_QUESTIONS},
+    {.question = THREAD_CLIENTS},
+    {.question = THREAD_KILL},
+    {.question = THREAD_UNBLOCK},
+    {.question = THREAD_MASTER_NAME},
     {.question = THREAD_SHIPPING},
-    {.question = THREAD_BARRIER, .protocol = PROTOCOL_WITH_LEADERS},
-    {.question = THREAD_COMMITS, .protocol = PROTOCOL_WITH_COMMIT_POLLS, .awaits_all_regions = true},
+    {.question = THREAD_BARRIER},
+    {.question = THREAD_COMMITS, .awaits_all_regions = true},
 };
 
 static const struct thread_rule *rule_of(struct view text) {
@@ -742,7 +737,7 @@ static void ask_all_threads(struct shard *shard, struct census *census, struct r
         struct member_index member = {(uint16_t)index};
         bool is_self = member_index_equal(member, shard->self);
         if ((rule->awaits_all_regions || ring_region_of(census->ring, member).value == region.value) &&
-            (is_self || (peer_is_alive(shard, member) && speaks(shard, member, rule->protocol)))) {
+            (is_self || peer_is_alive(shard, member))) {
             ask_member(shard, census, member, &ask);
         }
     }

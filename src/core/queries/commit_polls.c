@@ -116,8 +116,6 @@ static uint32_t smallest_write_quorum(const struct shard *shard, struct region r
 static void add_silent_member(const struct shard *shard, struct member_index member, struct commit_summary *summary,
                               struct polled_region regions[LIMIT_REGIONS]) {
     const struct region region = ring_region_of(shard->ring, member);
-    summary->has_old_member |= !member_index_equal(member, shard->self) && peer_is_alive(shard, member) &&
-                               shard->peers[member.value].version < PROTOCOL_WITH_COMMIT_POLLS;
     if (ring_region_state(shard->ring, region) == REGION_SERVING &&
         ++regions[region.value].silent >= smallest_write_quorum(shard, region)) {
         summary->lacks_local_quorum |= serves_client(shard, member);

@@ -94,29 +94,15 @@ static bool is_neighbour(const struct shard *shard, struct member_index member) 
            !member_index_equal(member, shard->self);
 }
 
-static bool is_old(const struct shard *shard, struct member_index member) {
-    return shard->peers[member.value].version < PROTOCOL_WITH_ORDERING ||
-           shard_protocol(shard) < PROTOCOL_WITH_ORDERING;
-}
-
 static bool answers(const struct shard *shard, struct member_index member) {
     return member_index_equal(member, shard->self) ||
-           (is_neighbour(shard, member) && !is_old(shard, member) && peer_is_reachable(shard, member, of_first_shard));
-}
-
-/* A node of release 0.3.0 gets its copy from the origin, once. */
-static void send_to_old_nodes(struct shard *shard, struct view series) {
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        if (is_neighbour(shard, member) && is_old(shard, member)) {
-            send_unordered(shard, member, series);
-        }
-    }
+           (is_neighbour(shard, member) && peer_is_reachable(shard, member, of_first_shard));
 }
 
 /* The publication may have ended when this returns. */
 static void broadcast(struct shard *shard, const struct message_publication *message) {
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        struct buffer *output = is_neighbour(shard, member) && !is_old(shard, member) ? output_to(shard, member) : NULL;
+        struct buffer *output = is_neighbour(shard, member) ? output_to(shard, member) : NULL;
         if (output != NULL) {
             message_encode_publication(output, MESSAGE_PUBLICATION, message);
         }
@@ -225,9 +211,6 @@ static void begin(struct shard *shard, struct view series, enum publish_mode mod
     publish->bytes += sizeof(*publication) + series.size;
     list_push_back(&publish->publications, &publication->link);
     map_insert(&publish->by_number, &publication->node, publication->number);
-    if (mode != PUBLISH_COUNTED) {
-        send_to_old_nodes(shard, series);
-    }
     if (last != NULL && last->state == PUBLICATION_SEQUENCED && !publish->is_advancing &&
         member_index_equal(publish->sequencer, find_sequencer(shard))) {
         publish->is_advancing = true;
@@ -322,9 +305,7 @@ void publish_on_unordered(struct shard *shard, const struct source *source, stru
     if (source->lane == NULL || !shard_is_first(shard) || !message_decode_publish(body, &message)) {
         return;
     }
-    if (ring_is_local(shard->ring, source->lane->peer->member)) {
-        deliveries_begin(shard, &shard->publish->deliveries, &(struct message_publication){.series = body});
-    } else if (shard->publish->bytes <= PUBLISH_BYTES_MAX) {
+    if (shard->publish->bytes <= PUBLISH_BYTES_MAX) {
         begin(shard, body, PUBLISH_DELIVERED, &(struct origin){.kind = ORIGIN_NOBODY});
     } else {
         shard->publish->dropped++;

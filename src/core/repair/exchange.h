@@ -13,38 +13,25 @@
  * A replica that has not got a peer's data since its process began waits neither for that peer nor for the period. It
  * begins a round when the last of its trees is known, and whenever a peer becomes reachable after that.
  *
- * Release 0.3.0 has no syncs within a region. With such a peer, the jobs of exchange.c repair differences in both
- * directions, and only equal roots prove anything:
- *
- *                                             <---  TREE of some partitions that differ
- *      KEYS: entries of differing segments    --->
- *                                             <---  objects that the initiator lacks; WANT for the others
- *      the wanted objects                     --->
- *
  * Nothing has to be undone when a message is lost, because the next round finds the same difference. Trees in doubt
  * take no part. Invariant: a repair is merged like any other write, and never overwrites. */
 #ifndef GRAMME_CORE_REPAIR_EXCHANGE_H
 #define GRAMME_CORE_REPAIR_EXCHANGE_H
 
 #include "base/figure.h"
-#include "base/list.h"
-#include "base/pool.h"
 #include "links/lane.h"
 #include "repair/sync_source.h"
 #include "replica/trees.h"
 #include "wire/exchange_message.h"
 
 enum {
-    EXCHANGE_FIRST_ROUNDS = 40,  /* after a start come sooner, while this node has not met all owners ... */
-    EXCHANGE_FIRST_DIVISOR = 8,  /* ... by so much */
-    EXCHANGE_QUIET_MS = 500,     /* not written for so long: what differs is not just under way ... */
-    EXCHANGE_BUSY_MS = 60000,    /* ... or it was not compared in this period */
-    EXCHANGE_STALLED_MOST = 4,   /* stalled rounds in a row; after them one waits out its period */
-    EXCHANGE_HURRY_MS = 150,     /* until the next round, while differences are found */
-    EXCHANGE_TREES_A_ROUND = 32, /* that are sent for one ROOTS */
-    EXCHANGE_SEGMENTS_APART = 8, /* that differ and are compared one by one; of more, close ones share a scan */
-    EXCHANGE_JOBS_MOST = 4096,   /* ranges that wait to be scanned */
-    EXCHANGE_SCAN_BYTES = 4 * 1024 * 1024,
+    EXCHANGE_FIRST_ROUNDS = 40,              /* after a start come sooner, while this node has not met all owners ... */
+    EXCHANGE_FIRST_DIVISOR = 8,              /* ... by so much */
+    EXCHANGE_QUIET_MS = 500,                 /* not written for so long: what differs is not just under way ... */
+    EXCHANGE_BUSY_MS = 60000,                /* ... or it was not compared in this period */
+    EXCHANGE_STALLED_MOST = 4,               /* stalled rounds in a row; after them one waits out its period */
+    EXCHANGE_HURRY_MS = 150,                 /* until the next round, while differences are found */
+    EXCHANGE_MANY_DIFFERENCES = 32,          /* a round that finds this many never counts as stalled */
     EXCHANGE_BYTES_A_BEAT = 4 * 1024 * 1024, /* sent by a shard in a heartbeat, or a little more */
 };
 
@@ -55,17 +42,11 @@ struct exchange {
     uint32_t stalled_rounds;  /* in a row that found no fewer: what no repair can mend, or busy keys */
     uint16_t *compared; /* by partition, a bit for each replica: its data was found here in this EXCHANGE_BUSY_MS */
     struct instant compared_until;
-    struct list jobs;
-    uint32_t job_count;
-    struct pool job_pool;
-    struct buffer wants;  /* of one comparison */
-    bool is_scanning;     /* the first job's answer is owed by storage */
-    uint64_t bytes_left;  /* in this heartbeat */
     uint32_t losses;      /* answers to what was sent before the last one say nothing */
     uint64_t young_until; /* round: with more than this one behind it, this shard waits out its period */
     bool was_whole;       /* at the last beat: no tree was in doubt ... */
     uint32_t reached;     /* ... and so many members were in reach */
-    uint64_t trees_sent, keys_compared, repairs_sent, bytes_sent, dropped;
+    uint64_t trees_sent, bytes_sent;
     struct sync_counts synced;
 };
 
@@ -92,8 +73,6 @@ void exchange_figures(const struct shard *shard, const struct figure_list *list)
 
 /* ---- between the exchange's own files ---- */
 
-/* A message took so much of the heartbeat's budget. */
-void exchange_spend(struct shard *shard, uint64_t bytes);
 void exchange_begin_round(struct shard *shard);
 /* Every partition needs a comparison with every other replica. */
 void exchange_forget_comparisons(struct shard *shard);
@@ -107,7 +86,6 @@ void exchange_met(struct shard *shard, struct partition partition, struct member
 bool exchange_needs_horizons(const struct shard *shard, struct partition partition, struct member_index peer);
 /* Whether this replica must get the peer's data even if the partition is never quiet. */
 bool exchange_needs_comparison(const struct shard *shard, struct partition partition, struct member_index peer);
-void exchange_send_tree(struct shard *shard, struct member_index peer, struct partition partition);
 /* Both own it, and its tree is known here. */
 bool exchange_is_comparable(const struct shard *shard, struct member_index peer, struct partition partition);
 void exchange_on_summary(struct shard *shard, const struct source *source, enum exchange_message_kind kind,

@@ -15,12 +15,6 @@
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
 
-void exchange_spend(struct shard *shard, uint64_t bytes) {
-    struct exchange *exchange = shard->exchange;
-    exchange->bytes_sent += bytes;
-    exchange->bytes_left -= bytes < exchange->bytes_left ? bytes : exchange->bytes_left;
-}
-
 /* ---- meetings ---- */
 
 /* The peer's bit in `compared`, or 0 if it is no replica. */
@@ -99,17 +93,13 @@ void exchange_note_difference(struct shard *shard) {
     }
 }
 
-static bool supports_syncs(struct shard *shard, struct member_index peer) {
-    return peer_of(shard, peer)->version >= PROTOCOL_WITH_SYNCS;
-}
-
 /* If a sync fails, the cleared bits make the next rounds try again. */
 void exchange_compare_soon(struct shard *shard, struct partition partition) {
     const struct region_replicas replicas = ring_region_replicas(shard->ring, ring_home(shard->ring), partition);
     shard->exchange->compared[partition.value] = 0;
     for (uint32_t place = 0; place < replicas.count; place++) {
         const struct member_index peer = replicas.members[place];
-        if (!member_index_equal(peer, shard->self) && supports_syncs(shard, peer)) {
+        if (!member_index_equal(peer, shard->self)) {
             sync_requests_add(shard, partition, peer, REQUEST_MUTUAL | REQUEST_FRESH);
         }
     }
@@ -181,8 +171,8 @@ static bool begins_with(const struct shard *shard, struct member_index peer) {
     return (node_id_compare(own, other) < 0) == is_even;
 }
 
-static void send_summary(struct shard *shard, struct member_index peer, struct buffer *output,
-                         enum exchange_message_kind kind, struct digest roots, const struct message_summary *answered) {
+static void send_summary(struct shard *shard, struct buffer *output, enum exchange_message_kind kind,
+                         struct digest roots, const struct message_summary *answered) {
     struct message_summary message = {
         .ring = ring_digest(shard->ring),
         .roots = roots,
@@ -190,11 +180,11 @@ static void send_summary(struct shard *shard, struct member_index peer, struct b
         .turns = shard->trees->turns,
         .your_losses = answered->losses,
         .your_turns = answered->turns,
-        .horizons = horizons_share(shard, peer),
+        .horizons = horizons_share(shard),
     };
     size_t before = buffer_size(output);
     message_encode_summary(output, kind, &message);
-    exchange_spend(shard, buffer_size(output) - before);
+    shard->exchange->bytes_sent += buffer_size(output) - before;
 }
 
 static bool has_to_fill(const struct shard *shard) {
@@ -222,10 +212,9 @@ static uint32_t period_ms(const struct shard *shard) {
     return shard->options.exchange_period_ms / (is_young ? EXCHANGE_FIRST_DIVISOR : 1);
 }
 
-/* A round that was full says nothing: there was more to find. After a period's rest differences are new ones, or were
- * in the way of each other: a page is equal when those above it are. */
+/* After a period's rest the differences count as new ones. */
 static void note_progress(struct exchange *exchange) {
-    bool is_stalled = exchange->trees_differing > 0 && exchange->trees_differing < EXCHANGE_TREES_A_ROUND &&
+    bool is_stalled = exchange->trees_differing > 0 && exchange->trees_differing < EXCHANGE_MANY_DIFFERENCES &&
                       exchange->trees_differing >= exchange->trees_before;
     bool was_at_rest = exchange->stalled_rounds == EXCHANGE_STALLED_MOST;
     exchange->stalled_rounds = is_stalled && !was_at_rest ? exchange->stalled_rounds + 1 : 0;
@@ -246,7 +235,7 @@ static void send_summaries(struct shard *shard, struct member_index peer) {
         done |= UINT64_C(1) << peer_shard;
         if (output != NULL) {
             struct digest roots = shared_roots(shard, peer, peer_shard);
-            send_summary(shard, peer, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
+            send_summary(shard, output, MESSAGE_SUMMARY, roots, &(struct message_summary){0});
         }
     }
 }
@@ -266,8 +255,8 @@ void exchange_begin_round(struct shard *shard) {
     }
 }
 
-static size_t begin_roots(struct shard *shard, struct member_index peer, struct buffer *output, uint32_t their_losses) {
-    return message_begin_roots(output, &(struct message_roots){.horizons = horizons_share(shard, peer),
+static size_t begin_roots(struct shard *shard, struct buffer *output, uint32_t their_losses) {
+    return message_begin_roots(output, &(struct message_roots){.horizons = horizons_share(shard),
                                                                .ring = ring_digest(shard->ring),
                                                                .losses = shard->exchange->losses,
                                                                .your_losses = their_losses});
@@ -291,7 +280,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
         return;
     }
     size_t before = buffer_size(output);
-    size_t begun = begin_roots(shard, peer, output, their_losses);
+    size_t begun = begin_roots(shard, output, their_losses);
     for (uint32_t from = 0; next_shared(shard, peer, source->lane->peer_shard, from, &partition);
          from = partition.value + 1u) {
         if (exchange_is_comparable(shard, peer, partition)) {
@@ -299,7 +288,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
         }
     }
     message_end(output, begun);
-    exchange_spend(shard, buffer_size(output) - before);
+    shard->exchange->bytes_sent += buffer_size(output) - before;
 }
 
 /* ---- messages ---- */
@@ -336,24 +325,8 @@ void exchange_on_summary(struct shard *shard, const struct source *source, enum 
     struct buffer *output = source_output(shard, source, 0);
     if (output != NULL) {
         bool is_answer = kind == MESSAGE_SUMMARY;
-        send_summary(shard, peer, output, is_answer ? MESSAGE_SUMMARY_ANSWER : MESSAGE_ALL_SAME, roots, &message);
+        send_summary(shard, output, is_answer ? MESSAGE_SUMMARY_ANSWER : MESSAGE_ALL_SAME, roots, &message);
     }
-}
-
-void exchange_send_tree(struct shard *shard, struct member_index peer, struct partition partition) {
-    struct buffer *output = lane_output(shard, peer, partition, sizeof(struct message_tree));
-    if (output == NULL) {
-        return;
-    }
-    struct message_tree message = {.partition = partition};
-    const struct hash_tree *tree = trees_known(shard, partition);
-    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        message.segments[segment] = tree->segments[segment].low;
-    }
-    size_t before = buffer_size(output);
-    message_encode_tree(output, &message);
-    shard->exchange->trees_sent++;
-    exchange_spend(shard, buffer_size(output) - before);
 }
 
 /* Where one end has nothing there is nothing to compare. This one fills itself; the other is told the roots of all such
@@ -378,7 +351,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
             if (output == NULL) {
                 return 0;
             }
-            begun = begin_roots(shard, peer, output, their_losses);
+            begun = begin_roots(shard, output, their_losses);
         }
         add_root(shard, peer, output, partition);
     }
@@ -416,18 +389,9 @@ static void begin_syncs(struct shard *shard, struct member_index peer, const str
     if (output != NULL) {
         message_end(&offer, begun);
         buffer_append_view(output, buffer_view(&offer));
-        exchange_spend(shard, buffer_size(&offer));
+        shard->exchange->bytes_sent += buffer_size(&offer);
     }
     buffer_release(&offer);
-}
-
-/* Of more differences than are taken up at once, others each time: those that come first must not starve the rest. */
-static void send_trees(struct shard *shard, struct member_index peer, const struct exchange_root *differing,
-                       uint32_t count) {
-    uint32_t first = count > EXCHANGE_TREES_A_ROUND ? (uint32_t)rng_below(&shard->rng, count) : 0;
-    for (uint32_t index = 0; index < count && index < EXCHANGE_TREES_A_ROUND; index++) {
-        exchange_send_tree(shard, peer, differing[(first + index) % count].partition);
-    }
 }
 
 void exchange_on_roots(struct shard *shard, struct member_index peer, struct view body) {
@@ -442,8 +406,8 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
     differing = ARENA_ARRAY(&shard->scratch, struct exchange_root, reader_left(&message.roots) / 19 + 1);
     buffer_clear(&shard->encoded);
     /* A peer that needs this shard's horizon must compare the roots itself. */
-    bool has_horizon = horizons_share(shard, peer).greatest.value != 0;
-    size_t begun = has_horizon ? begin_roots(shard, peer, &shard->encoded, message.losses)
+    bool has_horizon = horizons_share(shard).greatest.value != 0;
+    size_t begun = has_horizon ? begin_roots(shard, &shard->encoded, message.losses)
                                : message_begin_same(&shard->encoded, message.losses);
     bool is_same_to_tell = false;
     struct partition last = {0};
@@ -476,7 +440,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
         buffer_append_view(output, buffer_view(&shard->encoded));
     }
     count = leave_empty(shard, peer, message.losses, differing, count);
-    (supports_syncs(shard, peer) ? begin_syncs : send_trees)(shard, peer, differing, count);
+    begin_syncs(shard, peer, differing, count);
 }
 
 void exchange_on_same(struct shard *shard, struct member_index peer, struct view body) {

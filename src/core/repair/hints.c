@@ -1,7 +1,6 @@
 #include "repair/hints.h"
 
 #include "base/mutant.h"
-#include "repair/farewell.h"
 #include "replica/collections.h"
 #include "replica/hint_count.h"
 #include "replica/label.h"
@@ -205,11 +204,7 @@ static void sweep_on(struct shard *shard);
 
 void hints_on_answer(struct shard *shard, const struct source *source, const struct message_put_answer *answer) {
     struct hint_delivery *delivery = delivery_find(shard, answer->request >> 2);
-    if (delivery == NULL) {
-        farewell_on_answer(shard, source->lane->peer->member, answer->request >> 2, answer->status);
-        return;
-    }
-    if (delivery->is_answered || !member_index_equal(delivery->owner, source->lane->peer->member)) {
+    if (delivery == NULL || delivery->is_answered || !member_index_equal(delivery->owner, source->lane->peer->member)) {
         return;
     }
     if (answer->status == ANSWER_STORED) {

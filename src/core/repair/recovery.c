@@ -268,9 +268,8 @@ void recovery_tell_changes(struct shard *shard) {
 }
 
 void recovery_link_up(struct shard *shard, struct link *link) {
-    /* A partition must stay withheld until the peer's new list is here. An older peer sends no empty list. */
-    const bool expects_list = recovery_has_regions(shard) && link->version >= PROTOCOL_WITH_REFILLS &&
-                              ring_is_local(shard->ring, link->lane->peer->member);
+    /* A partition must stay withheld until the peer's new list is here. */
+    const bool expects_list = recovery_has_regions(shard) && ring_is_local(shard->ring, link->lane->peer->member);
     if (!expects_list) {
         forget_peer_states(shard, link->lane);
     }

@@ -18,7 +18,7 @@
  *                                            +--a COMPLETE one syncs to it, or the loss is reported----+
  *
  * A shard tells its peers which replicas are not complete when a link comes up, ahead of all anti-entropy messages on
- * that link, and again whenever a state changes. A peer that says nothing, as older versions do, counts as complete.
+ * that link, and again whenever a state changes. A peer that says nothing counts as complete.
  *
  * Invariant: a LOST replica becomes COMPLETE only by getting everything that a COMPLETE replica has, or after the loss
  * was reported (members/data_loss.h). A loss is reported only when every owner that was not declared dead is reachable

@@ -28,7 +28,6 @@ static bool is_source(const struct shard *shard, struct region region) {
     return region.value != ring_home(shard->ring).value && ring_region_state(shard->ring, region) == REGION_SERVING;
 }
 
-/* Release 0.3.0 cannot answer, and waiting for it would stop an upgrade. It syncs once its receipts are revoked. */
 static void ask_region(struct shard *shard, struct region_refill *refill, struct partition partition,
                        struct region region) {
     const struct region_replicas replicas = ring_region_replicas(shard->ring, region, partition);
@@ -37,10 +36,8 @@ static void ask_region(struct shard *shard, struct region_refill *refill, struct
         const struct member_index member = replicas.members[place];
         struct buffer *output =
             (refill->answered[region.value] >> place & 1) == 0 ? lane_output(shard, member, partition, 0) : NULL;
-        if (output != NULL && peer_of(shard, member)->version >= PROTOCOL_WITH_REFILLS) {
+        if (output != NULL) {
             message_encode_refill(output, MESSAGE_REFILL, &request);
-        } else if (output != NULL) {
-            region_refill_on_answer(shard, refill, member, &request);
         }
     }
 }

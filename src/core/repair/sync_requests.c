@@ -113,7 +113,7 @@ static bool send_request(struct shard *shard, struct sync_request *request) {
                                             .ring = ring_digest(shard->ring),
                                             .is_mutual = (request->flags & REQUEST_MUTUAL) != 0,
                                         });
-    exchange_spend(shard, buffer_size(output) - before);
+    shard->exchange->bytes_sent += buffer_size(output) - before;
     request->sent_at = shard_now(shard);
     return true;
 }
@@ -290,9 +290,9 @@ static void send_end(struct shard *shard, const struct sync_order *order, enum s
     struct buffer *output = source_output(shard, &order->asker, 0);
     if (output != NULL) {
         const size_t before = buffer_size(output);
-        message_encode_sync_end(output, &(struct message_sync_end){order->id, order->partition, outcome,
-                                                                   horizons_share(shard, order->target)});
-        exchange_spend(shard, buffer_size(output) - before);
+        message_encode_sync_end(
+            output, &(struct message_sync_end){order->id, order->partition, outcome, horizons_share(shard)});
+        shard->exchange->bytes_sent += buffer_size(output) - before;
     }
 }
 

@@ -49,7 +49,7 @@ void sync_requests_release(struct shard *shard);
 void sync_requests_clear(struct shard *shard);
 void sync_requests_tick(struct shard *shard);
 
-/* The peer must support PROTOCOL_WITH_SYNCS. The request is dropped if the two cannot compare the partition. */
+/* The request is dropped if the two cannot compare the partition. */
 void sync_requests_add(struct shard *shard, struct partition partition, struct member_index peer, unsigned flags);
 /* SYNC_OFFER, SYNC_REQUEST, SYNC_END, and SYNC from a member of this region. */
 void sync_requests_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);

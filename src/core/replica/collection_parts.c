@@ -22,7 +22,7 @@ bool collections_is_linearizable(const struct shard *shard, struct view key) {
 }
 
 bool collections_keep_single_ttl(const struct shard *shard) {
-    return !collections_have_ttl_claims(shard) && !lanes_all_surely_speak(shard, PROTOCOL_WITH_TTL_CLAIMS);
+    return !collections_have_ttl_claims(shard) && !lanes_all_surely_speak(shard, PROTOCOL_VERSION_LEAST);
 }
 
 bool collections_have_gaps(struct shard *shard, struct view object_bytes) {

@@ -86,8 +86,7 @@ static bool has_prunable(const struct shard *shard, const struct object *object,
 
 struct fold due_fold(const struct shard *shard, const struct object *object) {
     const struct fold fold = fold_find(object, shard->due->runs);
-    const bool is_wanted = fold.latest != NULL && value_is_live(fold.latest, shard_wall(shard)) &&
-                           lanes_all_surely_speak(shard, PROTOCOL_WITH_FOLDS);
+    const bool is_wanted = fold.latest != NULL && value_is_live(fold.latest, shard_wall(shard));
     return is_wanted ? fold : (struct fold){0};
 }
 

@@ -204,14 +204,13 @@ void horizons_hear(struct shard *shard, struct horizon_report report) {
     }
 }
 
-struct horizon_report horizons_share(struct shard *shard, struct member_index peer) {
-    const uint16_t protocol = peer_of(shard, peer)->version;
+struct horizon_report horizons_share(struct shard *shard) {
     if (shard->horizons->greatest.value == 0) {
         return (struct horizon_report){0};
     }
     const struct horizon_report report = own_report(shard);
     horizons_hear(shard, report);
-    return protocol >= PROTOCOL_WITH_HORIZON_LISTS ? report : (struct horizon_report){.greatest = report.greatest};
+    return report;
 }
 
 void horizons_adopt(struct shard *shard, struct partition partition, struct horizon_report report) {

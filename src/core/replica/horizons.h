@@ -62,8 +62,8 @@ struct lifetime lifetime_after(const struct keyspace *keyspace, const struct obj
 /* Asks the other replicas to evict the key too. */
 void horizons_notify(struct shard *shard, struct partition partition, struct view key, struct hybrid_time horizon);
 
-/* The horizons for an anti-entropy message to that peer, in scratch memory. */
-struct horizon_report horizons_share(struct shard *shard, struct member_index peer);
+/* The horizons for an anti-entropy message, in scratch memory. */
+struct horizon_report horizons_share(struct shard *shard);
 void horizons_hear(struct shard *shard, struct horizon_report report);
 /* This replica has the same keys as a peer with those horizons. */
 void horizons_adopt(struct shard *shard, struct partition partition, struct horizon_report report);

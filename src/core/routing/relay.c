@@ -12,7 +12,6 @@
 #include "regions/shipping.h"
 #include "shared/kept_operation.h"
 #include "wire/group_message.h"
-#include "wire/old_reasons.h"
 #include "wire/two_phase_message.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, LINE_MOST = 8 };
@@ -234,9 +233,8 @@ static void relay_arm(struct shard *shard, struct relay *relay) {
 static bool relay_send(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     operation.deadline_ms = coordinator_deadline_ms(shard, relay);
-    if ((large_reads_may_postpone(shard, &operation, &relay->origin) ||
-         large_writes_may_postpone(shard, &operation, &relay->origin)) &&
-        (relay->by_mail || shard->peers[relay->target.value].version >= PROTOCOL_WITH_POSTPONED_READS)) {
+    if (large_reads_may_postpone(shard, &operation, &relay->origin) ||
+        large_writes_may_postpone(shard, &operation, &relay->origin)) {
         operation.may_postpone = true;
     }
     bool lets_go = operation.kind == OPERATION_SETTLE && settle_lets_go(operation.value);
@@ -602,9 +600,6 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         large_reads_mail_received(shard, &message.result);
     }
     const struct peer *peer = source->lane != NULL ? source->lane->peer : NULL;
-    if (peer != NULL && peer->version < PROTOCOL_WITH_REASONS) {
-        message.result.reason = reason_of_old_result(&message.result);
-    }
     if (peer != NULL && message.result.regions == 0 && !ring_is_local(shard->ring, peer->member)) {
         message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);
     }

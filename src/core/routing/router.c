@@ -18,12 +18,6 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
     if (output != NULL) {
         struct message_result message = {.request = origin->token, .result = *result};
-        if (origin->source.lane != NULL && origin->source.lane->peer->version < PROTOCOL_WITH_REASONS) {
-            message.result.reason = REASON_NONE;
-            message.result.absent_since = 0;
-            message.result.unchanged_us = 0;
-            message.result.judged_at_ms = 0;
-        }
         message_encode_result(output, &message);
         if (origin->source.lane == NULL) {
             large_reads_mail_sent(shard, result);
@@ -244,7 +238,7 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
     struct origin origin = {.source = *source, .token = message.request};
     bool is_mail = source->lane == NULL;
     if (message.operation.may_postpone) {
-        origin.may_postpone = is_mail || source->lane->peer->version >= PROTOCOL_WITH_POSTPONED_READS;
+        origin.may_postpone = true;
         message.operation.may_postpone = false;
     }
     if (message.hopped || is_mail) {

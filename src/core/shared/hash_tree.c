@@ -54,7 +54,3 @@ void key_count_add(struct key_count *count, struct key_count added) {
 void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life was, struct key_life is) {
     key_count_add(&tree->counts[database_of_key(key)], key_count_change(key, was, is));
 }
-
-struct digest hash_tree_hashed(const struct hash_tree *tree) {
-    return hash128(view_of(tree->segments, sizeof(tree->segments)));
-}

@@ -72,7 +72,5 @@ void hash_tree_add(struct hash_tree *tree, uint64_t place, struct digest entry);
 void hash_tree_subtract(struct hash_tree *tree, uint64_t place, struct digest entry);
 /* The key was one thing, and is another now. */
 void hash_tree_count(struct hash_tree *tree, struct view key, struct key_life was, struct key_life is);
-/* A hash of the segments: the root for farewells. */
-struct digest hash_tree_hashed(const struct hash_tree *tree);
 
 #endif

@@ -47,10 +47,6 @@ static void information(void *self, struct view section, struct buffer *text) {
     }
 }
 
-static bool all_speak(void *self, uint16_t protocol) {
-    return core_all_support(core_of(self), protocol);
-}
-
 static void keyspaces(void *self, int protocol, struct buffer *reply) {
     cluster_reply_keyspaces(core_of(self), protocol, reply);
 }
@@ -83,7 +79,6 @@ struct front_port binding_port(struct binding *binding, const struct front_drive
         .moved = moved,
         .placement = placement,
         .information = information,
-        .all_speak = all_speak,
         .keyspace_table = keyspace_table,
         .keyspaces = keyspaces,
         .least_write_quorum = least_write_quorum,

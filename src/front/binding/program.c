@@ -57,13 +57,6 @@ static void expect(void *self, struct view key) {
     execution_expect(state->run.call->execution, &key, 1);
 }
 
-/* The client's node has checked the protocol before it sent the transaction. */
-static bool all_speak(void *self, uint16_t protocol) {
-    (void)self;
-    (void)protocol;
-    return true;
-}
-
 /* front_call() takes the session's output at once. */
 static void session_wake(void *self, struct session *session) {
     (void)self;
@@ -420,7 +413,7 @@ static void *new_state(void *self) {
         .answers_for_cluster = true,
     };
     const struct front_port port = {
-        .self = state, .submit = submit, .expect = expect, .driver.session_wake = session_wake, .all_speak = all_speak};
+        .self = state, .submit = submit, .expect = expect, .driver.session_wake = session_wake};
     const struct client_ends no_ends = {.address = "", .local_address = "", .descriptor = -1};
     state->binding = binding;
     state->front = front_new(options, port);

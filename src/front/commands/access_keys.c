@@ -1,6 +1,4 @@
 /* GRAMME.ACCESSKEY: the keys with which DynamoDB clients sign their requests (users/access_key.h). */
-#include "front/commands/access_keys.h"
-
 #include "front/commands/commands.h"
 #include "front/table_change.h"
 #include "users/access_key.h"
@@ -19,24 +17,6 @@ static size_t list_keys(struct view table, struct buffer *reply) {
         }
     }
     return count;
-}
-
-static bool are_all_reachable(const struct shard *core) {
-    const struct cluster_view cluster = core_cluster(core);
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(cluster.ring); member.value++) {
-        if (member.value != cluster.self.value && ring_is_present(cluster.ring, member) &&
-            !core_member(core, member).is_reachable) {
-            return false;
-        }
-    }
-    return true;
-}
-
-/* all_speak() trusts a member that this node has not heard from since its start, and that member may be an old one. */
-bool access_keys_are_supported(const struct front *front) {
-    const struct front_port *port = &front->port;
-    return port->core != NULL && port->all_speak(port->self, PROTOCOL_WITH_ACCESS_KEYS) &&
-           (list_keys(buffer_view(&front->users), NULL) > 0 || are_all_reachable(port->core));
 }
 
 /* Adds the rule with that prefix and id to the user. */
@@ -59,10 +39,6 @@ void run_gramme_accesskey_create(struct call *call) {
     if (port->driver.write_secret_key == NULL || port->driver.draw == NULL) {
         call_error(call, VIEW("ERR access keys need the setting dynamodb-secret; give it the same value on all nodes, "
                               "such as the output of 'openssl rand -hex 16'"));
-        return;
-    }
-    if (!access_keys_are_supported(call->front)) {
-        call_error(call, VIEW("ERR the " ACCESS_KEYS_UNSUPPORTED));
         return;
     }
     if (!users_find(buffer_view(&call->front->users), call->arguments[2], &user)) {

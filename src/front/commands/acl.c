@@ -1,6 +1,5 @@
 /* ACL: users, told and changed on the whole cluster (users/table.h). */
 #include "front/categories.h"
-#include "front/commands/access_keys.h"
 #include "front/commands/commands.h"
 #include "front/denials.h"
 #include "front/passwords.h"
@@ -296,9 +295,6 @@ static bool replace_passwords(struct call *call, struct view name, const struct 
 static const char *problem_of(const struct front *front, struct user *user, struct view rule) {
     if (is_of_password(rule)) {
         return "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters";
-    }
-    if (rule_is_of_access_key(rule) && !access_keys_are_supported(front)) {
-        return "The " ACCESS_KEYS_UNSUPPORTED;
     }
     const char *problem = command_rule_problem(&front->commands, rule);
     return problem != NULL ? problem : user_apply(user, rule);

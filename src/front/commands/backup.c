@@ -181,17 +181,11 @@ static void restore_elements(struct call *call) {
 /* GRAMME.RESTORE key object [NX | CHECKED]
  * GRAMME.RESTORE key elements NX | REPLACE kind expiry-time timestamp */
 void run_gramme_restore(struct call *call) {
-    const struct front_port *port = &call->front->port;
     const bool if_absent = call->count == 4 && call_is(call, 3, VIEW("nx"));
     const bool is_checked = call->count == 4 && call_is(call, 3, VIEW("checked"));
     const bool has_elements = call->count == 7 && (call_is(call, 3, VIEW("nx")) || call_is(call, 3, VIEW("replace")));
     if (call->count > 3 && !if_absent && !is_checked && !has_elements) {
         call_syntax_error(call);
-        return;
-    }
-    if ((is_checked || has_elements) && !port->all_speak(port->self, PROTOCOL_WITH_CHECKED_RESTORES)) {
-        call_error(call, VIEW("ERR a member of the cluster runs a version that cannot restore deleted keys; upgrade "
-                              "all nodes first"));
         return;
     }
     if (page_is(call->arguments[1])) {

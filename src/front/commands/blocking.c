@@ -119,9 +119,8 @@ bool blocking_check_abandoned(const struct front *front, struct pending *pending
 void blocking_set_arrival(const struct answer *answer, struct operation *operation) {
     const struct blocking *blocking = blocking_of(answer->pending);
     const struct session *session = answer->pending->session;
-    const struct front_port *port = &answer->front->port;
     if (blocking->may_wait && blocking->turn == 0 && !blocking->has_met_new_items && session != NULL &&
-        (blocking->own_keys & key_bit(operation->key)) == 0 && port->all_speak(port->self, PROTOCOL_WITH_REASONS)) {
+        (blocking->own_keys & key_bit(operation->key)) == 0) {
         ENSURE(operation->kind == OPERATION_UPDATE);
         operation->update.arrival_ms = session->last_input_wall.ms + (session->has_more ? 1 : 0);
     }

@@ -58,11 +58,9 @@ static enum copy_end write_strings(struct call *call, const struct copy *copy, c
     return COPY_DONE;
 }
 
-static bool is_backdated(const struct front *front, struct view source) {
+static bool is_backdated(struct view source) {
     const struct view suffix = VIEW(RESTORE_BACKDATED_SUFFIX);
-    return source.size >= suffix.size &&
-           view_equal(view_slice(source, source.size - suffix.size, suffix.size), suffix) &&
-           front->port.all_speak(front->port.self, PROTOCOL_WITH_CHECKED_RESTORES);
+    return source.size >= suffix.size && view_equal(view_slice(source, source.size - suffix.size, suffix.size), suffix);
 }
 
 /* The transaction copies a collection that is stored in a tree (types/recipe.h). Any other collection has its elements
@@ -73,7 +71,7 @@ static enum copy_end write_collection(struct call *call, const struct copy *copy
     struct operation write = {.kind = OPERATION_UPDATE, .key = copy->target};
     buffer_clear(encoded);
     if (source->collection != NULL) {
-        const bool backdates = is_backdated(call->front, call->arguments[1]);
+        const bool backdates = is_backdated(call->arguments[1]);
         recipe_encode(encoded, &(struct recipe){.kind = RECIPE_COPY,
                                                 .sources = &call->arguments[1],
                                                 .source_count = 1,

@@ -5,15 +5,10 @@
 #include "front/watched.h"
 #include "version/object_codec.h"
 #include "orset/print.h"
-#include "wire/message.h"
 
 /* PERSIST on an ordinary key without a TTL must not spoil a watch. It does write a timestamp, so that it wins against
  * an earlier EXPIRE which it has not seen. Such a key therefore gets the print that ignores those timestamps. */
 static uint64_t print_of(const struct answer *answer, const struct object *object, bool is_linearizable) {
-    const struct front_port *port = &answer->front->port;
-    if (!is_linearizable && !port->all_speak(port->self, PROTOCOL_WITH_ABSENT_WATCHES)) {
-        return object_print(object, answer->wall);
-    }
     const bool is_exact = is_linearizable || object_life(object).expires_at_ms != 0;
     return is_exact ? object_exact_print(object, answer->wall) : object_summed_print(object, answer->wall);
 }
@@ -41,7 +36,7 @@ static void keep_watched(struct answer *answer, bool is_linearizable) {
         watched.since_ms = next_ms != 0 ? next_ms - 1 : answer->wall.ms;
         watched.first_expiry_ms = object.collection->field_expiries.first.ms;
     }
-    if (watched.print == 0 && answer->front->port.all_speak(answer->front->port.self, PROTOCOL_WITH_ABSENT_WATCHES)) {
+    if (watched.print == 0) {
         watched.changed_from = object_last_write(&object).value + 1;
         watched.absent_since = answer->result->absent_since;
     }
@@ -88,13 +83,6 @@ static const struct pending_kind linearizable_watch_kind = {
     .is_alone = true,
 };
 
-static const struct pending_kind watch_before_upgrade_kind = {
-    .gather = gather_watch,
-    .finish = finish_watch,
-    .operation.kind = OPERATION_READ,
-    .is_alone = true,
-};
-
 void run_watch(struct call *call) {
     struct front *front = call->front;
     if (call->session->batch != NULL) {
@@ -112,10 +100,7 @@ void run_watch(struct call *call) {
         return;
     }
     uint32_t parts = (uint32_t)(call->count - 1);
-    const bool is_upgraded = front->port.all_speak(front->port.self, PROTOCOL_WITH_ABSENT_WATCHES);
-    const struct pending_kind *kind = call_key_mix(call) == KEYS_LINEARIZABLE ? &linearizable_watch_kind
-                                      : is_upgraded                           ? &watch_kind
-                                                                              : &watch_before_upgrade_kind;
+    const struct pending_kind *kind = call_key_mix(call) == KEYS_LINEARIZABLE ? &linearizable_watch_kind : &watch_kind;
     struct pending *pending = pending_begin(front, call->session, kind, parts);
     pending->extra = blob_copy(&front->blobs, buffer_view(&front->encoding));
     pending_gather_parts(front, pending, parts);

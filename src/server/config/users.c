@@ -62,7 +62,7 @@ static const char *check_rule(const struct command_index *commands, struct user 
     if (rule.size > 0 && rule.data[0] == '>') {
         return NULL;
     }
-    if (rule_is_of_access_key(rule)) { /* only a running cluster can check that all members support them */
+    if (rule_is_of_access_key(rule)) {
         return "Access keys cannot be set in the configuration; use GRAMME.ACCESSKEY CREATE";
     }
     const char *problem = command_rule_problem(commands, rule);

@@ -9,7 +9,6 @@ from harness import Cluster, encode, replies, run_tests, wait_until
 from storage.test_replaced_disks import wipe
 from support.members import grow, shrink
 from support.regions import RegionCluster
-from upgrade.test_old_data import SETTINGS as OLD_SETTINGS, stopped_cluster
 
 SETTINGS = {"shards": 2, "partitions": 16, "deadline-ms": 10000, "busy-reply-threshold": 0}
 
@@ -34,24 +33,6 @@ def results(nodes, name):
 
 def expect(nodes, name, result):
     wait_until(lambda: results(nodes, name) == {str(result)}, f"{name} returns {result} everywhere")
-
-
-def awaits_old_member(node):
-    with contextlib.suppress(OSError), node.connect() as connection:
-        connection.send(encode("FUNCTION", "LOAD", library("f", "")))
-        return "0.2.0" in str(connection.read_reply(errors_raise=False))
-    return False
-
-
-def test_the_first_library_waits_for_a_member_that_may_run_0_2_0():
-    with stopped_cluster("0.1.0.tar.xz", OLD_SETTINGS) as cluster:
-        first, *others, _ = cluster.nodes
-        for node in (first, *others):
-            node.start()
-        wait_until(lambda: awaits_old_member(first), "the first library waits for a member of unknown release")
-        for node in others:
-            node.kill()
-        assert reply(first, "FUNCTION", "FLUSH") == "OK"
 
 
 def test_libraries_survive_faults_and_membership_changes():

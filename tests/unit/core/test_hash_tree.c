@@ -48,7 +48,6 @@ static void kept_up_or_built_it_is_the_same(void **state) {
                 }
             }
             assert_memory_equal(&built, &kept, sizeof(built));
-            assert_true(digest_equal(hash_tree_hashed(&built), hash_tree_hashed(&kept)));
         }
     }
 }
@@ -61,7 +60,6 @@ static void one_key_changes_one_segment(void **state) {
         hash_tree_add(&one, place_of(key), entry_of(key, 1));
         hash_tree_add(&other, place_of(key), entry_of(key, key == 77 ? 2 : 1));
     }
-    assert_false(digest_equal(hash_tree_hashed(&one), hash_tree_hashed(&other)));
     assert_false(digest_equal(one.sum, other.sum));
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         bool is_its = segment == hash_tree_segment(place_of(77));

@@ -439,11 +439,6 @@ static void port_configuration(void *self, void (*emit)(void *context, struct vi
     emit(context, VIEW("maxmemory"), VIEW("0"));
 }
 
-static bool port_all_speak(void *self, uint16_t protocol) {
-    const struct world *world = self;
-    return protocol <= world->protocol;
-}
-
 static void port_keyspaces(void *self, int protocol, struct buffer *reply) {
     (void)self;
     (void)protocol;
@@ -519,14 +514,17 @@ int world_setup(void **state) {
         .cluster_command = port_cluster_command,
         .moved = port_moved,
         .information = port_information,
-        .all_speak = port_all_speak,
         .least_write_quorum = port_least_write_quorum,
         .keyspaces = port_keyspaces,
         .placement = port_placement,
         .show = port_show,
     };
-    struct front_options options = {
-        .deadline_ms = 1000, .max_pipelined = 64, .shard_count = 1, .slow_us = 10000, .slow_most = 128};
+    struct front_options options = {.deadline_ms = 1000,
+                                    .max_pipelined = 64,
+                                    .shard_count = 1,
+                                    .slow_us = 10000,
+                                    .slow_most = 128,
+                                    .ordering = ORDERING_PER_KEY};
     memset(options.secrets.current.bytes, 5, sizeof(options.secrets.current.bytes));
     arena_init(&world->arena);
     rng_init(&world->rng, 1);
@@ -534,7 +532,6 @@ int world_setup(void **state) {
     world->now.ns = 5 * NS_PER_S;
     world->wall.ms = 1700000000123;
     world->replica_count = 3;
-    world->protocol = PROTOCOL_VERSION_LEAST;
     world->listed_at_once = 3;
     world->script_reply = ":7\r\n";
     world->detail = "";

@@ -62,7 +62,6 @@ struct world {
     struct buffer scratch;
     size_t replica_count;    /* of GRAMME.EXPLAIN */
     uint32_t unreachable;    /* bit per replica */
-    uint16_t protocol;       /* that all members speak */
     uint64_t listed_at_once; /* keys in one answer to an OPERATION_LIST */
     struct buffer users;     /* the table of users */
     uint64_t users_version;

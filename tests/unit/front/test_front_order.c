@@ -210,8 +210,8 @@ static void run_round(struct client *client, struct client *model, struct rng *r
     buffer_release(&request);
 }
 
-/* The model's commands overlap and form no runs, because its nodes have protocol 10. */
-static void compare_with_model(uint16_t protocol) {
+/* The model's commands overlap and form no runs, because it orders them only per key. */
+static void compare_with_model(enum ordering ordering) {
     struct client client;
     struct client model;
     struct rng rng;
@@ -220,7 +220,7 @@ static void compare_with_model(uint16_t protocol) {
     print_message("seed 0x6d69787475726573\n");
     client_init(&client);
     client_init(&model);
-    client.world->protocol = protocol;
+    client.world->front->options.ordering = ordering;
     for (int round = 0; round < ROUNDS; round++) {
         run_round(&client, &model, &rng, &number);
     }
@@ -230,12 +230,12 @@ static void compare_with_model(uint16_t protocol) {
 
 static void test_replies_come_as_if_each_command_were_done_at_once(void **state) {
     (void)state;
-    compare_with_model(PROTOCOL_VERSION_LEAST);
+    compare_with_model(ORDERING_PER_KEY);
 }
 
 static void test_runs_change_no_reply(void **state) {
     (void)state;
-    compare_with_model(PROTOCOL_VERSION);
+    compare_with_model(ORDERING_BULK);
 }
 
 int main(void) {

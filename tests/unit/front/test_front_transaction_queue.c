@@ -1,15 +1,14 @@
-/* MSET, DEL and pipelines in MULTI once all members are upgraded: what is submitted, and what clients are told. */
+/* MSET, DEL and pipelines in MULTI once all members are ordered: what is submitted, and what clients are told. */
 #include "front_world.h"
 
 #include "front/state.h"
 #include "ring/database.h"
 #include "wire/limit_errors.h"
-#include "wire/message.h"
 
-static int upgraded(void **state) {
+static int ordered(void **state) {
     int status = world_setup(state);
     struct world *world = *state;
-    world->protocol = PROTOCOL_VERSION;
+    world->front->options.ordering = ORDERING_BULK;
     world->holds = true;
     world->fakes_transactions = true;
     return status;
@@ -220,7 +219,7 @@ static void no_transaction_waits_for_more_than_two_deadlines(void **state) {
 }
 
 int main(void) {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, upgraded, world_teardown)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, ordered, world_teardown)
     const struct CMUnitTest tests[] = {
         TEST(commands_that_waited_for_a_key_run_as_one_transaction),
         TEST(each_exec_of_a_group_gets_its_own_replies),

@@ -1,4 +1,4 @@
-#include "wire/old_reasons.h"
+#include "cli/copy/limit_replies.h"
 
 /* A script's wrapping adds a few words, so a long error of its own need not be searched to the end. */
 enum { SEARCHED_BYTES_MAX = 1024 };
@@ -31,18 +31,6 @@ static const char *const phrases[] = {
     "SORT with patterns and STORE can read",
 };
 
-/* How release 0.3.0 begins the other errors that have a reason. The first match counts. */
-static const char *const beginnings[REASON_COUNT] = {
-    [REASON_NEEDS_STEPS] = "ERR internal error: the command must run in several steps",
-    [REASON_AWAITS_UPGRADE] = "BUSY this large collection is in the format of release 0.2.0, and is converted",
-    [REASON_BEING_CONVERTED] = "BUSY this large collection is being converted",
-    [REASON_DISK_FULL] = "IOERR the disk is full",
-    [REASON_MEMORY_FULL] = "BUSY the node is full: it has reached its memory-limit",
-    [REASON_STALE_REDO] = "ERR the redo record is older",
-    [REASON_WRONG_TYPE] = "WRONGTYPE ",
-    [REASON_STORE_FAILED] = "IOERR ",
-};
-
 static bool contains(struct view text, struct view phrase) {
     for (size_t at = 0; at + phrase.size <= text.size; at++) {
         if (text.data[at] == phrase.data[0] && view_equal(view_slice(text, at, phrase.size), phrase)) {
@@ -52,24 +40,12 @@ static bool contains(struct view text, struct view phrase) {
     return false;
 }
 
-enum reason reason_of_error_text(struct view text) {
-    for (int reason = 0; reason < REASON_COUNT; reason++) {
-        if (beginnings[reason] != NULL && view_starts_with(text, view_of_string(beginnings[reason]))) {
-            return (enum reason)reason;
-        }
-    }
+bool error_reports_limit(struct view text) {
     struct view start = view_slice(text, 0, text.size < SEARCHED_BYTES_MAX ? text.size : SEARCHED_BYTES_MAX);
     for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
         if (contains(start, view_of_string(phrases[i]))) {
-            return REASON_LIMIT;
+            return true;
         }
     }
-    return REASON_NONE;
-}
-
-enum reason reason_of_old_result(const struct result *result) {
-    if (result->outcome > OUTCOME_UNCHANGED) {
-        return reason_of_error_text(result->detail);
-    }
-    return view_starts_with(result->object, VIEW("-WRONGTYPE ")) ? REASON_WRONG_TYPE : REASON_NONE;
+    return false;
 }
