@@ -1,6 +1,7 @@
 #include "sim/excuses.h"
 
 #include "base/ensure.h"
+#include "ring/slot.h"
 #include "sim/history.h"
 
 #include <stdio.h>
@@ -121,13 +122,14 @@ struct instant excuse_lands_by(const struct key_record *key, const struct op_rec
     return window == NULL ? operation->end : window->to;
 }
 
-/* A commit within one partition has no redo record. It is torn if the one node that had all of it loses a part. */
+/* A commit within one slot has no redo record. It is torn if the one node that had all of it loses a part. */
 enum excuse excuse_for_half_done(const struct history *history, const struct op_record *operation) {
+    const struct slot slot = slot_of_key(view_of_string(history->keys[operation->key].name));
     bool is_one_batch = true;
     enum excuse loss = EXCUSE_NONE;
     for (uint32_t at = 0; at < operation->key_count; at++) {
         const struct key_record *key = &history->keys[operation->keys[at]];
-        is_one_batch = is_one_batch && key->partition == history->keys[operation->key].partition;
+        is_one_batch = is_one_batch && slot_of_key(view_of_string(key->name)).value == slot.value;
         if (loss == EXCUSE_NONE) {
             loss = excuse_between(key, EXCUSE_BIT(LOST_DATA), operation->start, excuse_lands_by(key, operation));
         }

@@ -205,8 +205,14 @@ void transaction_commit_note_lock(const struct shard *shard, struct transaction_
     }
 }
 
+static bool share_slot(const struct transaction_key *a, const struct transaction_key *b) {
+    return slot_of_key(blob_view(&a->name)).value == slot_of_key(blob_view(&b->name)).value;
+}
+
 enum commit_size { WRITES_NOTHING, WRITES_ONE_BATCH, WRITES_SEVERAL_BATCHES };
 
+/* Keys in different slots count as several batches even if they share a partition, which a client cannot know. Without
+ * a record, a batch in doubt is torn if its only copy is lost while repair copies it key by key. */
 static enum commit_size size_of(const struct transaction *transaction) {
     const struct transaction_key *first = NULL;
     struct batch_size size = {0};
@@ -215,7 +221,7 @@ static enum commit_size size_of(const struct transaction *transaction) {
             continue;
         }
         first = first == NULL ? key : first;
-        if (is_full(size) || !transaction_keys_share_holder(first, key)) {
+        if (is_full(size) || !transaction_keys_share_holder(first, key) || (key != first && !share_slot(first, key))) {
             return WRITES_SEVERAL_BATCHES;
         }
         size.keys++;

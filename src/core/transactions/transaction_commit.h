@@ -1,5 +1,5 @@
 /* Commits a transaction that has run, and unlocks its keys. The keys of one partition are written by their lock holder
- * as an atomic batch (atomic_batch.h). A commit of several batches first stores a redo record (redo.h):
+ * as an atomic batch (atomic_batch.h). A commit of several batches or slots first stores a redo record (redo.h):
  *
  *     PREPARING --> UNRECORDED                                  one batch, or a transfer that has staged no tree
  *         |

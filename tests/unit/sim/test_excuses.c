@@ -159,14 +159,15 @@ static void a_transaction_across_slots_may_not_stay_half_done(void **state) {
     assert_false(holds(history));
 }
 
-static void lost_data_excuses_half_a_transaction_only_within_one_partition(void **state) {
+static void lost_data_excuses_half_a_transaction_only_within_one_slot(void **state) {
     struct history *history = *state;
     excuse_open(&history->keys[FIRST], EXCUSE_LOST_DATA, at(1));
     change_keys(history, 2, 1, OP_IN_DOUBT, put(7));
     converge(history, 2);
     read_both(history, 3, 7, NOTHING);
-    assert_false(holds(history));
     history->keys[SECOND].partition = history->keys[FIRST].partition;
+    assert_false(holds(history));
+    memcpy(history->keys[SECOND].name, "{first}2", sizeof("{first}2"));
     assert_true(holds(history));
     assert_int_equal(history->granted[EXCUSE_LOST_DATA], 1);
 }
@@ -339,7 +340,7 @@ int main(void) {
         WITH_HISTORY(an_element_must_not_outlive_its_expiry),
         WITH_HISTORY(an_element_must_not_be_lost_to_an_earlier_expiry),
         WITH_HISTORY(a_transaction_across_slots_may_not_stay_half_done),
-        WITH_HISTORY(lost_data_excuses_half_a_transaction_only_within_one_partition),
+        WITH_HISTORY(lost_data_excuses_half_a_transaction_only_within_one_slot),
         WITH_HISTORY(a_transaction_must_not_see_half_of_a_concurrent_one),
         WITH_HISTORY(a_set_that_lost_to_a_del_is_no_sign_of_a_later_removal),
         WITH_HISTORY(only_a_flush_that_a_node_has_kept_removes_an_increment),
