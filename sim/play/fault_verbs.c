@@ -68,6 +68,16 @@ static void forget(struct player *player, struct node *node) {
     buffer_release(&keys);
 }
 
+static void damage(struct player *player, struct node *node) {
+    struct buffer keys = {0};
+    (void)player;
+    memory_leaf_each(node->leaf, LEAF_OBJECTS, list_record, &keys);
+    for (struct reader reader = reader_of(buffer_view(&keys)); reader_left(&reader) > 0;) {
+        memory_leaf_corrupt(node->leaf, LEAF_OBJECTS, read_sized(&reader), 0);
+    }
+    buffer_release(&keys);
+}
+
 static void pause_node(struct player *player, struct node *node) {
     node_pause(node, expect_up(player, node, true));
 }
@@ -211,6 +221,7 @@ const struct verb play_fault_verbs[] = {
     {"upgrade", .on_node = upgrade},
     {"wipe", .on_node = wipe},
     {"forget", .on_node = forget},
+    {"damage", .on_node = damage},
     {"pause", .on_node = pause_node},
     {"resume", .on_node = resume_node},
     {"clock", .run = set_clock},
