@@ -565,6 +565,11 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
             link->lane->peer->echo_ns = shard_now(shard).ns - ping.echo.ns;
             link->lane->peer->echoed = shard_now(shard);
         }
+        if (link->probed_again.ns != 0 && ping.echo.ns >= link->probed_again.ns) {
+            /* The earlier pings will get no answer: a peer skips them while its output is full. */
+            link->pings_open = 0;
+            link->timed_pongs = 0;
+        }
         if (link->timed_pongs > 0 && --link->timed_pongs == 0) {
             peer_observe_round_trip(link->lane->peer, shard_now(shard).ns - link->timed_at.ns);
         }
@@ -689,8 +694,10 @@ struct buffer *mail_output(struct shard *shard, uint32_t to_shard) {
 void link_ping(struct shard *shard, struct link *link) {
     if (link->pings_open == 0) {
         link->probed = shard_clock(shard);
-        link->probe_at = instant_after_ms(shard_now(shard), PROBE_MS);
     }
+    const bool is_probe = link->pings_open == 0 || link->probe_at.ns <= shard_now(shard).ns;
+    link->probe_at = is_probe ? instant_after_ms(shard_now(shard), PROBE_MS) : link->probe_at;
+    link->probed_again = is_probe && link->pings_open > 0 ? shard_clock(shard) : (struct instant){0};
     link_say_ping(shard, link, MESSAGE_PING, (struct instant){0});
     link->pings_open++;
     link->pinged_at = link->pinged_at.ns != 0 ? link->pinged_at : shard_clock(shard);

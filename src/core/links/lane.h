@@ -136,10 +136,11 @@ struct link {
     uint32_t pings_open;   /* sent, and not answered by a pong */
     struct instant probed; /* when the ping was sent that the next pong answers; 0: that is not known */
     struct instant probe_at;
-    struct instant pinged_at; /* the first ping since the peer was last heard; 0: none */
-    uint32_t pongs_awaited;   /* since this node said that it leaves */
-    struct instant timed_at;  /* when the ping that is being timed was sent */
-    uint32_t timed_pongs;     /* pongs until that ping is answered; 0: none is being timed */
+    struct instant probed_again; /* when the latest ping was sent, if it repeats an unanswered probe; otherwise 0 */
+    struct instant pinged_at;    /* the first ping since the peer was last heard; 0: none */
+    uint32_t pongs_awaited;      /* since this node said that it leaves */
+    struct instant timed_at;     /* when the ping that is being timed was sent */
+    uint32_t timed_pongs;        /* pongs until that ping is answered; 0: none is being timed */
     struct instant since;
     struct instant last_heard;
     struct instant last_sent;
