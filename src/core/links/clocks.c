@@ -111,6 +111,15 @@ struct wall_time clocks_latest_plausible(const struct shard *shard) {
     return (struct wall_time){latest_ms != 0 ? (uint64_t)latest_ms + 2 * (uint64_t)CLOCK_SKEW_LIMIT_MS : UINT64_MAX};
 }
 
+int64_t clocks_fastest_offset_ms(const struct shard *shard) {
+    int64_t fastest_ms = (int64_t)shard_wall(shard).ms - monotonic_ms(shard);
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        const int64_t peer_ms = peer->clock.earliest_ms + peer->clock.correction_ms;
+        fastest_ms = peer_ms > fastest_ms && peer_is_heard(shard, peer) ? peer_ms : fastest_ms;
+    }
+    return fastest_ms;
+}
+
 bool clocks_await_peers(const struct shard *shard) {
     const bool is_linking =
         lanes_are_coming_up(shard) || shard_now(shard).ns < instant_after_ms(shard->started, RELINK_MS).ns;

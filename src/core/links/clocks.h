@@ -33,6 +33,8 @@ void clocks_compare(struct shard *shard);
 void clocks_tick(struct shard *shard);
 /* The latest time that may be the present, by the peers' clocks. There is no limit if the shard knows the median. */
 struct wall_time clocks_latest_plausible(const struct shard *shard);
+/* The latest time that this shard or a reachable member goes by, minus the monotonic clock. */
+int64_t clocks_fastest_offset_ms(const struct shard *shard);
 
 /* Whether the shard has only just started, and no peer has confirmed or corrected its clock yet. */
 bool clocks_await_peers(const struct shard *shard);

@@ -28,8 +28,9 @@ struct tracking_watchers {
     struct pool watch_pool;
     struct pool prefix_pool;
     uint64_t last_report;
-    uint32_t reachable;    /* members of this region, at the last tick */
-    uint64_t clock_lag_ms; /* of the member whose clock is furthest behind */
+    uint32_t reachable;       /* members of this region, at the last tick */
+    uint64_t clock_lag_ms;    /* of the member whose clock is furthest behind */
+    int64_t fastest_clock_ms; /* clocks_fastest_offset_ms() at the last tick */
 };
 
 /* changes.h */

@@ -54,6 +54,7 @@ static void survey_members(struct shard *shard) {
     struct tracking_watchers *watchers = watchers_of(shard);
     watchers->reachable = 0;
     watchers->clock_lag_ms = 0;
+    watchers->fastest_clock_ms = clocks_fastest_offset_ms(shard);
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
         if (peer_is_alive(shard, member)) {
             const int64_t lag_ms = -peer_of(shard, member)->wall_offset_ms;
@@ -437,18 +438,21 @@ void watchers_receive(struct shard *shard, const struct message_tracking *messag
 }
 
 /* A BCAST client may have read from a fallback node while a member was unreachable, or may have seen an expired key on
- * a clock that has just been set back. Nothing would report that. */
+ * a clock that has just been set back. Nothing would report that. And any client may have cached that a key
+ * has expired, by a clock that was ahead. */
 void watchers_tick(struct shard *shard) {
     struct tracking_watchers *watchers = watchers_of(shard);
     const uint32_t reachable_before = watchers->reachable;
     const uint64_t lag_before_ms = watchers->clock_lag_ms;
+    const int64_t fastest_before_ms = watchers->fastest_clock_ms;
     struct map_cursor cursor = {0};
     struct watcher *watcher;
     survey_members(shard);
+    const bool was_set_back = watchers->fastest_clock_ms < fastest_before_ms - CLOCK_MARGIN_MS;
     const bool doubts_reads =
         watchers->reachable > reachable_before || watchers->clock_lag_ms > lag_before_ms + CLOCK_MARGIN_MS;
     while ((watcher = each_watcher(shard, &cursor)) != NULL) {
-        if (transport_is_silent(shard, watcher->tracker, watcher->heard_at, WATCHER_SILENCE_MS) ||
+        if (was_set_back || transport_is_silent(shard, watcher->tracker, watcher->heard_at, WATCHER_SILENCE_MS) ||
             (doubts_reads && !list_empty(&watcher->prefixes)) ||
             (!shard_can_watch(shard) && !list_empty(&watcher->watches))) {
             reset(shard, watcher);
