@@ -129,6 +129,9 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         return;
     }
     struct request *request = request_new(shard, operation, origin, partition);
+    if (operation->kind == OPERATION_LOCK) {
+        request->lock.was_first_replica = router_is_first(shard, partition);
+    }
     if (handover != NULL || lock != NULL) {
         write_leases_on_queued(shard, request);
     }

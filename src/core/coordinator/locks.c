@@ -91,7 +91,7 @@ static void lock(struct shard *shard, struct request *request, const struct copy
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
         .may_be_in_record = !request_is_linearizable(request),
-        .was_first_replica = is_coordinator(shard, request),
+        .was_first_replica = request->lock.was_first_replica || is_coordinator(shard, request),
     };
     enter_locked(shard, request);
     shard->coordinator->locks_granted++;

@@ -136,7 +136,7 @@ struct request_lock {
     bool may_be_in_record;     /* a redo record may have a delta with the version that it was granted with */
     uint64_t visit;            /* the last commit step that has named it */
     bool was_renewed;          /* long_locks.h */
-    bool was_first_replica;    /* this node was the key's usual coordinator when it granted the lock */
+    bool was_first_replica;    /* this node was the key's usual coordinator when the lock was requested or granted */
 };
 
 /* What a request knows about the evictions of its key (lifetimes.h). */
