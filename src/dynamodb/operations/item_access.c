@@ -285,8 +285,8 @@ static enum bucket_status run_groups(struct api_call *call, struct group *groups
 static void set_wants(struct item_request *requests, size_t count) {
     for (struct item_request *request = requests; request < requests + count; request++) {
         const enum returned returned = request->returned;
-        request->action.wants_old = request->action.kind == ACTION_GET || request->returns_old_on_failure ||
-                                    returned == RETURNS_ALL_OLD || returned == RETURNS_UPDATED_OLD;
+        request->action.wants_old |= request->action.kind == ACTION_GET || request->returns_old_on_failure ||
+                                     returned == RETURNS_ALL_OLD || returned == RETURNS_UPDATED_OLD;
         request->action.wants_new = returned == RETURNS_ALL_NEW || returned == RETURNS_UPDATED_NEW;
     }
 }

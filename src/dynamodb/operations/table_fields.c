@@ -3,7 +3,8 @@
 #include "items/text.h"
 
 enum { KEY_NAME_BYTES_MAX = 255, DEFINITIONS_MAX = 1000, INCLUDED_MAX = 20, INCLUDED_IN_TABLE_MAX = 100 };
-enum { TAGS_MAX = 50, TAG_KEY_BYTES_MAX = 128, TAG_VALUE_BYTES_MAX = 256 };
+enum { TAGS_MAX = 50, TAG_KEY_LENGTH_MAX = 128, TAG_VALUE_LENGTH_MAX = 256 };
+enum { TAG_BYTES_MAX = 4 * (TAG_KEY_LENGTH_MAX + TAG_VALUE_LENGTH_MAX) }; /* in UTF-8 */
 
 const char *const billing_names[] = {"PROVISIONED", "PAY_PER_REQUEST", NULL};
 const char *const projection_names[] = {"ALL", "INCLUDE", "KEYS_ONLY", NULL};
@@ -233,9 +234,9 @@ void read_tags(struct fields fields, enum presence presence, struct table *table
     struct field_list list = field_list(fields, "Tags", presence, BETWEEN(0, TAGS_MAX), JSON_IS_OBJECT, "Tag");
     struct fields element;
     while (field_list_next(&list, &element)) {
-        const struct view key = field_string(element, "Key", REQUIRED, BETWEEN(1, TAG_KEY_BYTES_MAX));
-        const struct view value = field_string(element, "Value", REQUIRED, BETWEEN(0, TAG_VALUE_BYTES_MAX));
-        if (key.size <= TAG_KEY_BYTES_MAX && value.size <= TAG_VALUE_BYTES_MAX) {
+        const struct view key = field_characters(element, "Key", REQUIRED, BETWEEN(1, TAG_KEY_LENGTH_MAX));
+        const struct view value = field_characters(element, "Value", REQUIRED, BETWEEN(0, TAG_VALUE_LENGTH_MAX));
+        if (key.size + value.size <= TAG_BYTES_MAX) {
             table->tags = map_with(table->tags, key, value, fields.call->arena);
         }
     }

@@ -82,16 +82,27 @@ const struct json_value *field_of_kind(struct fields fields, const char *name, e
     return json != NULL && call_expect_kind(fields.call, json, kind) ? json : NULL;
 }
 
+static struct view length_checked(struct fields fields, const char *name, struct view text, size_t length,
+                                  struct bounds bounds) {
+    const struct view constraint = constraint_of(fields.call->arena, VIEW("length"), (int64_t)length, bounds);
+    if (text.data != NULL && constraint.size > 0) {
+        field_violate(fields, name, text, constraint);
+    }
+    return text;
+}
+
 struct view field_string(struct fields fields, const char *name, enum presence presence, struct bounds length) {
     const struct json_value *json = field_of_kind(fields, name, presence, JSON_IS_STRING);
-    if (json == NULL) {
-        return (struct view){0};
+    return json != NULL ? length_checked(fields, name, json->text, json->text.size, length) : (struct view){0};
+}
+
+struct view field_characters(struct fields fields, const char *name, enum presence presence, struct bounds length) {
+    const struct view text = field_string(fields, name, presence, AT_LEAST(0));
+    size_t characters = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        characters += (text.data[i] & 0xc0) != 0x80 ? 1 : 0; /* not a continuation byte of UTF-8 */
     }
-    const struct view constraint = constraint_of(fields.call->arena, VIEW("length"), (int64_t)json->text.size, length);
-    if (constraint.size > 0) {
-        field_violate(fields, name, json->text, constraint);
-    }
-    return json->text;
+    return length_checked(fields, name, text, characters, length);
 }
 
 static struct view name_checked(struct fields fields, const char *name, struct view text, int64_t length_min) {

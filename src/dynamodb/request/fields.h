@@ -34,6 +34,8 @@ void field_violate(struct fields fields, const char *name, struct view value, st
 
 /* The result has no data if the field is absent. */
 struct view field_string(struct fields fields, const char *name, enum presence presence, struct bounds length);
+/* Like field_string(), but the length counts Unicode characters instead of bytes. */
+struct view field_characters(struct fields fields, const char *name, enum presence presence, struct bounds length);
 /* Of a table or an index. */
 struct view field_resource_name(struct fields fields, const char *name, enum presence presence);
 /* Takes a name or an ARN. */
