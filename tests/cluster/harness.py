@@ -58,7 +58,7 @@ PATIENT = Timeouts(10000, 30000)  # a node is unreachable only if its connection
 DETECTING = Timeouts(10000, 1500)  # for tests that pause a node or partition the network
 SHIPPED = Timeouts(None, 0)  # for tests of the timeouts themselves
 
-DISK_FOLDER = tempfile.gettempdir()
+DISK_FOLDER = os.environ.get("TMPDIR", "/var/tmp")  # Debian 13 keeps /tmp in memory
 MEMORY_FOLDER = "/dev/shm"
 MEMORY_FOLDER_BYTES_MIN = 4 << 30
 
@@ -439,13 +439,16 @@ class Cluster:
     that may come later. Each node is in a zone of its own, or they take turns in so many `zones`.
 
     `timeouts` is PATIENT, DETECTING or SHIPPED. `on_disk` keeps the data out of the memory folder. With `dynamodb`,
-    each node serves the DynamoDB API on its `dynamodb_port`."""
+    each node serves the DynamoDB API on its `dynamodb_port`. With `shipped`, the nodes run as installed ones do: on a
+    real disk, with the default timeouts and the default numbers of partitions and shards."""
 
     timeouts = PATIENT if IS_TEST else SHIPPED
     dynamodb_secret = None
 
     def __init__(self, nodes=3, start=True, settings=None, node_settings=None, clock_offsets_ms=(), host="127.0.0.1",
-                 room=0, zones=0, timeouts=None, on_disk=False, dynamodb=False):
+                 room=0, zones=0, timeouts=None, on_disk=False, dynamodb=False, shipped=False):
+        if shipped:
+            timeouts, on_disk, settings = SHIPPED, True, {"partitions": None, "shards": None, **(settings or {})}
         self.timeouts = timeouts or self.timeouts
         self.dynamodb_secret = os.urandom(16).hex() if dynamodb else None
         self.zones = zones

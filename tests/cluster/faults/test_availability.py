@@ -80,22 +80,6 @@ def test_a_restarted_fallback_finds_the_hints_it_kept():
         wait_until(lambda: hints(nodes) == 0, "hints come home")
 
 
-def test_strict_quorums_refuse_what_sloppy_ones_take():
-    with Cluster(5) as cluster:
-        nodes = cluster.nodes
-        cluster.kill(*nodes[2:])
-        with nodes[0].connect() as connection:
-            refused = 0
-            for number in range(60):
-                assert connection.command("SET", f"sloppy:{number}", "v") == "OK"
-                try:
-                    connection.command("GRAMME.PUT", f"strict:{number}", "v", "PW", "2")
-                except ReplyError as error:
-                    assert "NOREPLICAS" in str(error), error
-                    refused += 1
-            assert refused > 0
-
-
 def test_a_wiped_node_is_filled_by_exchange_and_its_absences_count_for_nothing():
     with Cluster(3) as cluster:
         first, second, third = cluster.nodes

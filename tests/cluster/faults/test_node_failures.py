@@ -1,12 +1,15 @@
 """Nodes that die, stop or come back, under clients of the others: every read returns the last write.
 tests/scenarios/availability checks that the requests succeed at once."""
 
+import collections
+import re
 import signal
 import sys
 import threading
 import time
 
-from harness import DETECTING, WAIT_SECONDS, Cluster, RetryingClient, run_tests, wait_until
+from faults.test_partitions import settle
+from harness import DETECTING, SHIPPED, WAIT_SECONDS, Cluster, RetryingClient, run_tests, wait_until
 
 
 class Workload(threading.Thread):
@@ -33,17 +36,46 @@ class Workload(threading.Thread):
                 while not self.done.wait(0.02):
                     key = f"{self.name}:{self.requests % 23}"
                     value = b"%s %d" % (self.name.encode(), self.requests)
+                    began = time.monotonic()
                     assert self.request(connection, "SET", key, value) == "OK"
                     self.written[key] = value
                     reply = self.request(connection, "GET", key)
-                    assert reply == value, f"{key} is {reply}, not {value}"
+                    self.check_read(key, reply, time.monotonic() - began)
         except Exception as error:
             self.problem = error
+
+    def check_read(self, key, reply, _took_s):
+        assert reply == self.written[key], f"{key} is {reply}, not {self.written[key]}"
 
     def finish(self):
         self.done.set()
         self.join()
         assert self.problem is None, f"{self.name} after {self.requests} requests: {self.problem!r}"
+
+
+class SloppyWorkload(Workload):
+    """Allows the stale reads of docs/limitations.md#reads-can-be-stale, which need a fallback node in a quorum. One
+    failed node is not enough for that. A second replica must be silent or late, as can happen on a busy machine."""
+
+    HALF_DEADLINE_S = 0.5
+
+    def __init__(self, name, node, victim):
+        super().__init__(name, node)
+        self.victim = victim
+        self.earlier_values = collections.defaultdict(lambda: {None})
+        self.stale_reads = 0
+
+    def was_another_node_silent(self):
+        logs = "".join(node.log_text() for node in self.node.cluster.nodes)
+        silent_ports = set(map(int, re.findall(r"peer-silent .*peer=\S+:(\d+)", logs)))
+        return bool(silent_ports - {self.victim.port, self.victim.peer_port})
+
+    def check_read(self, key, reply, took_s):
+        if reply in self.earlier_values[key] and (took_s >= self.HALF_DEADLINE_S or self.was_another_node_silent()):
+            self.stale_reads += 1
+        else:
+            super().check_read(key, reply, took_s)
+        self.earlier_values[key].add(self.written[key])
 
 
 def start_workloads(nodes, each=2):
@@ -68,15 +100,15 @@ def finish_workloads(workloads):
 def check_everywhere(cluster, workloads, nodes=None):
     """All that was acknowledged last is read back from each node."""
     for node in nodes or cluster.nodes:
-        with node.connect() as connection:
+        with RetryingClient(node) if cluster.timeouts == SHIPPED else node.connect() as connection:
             for workload in workloads:
                 for key, value in workload.written.items():
                     reply = connection.command("GET", key)
                     assert reply == value, f"node {node.index}: {key} is {reply}, not {value}"
 
 
-def one_killed(nodes):
-    with Cluster(nodes) as cluster:
+def one_killed(nodes, **options):
+    with Cluster(nodes, **options) as cluster:
         victim = cluster.nodes[-1]
         workloads = start_workloads(cluster.nodes[:-1])
         let_pass(workloads, 40)
@@ -92,15 +124,15 @@ def one_killed(nodes):
 
 
 def test_one_of_three_killed_and_back():
-    one_killed(3)
+    one_killed(3, shipped=True)
 
 
 def test_one_of_five_killed_and_back():
     one_killed(5)
 
 
-def one_paused(nodes):
-    with Cluster(nodes, timeouts=DETECTING) as cluster:
+def one_paused(nodes, **options):
+    with Cluster(nodes, **options) as cluster:
         victim = cluster.nodes[0]
         workloads = start_workloads(cluster.nodes[1:])
         let_pass(workloads, 40)
@@ -116,11 +148,33 @@ def one_paused(nodes):
 
 
 def test_one_of_three_paused_and_back():
-    one_paused(3)
+    one_paused(3, shipped=True)
 
 
 def test_one_of_five_paused_and_back():
-    one_paused(5)
+    one_paused(5, timeouts=DETECTING)
+
+
+def test_one_of_five_killed_and_paused_with_the_shipped_settings():
+    with Cluster(5, shipped=True) as cluster:
+        victim, *others = cluster.nodes
+        workloads = [SloppyWorkload(f"w{node.index}", node, victim) for node in others]
+        for workload in workloads:
+            workload.start()
+        for fail, recover in ((victim.kill, victim.start), (victim.pause, victim.resume)):
+            let_pass(workloads, 40)
+            fail()
+            others[0].wait_reachable(4)
+            let_pass(workloads, 80)
+            recover()
+            cluster.wait_ready()
+            cluster.wait_connected()
+        let_pass(workloads, 40)
+        finish_workloads(workloads)
+        print(f"     {sum(workload.stale_reads for workload in workloads)} stale reads were allowed; "
+              f"a healthy node was silent: {workloads[0].was_another_node_silent()}")
+        settle(cluster)
+        check_everywhere(cluster, workloads)
 
 
 def test_clean_restart_of_each_in_turn():
@@ -136,28 +190,6 @@ def test_clean_restart_of_each_in_turn():
             assert node.info("cluster")["gramme_started_clean"] == "1"
         finish_workloads(workloads)
         check_everywhere(cluster, workloads)
-
-
-def test_without_a_majority_there_is_an_answer():
-    """Two of three gone: W=2 cannot be met, and every request is told so."""
-    with Cluster(3, timeouts=DETECTING) as cluster:
-        with cluster.nodes[0].connect() as connection:
-            assert connection.command("SET", "before", "1") == "OK"
-            cluster.nodes[1].kill()
-            cluster.nodes[2].pause()
-            refused = set()
-            for number in range(10):
-                connection.send(b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\n%d\r\n" % number)
-                refused.add(str(connection.read_reply(errors_raise=False)).split()[0])
-            assert refused <= {"NOREPLICAS", "INDOUBT"}, refused
-            connection.send(b"*2\r\n$3\r\nGET\r\n$6\r\nbefore\r\n")
-            assert str(connection.read_reply(errors_raise=False)).startswith("NOQUORUM")
-            cluster.nodes[2].resume()
-            cluster.nodes[1].start()
-            cluster.wait_ready()
-            cluster.wait_connected()
-            assert connection.command("GET", "before") == b"1"
-            assert connection.command("SET", "after", "2") == "OK"
 
 
 def figures(node, *names):

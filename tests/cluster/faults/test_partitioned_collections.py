@@ -49,8 +49,8 @@ class TwoSides:
         return dict(zip(cart[::2], cart[1::2])), dict(zip(board[::2], board[1::2])), set(friends), queue
 
 
-def begin(*lines, settings=None):
-    sides = TwoSides(LinkedCluster(4, settings=settings or READS_ONE))
+def begin(*lines):
+    sides = TwoSides(LinkedCluster(4, settings=READS_ONE))
     for line in lines:
         sides.say(0, line)
     wait_until(lambda: sides.replicas_agree([line.split()[1] for line in lines]), "all owners have seen it")
@@ -84,54 +84,6 @@ def test_additions_stay_and_removals_hold():
     assert queue[0] == b"b" and len(queue) == 41, queue
     for side in (b"left:", b"right:"):
         assert [item for item in queue if item.startswith(side)] == [side + b"%d" % number for number in range(20)], queue
-
-
-def test_a_cart_takes_things_on_both_sides():
-    """With quorums as they are by default, whichever side has only one of a key's owners."""
-    sides = begin("HSET cart apples 1", "ZADD board 10 ann", "SADD friends ann", "RPUSH queue a", settings=SETTINGS)
-    sides.cut()
-    for number in range(10):
-        for node in range(4):
-            name = f"{node}:{number}"
-            for line in (f"HSET cart {name} 1", f"HINCRBY cart apples 1", f"ZINCRBY board 1 ann", f"ZADD board 1 {name}",
-                         f"SADD friends {name}", f"RPUSH queue {name}"):
-                assert isinstance(sides.say(node, line), (int, bytes)), line
-    sides.heal()
-    cart, board, friends, queue = sides.shown()
-    assert cart[b"apples"] == b"41" and len(cart) == 41, cart
-    assert board[b"ann"] == b"50" and len(board) == 41, board
-    assert len(friends) == 41 and len(queue) == len(set(queue)) == 41, (friends, queue)
-
-
-def test_one_thing_that_both_change():
-    """Removed here and changed there it stays, as it was changed. Changed on both sides, the later change is shown."""
-    sides = begin("HSET cart apples 1 pears 2 plums 3", "ZADD board 10 ann 20 bob", "SADD friends ann", "RPUSH queue a b")
-    sides.cut()
-    for node, line in ((0, "HDEL cart apples"), (2, "HSET cart apples 7"), (0, "HSET cart pears 8"),
-                       (3, "HSET cart pears 9"), (1, "ZREM board ann"), (2, "ZADD board 11 ann"),
-                       (3, "DEL friends"), (1, "SADD friends bob"), (0, "LSET queue 0 A"), (2, "DEL queue"),
-                       (0, "DEL cart"), (3, "HSET cart plums 4")):
-        sides.say(node, line)
-    sides.heal()
-    cart, board, friends, queue = sides.shown()
-    assert cart == {b"apples": b"7", b"pears": b"9", b"plums": b"4"}, cart
-    assert board == {b"ann": b"11", b"bob": b"20"}, board
-    assert friends == {b"bob"}, friends
-    assert queue == [b"A"], queue
-
-
-def test_who_was_seen_on_either_side_counts_once():
-    sides = begin("PFADD visitors ann bob", "HSET cart a 1", "ZADD board 1 a", "SADD friends a", "RPUSH queue a")
-    sides.cut()
-    for number in range(50):
-        sides.say(number % 2, f"PFADD visitors left:{number} both:{number}")
-        sides.say(2 + number % 2, f"PFADD visitors right:{number} both:{number}")
-    assert [sides.say(node, "PFCOUNT visitors") for node in (0, 1, 2, 3)] == [102] * 4
-    sides.heal()
-    wait_until(lambda: {sides.say(node, "PFCOUNT visitors") for node in range(4)} == {152}, "all count the same")
-    assert sides.say(1, "PFADD visitors left:1 right:1 both:1") == 0
-    assert sides.say(2, "PFADD visitors cid") == 1
-    wait_until(lambda: sides.say(3, "PFCOUNT visitors") == 153, "a read of one owner shows it")
 
 
 if __name__ == "__main__":

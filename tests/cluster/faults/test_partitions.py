@@ -90,7 +90,7 @@ def test_one_killed_and_two_cut_off_and_all_come_back():
 
 
 def test_a_one_way_cut_and_a_bridge_lose_nothing():
-    with LinkedCluster(5, SETTINGS) as cluster:
+    with LinkedCluster(5, shipped=True) as cluster:
         load = Load(cluster, RATE)
         load.advance(RATE)
         cluster.links.cut([0], [1, 2, 3, 4], one_way=True)

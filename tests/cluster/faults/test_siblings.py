@@ -18,7 +18,7 @@ SETTINGS = {"durability": "sync", "exchange-period-ms": PERIOD_S * 1000}
 
 
 def test_one_killed_and_a_cut_leave_the_siblings_that_they_should():
-    with LinkedCluster(5, SETTINGS) as cluster:
+    with LinkedCluster(5, shipped=True) as cluster:
         load = SiblingLoad(cluster, RATE)
         load.advance(RATE)
         cluster.nodes[2].kill()

@@ -7,7 +7,7 @@ from workloads.soak import soak
 
 
 def test_random_faults():
-    soak(15, seed=16, rate=100, settings={"exchange-period-ms": 1000})
+    soak(15, seed=16, rate=100)
 
 
 if __name__ == "__main__":

@@ -165,8 +165,8 @@ class LinkedCluster(Cluster):
 
     timeouts = DETECTING if IS_TEST else SHIPPED
 
-    def __init__(self, nodes, settings=None, timeouts=None, dynamodb=False):
-        super().__init__(nodes, start=False, settings=settings, timeouts=timeouts, dynamodb=dynamodb)
+    def __init__(self, nodes, settings=None, **options):
+        super().__init__(nodes, start=False, settings=settings, **options)
         self.links = Links(self)
         for node in self.nodes:
             self.write_config(node, {

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from data_types.test_large_collections import wait_met
 from faults.test_partitions import figures
-from harness import IS_TEST, SHIPPED, Cluster, ReplyError, encode, eventually, replies, wait_until
+from harness import IS_TEST, Cluster, ReplyError, encode, eventually, replies, wait_until
 from workloads.history import FAILED, IN_DOUBT, OK, outcome_of
 
 NODES = 5
@@ -201,7 +201,7 @@ def inject_faults(faults, tellers, count):
 
 def bank(fault_count, seed):
     print(f"     seed {seed}", flush=True)
-    with Cluster(NODES, timeouts=SHIPPED) as cluster:
+    with Cluster(NODES, shipped=True) as cluster:
         nodes = cluster.nodes
         wait_met(nodes)
         opened = [nodes[0].ask("INCRBY", account, OPENING_BALANCE) for account in ACCOUNTS]

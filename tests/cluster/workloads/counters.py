@@ -11,7 +11,7 @@ import random
 import time
 
 from faults.test_partitions import figures
-from harness import IS_TEST, SHIPPED, ReplyError, encode, eventually, replies, wait_until
+from harness import IS_TEST, ReplyError, encode, eventually, replies, wait_until
 from support.links import LinkedCluster
 from workloads.history import FAILED, IN_DOUBT, OK, Load, Operation, outcome_of
 from workloads.soak import NODES, Nemesis
@@ -272,7 +272,7 @@ class Mixed:
 def counters(seconds, fault_s, seed):
     """Faults for so long at a time, and each time, when all is well again, what the counters hold is decided."""
     keys = [*PURE, *MIXED, *ONES]
-    with LinkedCluster(NODES, SETTINGS, SHIPPED) as cluster:
+    with LinkedCluster(NODES, SETTINGS, shipped=True) as cluster:
         faults, told, mixed = Faults(cluster, seed), Told(), Mixed(cluster, seed)
         values = dict.fromkeys(keys, 0)
         began, rounds, lost = time.monotonic(), 0, 0

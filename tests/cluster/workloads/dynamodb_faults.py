@@ -14,7 +14,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import IS_TEST, wait_until
+from harness import IS_TEST, WAIT_SECONDS, wait_until
 from support.dynamodb_client import ApiError, Client, canonical, index, item, values
 from support.links import LinkedCluster
 from workloads.linearizable import NODES, REPLY_TIMEOUT_S, Faults
@@ -82,6 +82,25 @@ class Worker:
         return self
 
 
+class PatientClient(Client):
+    """Repeats what a busy machine has made fail, as an SDK does. Use it only for idempotent requests."""
+
+    def send(self, operation, body):
+        deadline = time.monotonic() + WAIT_SECONDS
+        while time.monotonic() < deadline:
+            try:
+                reply = super().send(operation, body)
+                if not reply.get("UnprocessedItems"):
+                    return reply
+            except ApiError as error:
+                if (operation, error.name) == ("CreateTable", "ResourceInUseException"):
+                    return {}  # an attempt in doubt has succeeded
+                if error.status < 500 and error.name != "ThrottlingException":
+                    raise
+            time.sleep(0.05)
+        raise AssertionError(f"{operation} has failed for {WAIT_SECONDS} s")
+
+
 def create_bank(client):
     client.create("bank", ["id"], {"id": "S", "balance": "N"}, buckets=16,
                   GlobalSecondaryIndexes=[index("by_balance", "balance")],
@@ -105,8 +124,8 @@ def check_afterwards(client, workers):
 
 def transfers_under_faults(seconds, seed):
     print(f"     seed {seed}", flush=True)
-    with LinkedCluster(NODES, dynamodb=True) as cluster, ThreadPoolExecutor(WORKERS) as pool:
-        create_bank(Client(cluster.nodes[0]))
+    with LinkedCluster(NODES, dynamodb=True, shipped=True) as cluster, ThreadPoolExecutor(WORKERS) as pool:
+        create_bank(PatientClient(cluster.nodes[0]))
         stopping = threading.Event()
         running = [pool.submit(Worker(cluster, f"{seed}/{number}", stopping).run) for number in range(WORKERS)]
         faults = Faults(cluster, seed)
@@ -122,7 +141,7 @@ def transfers_under_faults(seconds, seed):
         cluster.wait_in_sync()
         print(f"     faults {dict(faults.counts)}; {sum(len(worker.paid) for worker in workers)} transfers; "
               f"{dict(sum((worker.outcomes for worker in workers), collections.Counter()))}", flush=True)
-        check_afterwards(Client(cluster.nodes[1]), workers)
+        check_afterwards(PatientClient(cluster.nodes[1]), workers)
 
 
 if __name__ == "__main__":

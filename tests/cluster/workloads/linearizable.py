@@ -460,7 +460,7 @@ def linearizable(seconds, seed, consistency="linearizable", checks_timing=True):
     print(f"     seed {seed}", flush=True)
     findings = Findings()
     problems = []
-    with LinkedCluster(NODES, settings={f"keyspace {PREFIX}": f"consistency {consistency}"}) as cluster:
+    with LinkedCluster(NODES, settings={f"keyspace {PREFIX}": f"consistency {consistency}"}, shipped=True) as cluster:
         cluster.wait_in_sync()
         calm_errors = work_under_faults(cluster, findings, seconds, seed)
         print("     " + ", ".join(f"{len(found)} {kind}" for kind, found in findings.anomalies.items()), flush=True)

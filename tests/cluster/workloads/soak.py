@@ -12,7 +12,6 @@ import sys
 import time
 
 from faults.test_partitions import check, errors_of, figures, settle
-from harness import SHIPPED
 from support.links import LinkedCluster
 from workloads.history import Load, availability
 from workloads.siblings import SiblingLoad, check_siblings, told
@@ -79,9 +78,9 @@ class Nemesis:
         self.random.choice(choices)()
 
 
-def soak(seconds, seed, rate=200, settings=None):
+def soak(seconds, seed, rate=200):
     print(f"seed {seed}, {seconds} s", flush=True)
-    with LinkedCluster(NODES, settings, SHIPPED) as cluster:
+    with LinkedCluster(NODES, shipped=True) as cluster:
         loads = [Load(cluster, rate), SiblingLoad(cluster, rate / 2)]
         nemesis = Nemesis(cluster, loads, seed)
         end = time.monotonic() + seconds
