@@ -50,6 +50,9 @@ check:
 test: dependencies
 	@scripts/test $(SUITES)
 
+test-long: dependencies
+	@scripts/test $(or $(SUITES),--long)
+
 fresh-debian:
 	@scripts/fresh-debian $(SUITE) $(SUITES)
 
@@ -115,10 +118,8 @@ installing: dependencies build
 	@command -v debootstrap >/dev/null || apt-get install -y debootstrap
 	@/usr/bin/python3 tests/package/installing.py
 
-upgrading: dependencies build build/0.2.0/build/release/gramme build/0.3.0/build/release/gramme build/0.4.0/build/release/gramme
-	@export GRAMME_0_2_0=$(CURDIR)/build/0.2.0/build/release/gramme GRAMME_0_3_0=$(CURDIR)/build/0.3.0/build/release/gramme; \
-		scripts/run-script tests/cluster/upgrade/upgrade_from_0_2_0.py && scripts/run-script tests/cluster/upgrade/upgrade_from_0_3_0.py
-	@GRAMME_0_4_0=$(CURDIR)/build/0.4.0/build/release/gramme scripts/run-script tests/cluster/upgrade/upgrade_from_0_4_0.py
+upgrading: dependencies
+	@scripts/test upgrade
 
 COMMIT_OF_0.2.0 = 5abfb0f
 COMMIT_OF_0.3.0 = 5ecd9c4a
@@ -170,14 +171,15 @@ help:
 	@echo
 	@echo "Test:"
 	@echo "  make check            run the quick tests: unit tests, 20 simulator seeds, three real nodes, the docs"
-	@echo "  make test             run every test suite, or those in SUITES='NAME ...'"
-	@echo "  make lint             run the linters and type checkers (part of 'make test')"
-	@echo "  make models           model-check the protocols (part of 'make test')"
+	@echo "  make test             run the suites that every change must pass, or those in SUITES='NAME ...'"
+	@echo "  make lint             run the linters and type checkers ('make test' skips what has not changed)"
+	@echo "  make models           model-check the protocols ('make test' skips what has not changed)"
 	@echo "  make format           format the C files"
 	@echo "  make docs             regenerate the references in docs/reference/, and the chart of docs/performance.md"
 	@echo "  make screenshots      take new screenshots of the status page for the manual"
 	@echo
 	@echo "Longer tests:"
+	@echo "  make test-long        run what a release must also pass: MSan, long seeds, all lint and models, upgrades"
 	@echo "  make sim              run SEEDS=$(SEEDS) simulations from seed FROM=$(FROM), or for a time with FOR=10m"
 	@echo "  make fuzz             fuzz each target for FUZZ_SECONDS=$(FUZZ_SECONDS)"
 	@echo "  make soak             inject random faults into five real nodes for SOAK_SECONDS=$(SOAK_SECONDS), then check the data"
@@ -202,4 +204,4 @@ help:
 	@echo "  make flamegraph       write CPU flame graphs to build/flame/ (needs linux-perf)"
 
 .DEFAULT_GOAL := build
-.PHONY: screenshots build run shop shop-day install deb check test fresh-debian bench bench-cache bench-large bench-regions figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help
+.PHONY: screenshots build run shop shop-day install deb check test test-long fresh-debian bench bench-cache bench-large bench-regions figures flamegraph bench-idle bench-start bench-gossip bench-placement sim fuzz soak acceptance namespaces installing upgrading differential docs format lint dependencies clean models models-large help

@@ -163,12 +163,13 @@ COMPILER_SYMBOLS = re.compile(
     r"|__(asan|ubsan|tsan|msan|sanitizer|gcov|sancov|llvm)_\w+)$")
 
 
+@functools.cache
 def layers_below(layer):
     """All layers that this one may use, itself among them."""
     found = {layer}
     for name in DEPENDS[layer]:
         found |= layers_below(name)
-    return found
+    return frozenset(found)
 
 
 def layer_folder(root, layer):

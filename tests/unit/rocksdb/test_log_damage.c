@@ -84,8 +84,9 @@ static struct view random_value(uint32_t number) {
     static uint8_t value[LAST_VALUE_BYTES];
     struct rng rng;
     rng_init(&rng, 11);
-    rng_fill(&rng, value, sizeof(value));
-    return view_of(value, number < BATCHES ? VALUE_BYTES : LAST_VALUE_BYTES);
+    const size_t size = number < BATCHES ? VALUE_BYTES : LAST_VALUE_BYTES;
+    rng_fill(&rng, value, size);
+    return view_of(value, size);
 }
 
 static struct view small_value(uint32_t number) {
@@ -94,7 +95,7 @@ static struct view small_value(uint32_t number) {
 }
 
 static void prepare(struct folder *folder, struct log *log) {
-    folder_make(folder);
+    folder_make_in_memory(folder);
     write_old_log(folder, BATCHES, random_value);
     folder_newest_log(folder, log->path);
     log_load(log);
@@ -288,7 +289,7 @@ static void a_wrong_length_near_the_end_is_noticed(void **state) {
     enum { SMALL_BATCHES = 30 };
     struct folder folder;
     struct log log;
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_old_log(&folder, SMALL_BATCHES, small_value);
     folder_newest_log(&folder, log.path);
     log_load(&log);

@@ -160,7 +160,7 @@ static void one_block_is_lost_and_nothing_older_comes_up(void **state) {
     for (size_t i = 0; i < BUDGET(sizeof(parts) / sizeof(parts[0])); i++) {
         struct folder folder;
         char path[600] = "";
-        folder_make(&folder);
+        folder_make_in_memory(&folder);
         write_all(&folder, 'o', VALUE_BYTES);
         write_all(&folder, 'n', VALUE_BYTES);
         newest_file(&folder, ".sst", path);
@@ -173,7 +173,7 @@ static void several_blocks_are_found_at_once(void **state) {
     (void)state;
     struct folder folder;
     char path[600] = "";
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', VALUE_BYTES);
     newest_file(&folder, ".sst", path);
     flip(path, 0.2);
@@ -186,7 +186,7 @@ static void a_large_value_goes_alone(void **state) {
     (void)state;
     struct folder folder;
     char path[600] = "";
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', LARGE_BYTES);
     newest_file(&folder, ".blob", path);
     flip(path, 0.4);
@@ -199,7 +199,7 @@ static void a_compaction_that_fails_is_mended(void **state) {
     struct folder folder;
     char path[600] = "";
     uint32_t count;
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', VALUE_BYTES);
     newest_file(&folder, ".sst", path);
     flip(path, 0.5);
@@ -279,7 +279,7 @@ static void any_part_of_a_table_may_be_damaged(void **state) {
     for (size_t i = 0; i < sizeof(distances) / sizeof(distances[0]); i += BUDGET_STEP) {
         struct folder folder;
         char path[600] = "";
-        folder_make(&folder);
+        folder_make_in_memory(&folder);
         write_all(&folder, 'o', VALUE_BYTES);
         write_all(&folder, 'n', VALUE_BYTES);
         newest_file(&folder, ".sst", path);
@@ -294,7 +294,7 @@ static void a_table_that_cannot_be_opened_takes_only_its_key_range(void **state)
     (void)state;
     struct folder folder;
     char path[600] = "";
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', VALUE_BYTES);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     write_record(leaf, 7);
@@ -310,7 +310,7 @@ static void a_block_does_not_take_the_keys_of_other_tables(void **state) {
     (void)state;
     struct folder folder;
     char path[600] = "";
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', VALUE_BYTES);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     for (uint32_t number = 0; number < 64; number += 7) {
@@ -329,7 +329,7 @@ static void deletions_in_a_damaged_table_stay_in_effect(void **state) {
     struct leaf_batch batch;
     char path[600] = "";
     uint8_t key[PLACE_BYTES + 4];
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'o', VALUE_BYTES);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
@@ -356,7 +356,7 @@ static void a_write_to_a_damaged_block_survives_in_the_journal(void **state) {
     char path[600] = "";
     uint8_t key[PLACE_BYTES + 4];
     uint32_t number = 0;
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', VALUE_BYTES);
     newest_file(&folder, ".sst", path);
     flip(path, 0.5);
@@ -379,7 +379,7 @@ static void damage_without_a_location_is_searched_for(void **state) {
     struct folder folder;
     char path[600] = "";
     uint32_t count;
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'n', LARGE_BYTES);
     newest_file(&folder, ".blob", path);
     flip(path, 0.4);
@@ -395,7 +395,7 @@ static void damage_without_a_location_is_searched_for(void **state) {
 
 static void damage_the_metadata(struct folder *folder, double part) {
     char path[600] = "";
-    folder_make(folder);
+    folder_make_in_memory(folder);
     write_all(folder, 'n', VALUE_BYTES);
     struct rocksdb_leaf *leaf = leaf_open(folder);
     write_one(leaf, LEAF_METADATA, VIEW("identity"), VIEW("this node"));
@@ -438,7 +438,7 @@ static void tables_of_a_newer_rocksdb_are_left_alone(void **state) {
     char paths[2][600];
     char text[ROCKSDB_LEAF_TEXT_BYTES];
     const struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     for (size_t i = 0; i < 2; i++) {
         write_all(&folder, 'n', VALUE_BYTES);
         newest_file(&folder, ".sst", paths[i]);
@@ -462,7 +462,7 @@ static void a_name_that_a_crash_left_is_not_written_to(void **state) {
     char path[600] = "";
     char left[600];
     uint32_t count;
-    folder_make(&folder);
+    folder_make_in_memory(&folder);
     write_all(&folder, 'o', VALUE_BYTES);
     newest_file(&folder, ".sst", path);
     snprintf(left, sizeof(left), "%s/flushed.%d", folder.database, (int)LEAF_OBJECTS);
