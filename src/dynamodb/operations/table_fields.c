@@ -74,7 +74,7 @@ void read_key_schema(struct fields fields, struct definitions definitions, struc
     if (index->kind == INDEX_PRIMARY && list.count > definitions.count) {
         (void)api_check(call, VIEW("Invalid KeySchema: Some index key attribute have no definition"));
     }
-    for (; field_list_next(&list, &element); index->key_count++) {
+    for (; index->key_count < 2 && field_list_next(&list, &element); index->key_count++) {
         struct key_attribute *key = &index->keys[index->key_count];
         key->name = field_string(element, "AttributeName", REQUIRED, BETWEEN(1, KEY_NAME_BYTES_MAX));
         if (field_choice(element, "KeyType", REQUIRED, roles) != (int)index->key_count) {
