@@ -4,8 +4,6 @@
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/handover.h"
-#include "coordinator/optimistic.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
 #include "repair/equalizing.h"
@@ -267,8 +265,8 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .still_working = router_send_still_working,
-                                .impairment_changed = handover_follow_impairments,
-                                .is_proposing = optimistic_is_proposing,
+                                .impairment_changed = coordinator_follow_impairments,
+                                .is_proposing = coordinator_is_proposing,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
                                 .partition_lost = partition_lost,

@@ -231,6 +231,15 @@ void coordinator_on_handed_over(struct shard *shard, const struct source *source
     handover_receive(shard, source, body);
 }
 
+void coordinator_follow_impairments(struct shard *shard) {
+    handover_follow_impairments(shard);
+}
+
+bool coordinator_is_proposing(const struct shard *shard, struct view key) {
+    const struct request *holder = key_lock_holder(shard, key);
+    return holder != NULL && holder->state == REQUEST_PROPOSED;
+}
+
 void coordinator_adopt(struct shard *shard, const struct ring *before) {
     handover_adopt(shard, before);
 }

@@ -47,6 +47,9 @@ void coordinator_on_compare(struct shard *shard, const struct source *source, st
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body);
+/* These two serve `struct shard_calls`. */
+void coordinator_follow_impairments(struct shard *shard);
+bool coordinator_is_proposing(const struct shard *shard, struct view key);
 /* The shard's ring has replaced `before`. */
 void coordinator_adopt(struct shard *shard, const struct ring *before);
 /* This node's own write in that round is as durable as the keyspace asks, or has failed. */

@@ -6,7 +6,6 @@
 #include "coordinator/read.h"
 #include "replica/collections.h"
 #include "types/type_call.h"
-#include "coordinator/key_lock.h"
 
 enum { HEDGE_DELAY_MS = 20 };
 
@@ -105,11 +104,6 @@ void optimistic_propose(struct shard *shard, struct request *request, const stru
     quorum_count_copy(quorum, quorum_self(quorum), true);
     send_proposal(shard, request, draft->object.collection == NULL);
     optimistic_advance(shard, request);
-}
-
-bool optimistic_is_proposing(const struct shard *shard, struct view key) {
-    const struct request *holder = key_lock_holder(shard, key);
-    return holder != NULL && holder->state == REQUEST_PROPOSED;
 }
 
 static void withdraw(struct shard *shard, struct request *request) {

@@ -28,7 +28,6 @@ bool optimistic_suits_draft(const struct draft *draft);
 /* Sends the draft's delta to the other replicas. `elements` is for the trace. */
 void optimistic_propose(struct shard *shard, struct request *request, const struct copy *copy,
                         const struct draft *draft, const struct element_write *elements);
-bool optimistic_is_proposing(const struct shard *shard, struct view key);
 /* Confirms, withdraws or fails the proposal if enough replicas have answered. */
 void optimistic_advance(struct shard *shard, struct request *request);
 /* Sends the proposal to the remaining replicas. */
