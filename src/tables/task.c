@@ -1,66 +1,10 @@
 #include "tables/task.h"
 
 #include "base/fiber.h"
-#include "base/heap.h"
 #include "tables/task_memory.h"
 
-enum { IDLE_FIBERS_KEPT = 16, IDLE_FIBERS_MAX = 1024 };
 /* In units of `deadline-ms`. A read that times out is repeated, but a write would be in doubt, so it waits longer. */
 enum { TASK_DEADLINES = 5, WRITE_DEADLINES = 4 };
-
-/* A fiber and an arena serve one task after another, because new ones cost system calls and page faults. */
-struct task_fiber {
-    struct list_node link;
-    struct fiber *fiber;
-    struct arena arena;
-    struct task *task; /* NULL while it is idle; resuming it then ends it */
-};
-
-static void serve_tasks(void *argument) {
-    struct task_fiber *fiber = argument;
-    while (fiber->task != NULL) {
-        fiber->task->run(fiber->task);
-        fiber->task = NULL;
-        fiber_yield(fiber->fiber);
-    }
-}
-
-static struct task_fiber *take_fiber(struct scheduler *scheduler) {
-    struct list_node *idle = list_take_first(&scheduler->idle_fibers);
-    if (idle != NULL) {
-        scheduler->idle_count--;
-        return CONTAINER_OF(idle, struct task_fiber, link);
-    }
-    struct task_fiber *fiber = heap_take_zeroed(sizeof(*fiber));
-    fiber->fiber = fiber_new(serve_tasks, fiber);
-    return fiber;
-}
-
-static void free_fiber(struct task_fiber *fiber) {
-    (void)fiber_resume(fiber->fiber);
-    fiber_free(fiber->fiber);
-    arena_release(&fiber->arena);
-    heap_give(fiber);
-}
-
-static void give_fiber(struct scheduler *scheduler, struct task_fiber *fiber) {
-    if (scheduler->idle_count == IDLE_FIBERS_MAX) {
-        free_fiber(fiber);
-        return;
-    }
-    if (arena_bytes(&fiber->arena) > MEMORY_LARGE_BYTES) {
-        arena_release(&fiber->arena); /* nothing counts what an idle arena keeps */
-    }
-    arena_reset(&fiber->arena);
-    list_push_front(&scheduler->idle_fibers, &fiber->link);
-    scheduler->idle_count++;
-}
-
-static void free_idle_fibers(struct scheduler *scheduler, size_t count) {
-    for (; count > 0; count--) {
-        free_fiber(take_fiber(scheduler));
-    }
-}
 
 /* ---- operations ---- */
 
@@ -148,10 +92,14 @@ static void unblock(struct task *task) {
 
 /* ---- running ---- */
 
+static void run_task(void *argument) {
+    struct task *task = argument;
+    task->run(task);
+}
+
 static void make_ready(struct task *task) {
     struct scheduler *scheduler = task->scheduler;
-    task->fiber = take_fiber(scheduler);
-    task->fiber->task = task;
+    task->fiber = task_fiber_take(&scheduler->fibers, run_task, task);
     task->arena = &task->fiber->arena;
     list_init(&task->blocked);
     task_renew(task);
@@ -166,11 +114,10 @@ static void finish(struct task *task) {
 
 static void resume(struct scheduler *scheduler, struct task *task) {
     struct task_fiber *fiber = task->fiber;
-    (void)fiber_resume(fiber->fiber);
-    if (fiber->task == NULL) {
+    if (task_fiber_resume(fiber)) {
         scheduler->request_count -= task->input_bytes > 0 ? 1 : 0;
         finish(task);
-        give_fiber(scheduler, fiber);
+        task_fiber_give(&scheduler->fibers, fiber);
         return;
     }
     task->awaited = task->outgoing_count;
@@ -295,14 +242,14 @@ static void poll_memory(void *self) {
 
 void scheduler_init(struct scheduler *scheduler, struct shard *core) {
     static const struct client_memory memory = {reserve_read, reserve_write, lacks_reservation, postpone};
+    const struct core_facts facts = core_facts(core);
     *scheduler = (struct scheduler){.core = core,
                                     .client = {.self = scheduler, .complete = complete, .memory = &memory},
-                                    .budget = core_facts(core).memory,
-                                    .request_count_max = task_memory_stacks_max(core)};
+                                    .budget = facts.memory,
+                                    .request_count_max = task_fibers_max(facts.memory, facts.shard_count)};
     list_init(&scheduler->ready);
     list_init(&scheduler->sleeping);
     list_init(&scheduler->waiting);
-    list_init(&scheduler->idle_fibers);
     list_init(&scheduler->small_requests);
     list_init(&scheduler->large_requests);
     list_init(&scheduler->blocked_tasks);
@@ -312,7 +259,7 @@ void scheduler_init(struct scheduler *scheduler, struct shard *core) {
 void scheduler_tick(struct scheduler *scheduler) {
     list_append(&scheduler->ready, &scheduler->sleeping);
     run_ready(scheduler);
-    free_idle_fibers(scheduler, scheduler->idle_count / (IDLE_FIBERS_KEPT + 1));
+    task_fibers_tick(&scheduler->fibers);
 }
 
 void scheduler_release(struct scheduler *scheduler) {
@@ -320,7 +267,7 @@ void scheduler_release(struct scheduler *scheduler) {
     list_init(&scheduler->blocked_tasks);
     list_append(&scheduler->ready, &scheduler->waiting);
     scheduler_tick(scheduler);
-    free_idle_fibers(scheduler, scheduler->idle_count);
+    task_fibers_release(&scheduler->fibers);
 }
 
 void task_start(struct scheduler *scheduler, struct task *task) {

@@ -1,5 +1,4 @@
-/* A task is a function that submits operations and waits for their results, written as straight code. It runs on a
- * fiber (base/fiber.h) of its shard, and the core is only ever called from the shard's own stack.
+/* Runs the tasks (base/task_fiber.h) of a shard's tables. The core is only ever called from the shard's own stack.
  *
  *     task_admit() --> QUEUED --> finished, if it gets no memory in time
  *                        |
@@ -15,11 +14,10 @@
 #define GRAMME_TABLES_TASK_H
 
 #include "base/list.h"
-#include "base/memory_budget.h"
+#include "base/task_fiber.h"
 #include "core/api.h"
 
 struct task;
-struct task_fiber;
 
 struct scheduler {
     struct shard *core;
@@ -27,8 +25,7 @@ struct scheduler {
     struct list ready;
     struct list sleeping;
     struct list waiting;
-    struct list idle_fibers;
-    size_t idle_count;
+    struct task_fibers fibers;
     /* Two queues, so that small requests pass large ones. */
     struct list small_requests;
     struct list large_requests;

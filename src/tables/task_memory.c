@@ -1,9 +1,6 @@
 #include "tables/task_memory.h"
 
 enum {
-    /* The used pages of a stack, and the first chunk of an arena. */
-    FIBER_BYTES = 96 * 1024,
-    STACKS_MIN = 16,
     SMALL_ARENA_BYTES = 2 * MEMORY_LARGE_BYTES,
     /* Parsed JSON can take 16 times its size. */
     SMALL_INPUT_BYTES = SMALL_ARENA_BYTES / 16,
@@ -13,12 +10,6 @@ enum {
     WRITE_COPIES = 10,
 };
 
-size_t task_memory_stacks_max(const struct shard *core) {
-    const struct core_facts facts = core_facts(core);
-    const size_t count = facts.memory != NULL ? facts.memory->tight_bytes / facts.shard_count / FIBER_BYTES : SIZE_MAX;
-    return count > STACKS_MIN ? count : STACKS_MIN;
-}
-
 /* ---- counting ---- */
 
 static void hold(struct task *task, enum memory_use use, size_t bytes) {
@@ -26,7 +17,7 @@ static void hold(struct task *task, enum memory_use use, size_t bytes) {
     scheduler->held_bytes[use] += bytes - task->held_bytes[use]; /* a decrease wraps around */
     task->held_bytes[use] = bytes;
     /* Small tasks come and go too often to write to memory that other threads read. */
-    const size_t unreported = use == MEMORY_FOR_CLIENTS ? (size_t)STACKS_MIN * FIBER_BYTES : 0;
+    const size_t unreported = use == MEMORY_FOR_CLIENTS ? (size_t)TASK_FIBERS_MIN * TASK_FIBER_BYTES : 0;
     const size_t total = scheduler->held_bytes[use];
     (void)memory_budget_report(scheduler->budget, use, &scheduler->accounts[use], total > unreported ? total : 0);
 }
@@ -45,7 +36,7 @@ void task_memory_count(struct task *task) {
         return;
     }
     const size_t bytes = working_bytes(task);
-    hold(task, MEMORY_FOR_CLIENTS, task->input_bytes + (task->fiber != NULL ? FIBER_BYTES : 0) + bytes);
+    hold(task, MEMORY_FOR_CLIENTS, task->input_bytes + (task->fiber != NULL ? TASK_FIBER_BYTES : 0) + bytes);
     hold(task, MEMORY_FOR_TASKS, bytes > SMALL_ARENA_BYTES ? bytes : 0);
     /* A task without operations is asleep, and may stay so for the length of a backfill. */
     if (bytes <= SMALL_ARENA_BYTES || task->awaited == 0) {

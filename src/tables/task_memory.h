@@ -8,8 +8,6 @@
 
 #include "tables/task.h"
 
-/* How many tasks of one shard have room for their stacks. */
-size_t task_memory_stacks_max(const struct shard *core);
 /* Reports what the task holds now. */
 void task_memory_count(struct task *task);
 /* Returns all that the task has, including the reservations of operations that a stopped core has not completed. */
