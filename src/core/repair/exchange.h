@@ -37,6 +37,7 @@ enum {
 
 struct exchange {
     struct instant next_round;
+    bool is_hurried;          /* this shard begins the next round with every peer whose data it needs */
     uint32_t trees_differing; /* in this round */
     uint32_t trees_before;    /* in the one before */
     uint32_t stalled_rounds;  /* in a row that found no fewer: what no repair can mend, or busy keys */

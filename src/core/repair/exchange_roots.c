@@ -109,6 +109,7 @@ void exchange_hurry(struct shard *shard) {
     struct exchange *exchange = shard->exchange;
     exchange->young_until = shard->informed->rounds + EXCHANGE_FIRST_ROUNDS;
     exchange->next_round = shard_now(shard);
+    exchange->is_hurried = true;
 }
 
 /* ---- what two shards share ---- */
@@ -193,10 +194,13 @@ static bool has_to_fill(const struct shard *shard) {
 
 /* The peer may have met everybody long ago, and be in no hurry to begin. */
 static bool has_to_meet(const struct shard *shard, struct member_index peer) {
-    uint32_t partitions = shard->informed->met_count < shard->replica->held ? ring_partition_count(shard->ring) : 0;
+    const bool is_hurried = shard->exchange->is_hurried;
+    uint32_t partitions =
+        is_hurried || shard->informed->met_count < shard->replica->held ? ring_partition_count(shard->ring) : 0;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
-        if (both_own(shard, peer, partition) && informed_lacks(shard, partition, peer)) {
+        if (both_own(shard, peer, partition) &&
+            (is_hurried ? exchange_needs_comparison(shard, partition, peer) : informed_lacks(shard, partition, peer))) {
             return true;
         }
     }
@@ -253,6 +257,7 @@ void exchange_begin_round(struct shard *shard) {
         }
         send_summaries(shard, peer);
     }
+    exchange->is_hurried = false;
 }
 
 static size_t begin_roots(struct shard *shard, struct buffer *output, uint32_t their_losses) {
