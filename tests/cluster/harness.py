@@ -388,6 +388,11 @@ class Node:
         with RetryingClient(self, idempotent) as client:
             return client.command(*words)
 
+    def create_key(self, command, key, *arguments):
+        """Runs the command unless the key exists, which makes it safe to repeat after INDOUBT."""
+        script = "if redis.call('EXISTS', KEYS[1]) == 0 then redis.call(unpack(ARGV)) end"
+        self.ask("EVAL", script, 1, key, command, key, *arguments, idempotent=True)
+
     def ask_all(self, commands):
         """Pipelines idempotent commands whose order does not matter, and repeats the failed ones as ask() does."""
         found = replies(self, [encode(*words) for words in commands])

@@ -204,7 +204,9 @@ def bank(fault_count, seed):
     with Cluster(NODES, shipped=True) as cluster:
         nodes = cluster.nodes
         wait_met(nodes)
-        opened = [nodes[0].ask("INCRBY", account, OPENING_BALANCE) for account in ACCOUNTS]
+        for account in ACCOUNTS:
+            nodes[0].create_key("INCRBY", account, OPENING_BALANCE)
+        opened = [int(nodes[0].ask("GET", account)) for account in ACCOUNTS]
         assert set(opened) == {OPENING_BALANCE}, opened
         faults = Faults(nodes, seed)
         tellers = [Teller(nodes, number, seed) for number in range(TELLERS)]

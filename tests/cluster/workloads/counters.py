@@ -233,7 +233,7 @@ class Mixed:
         self.lasting = set()  # those that are to have a time to live
 
     def tell(self, *words):
-        return self.random.choice(self.cluster.nodes).ask(*words)
+        return self.random.choice(self.cluster.nodes).ask(*words, idempotent=True)
 
     def change(self, values):
         """Each key by one command; `values` are what they show, and become what they are to show."""

@@ -258,7 +258,7 @@ class Jobs(Workload):
 
     def prepare(self, node):
         for number, key in enumerate(self.KEYS):
-            node.ask("RPUSH", key, *self.JOBS[number::len(self.KEYS)])
+            node.create_key("RPUSH", key, *self.JOBS[number::len(self.KEYS)])
 
     def step(self, client):
         if client.random.random() < 0.8:
