@@ -24,8 +24,6 @@ enum {
     BUFFER_BYTES = 1 << 30, /* the budget of a store's object buffer, which is never reached */
     STEP_BYTES = 1 << 20,
     FILL_BATCH = 20 * 1000,
-    OBJECT_ELEMENTS_MAX = 1000,
-    OBJECT_ELEMENTS_PER_RUN = 2 * 1000 * 1000, /* an object costs O(n), so a large one gets fewer operations */
     ARGUMENTS_MAX = 8,
     COMMANDS_PER_MS = 20,
 };
@@ -74,7 +72,6 @@ struct replica {
 
 struct bench {
     const struct options *options;
-    bool uses_trees;
     uint64_t elements;
     struct replica replicas[REPLICAS]; /* the first is the coordinator */
     struct rng rng;
@@ -330,55 +327,15 @@ static void merge_on_trees(struct bench *bench, struct replica *replica) {
     commit_set(bench, set, replica, 1);
 }
 
-/* ---- a collection in one object ---- */
-
-static struct object load_object(struct bench *bench, struct replica *replica) {
-    struct view bytes = read_record(replica, KEY);
-    struct object object = {0};
-    require(bytes.size == 0 || object_decode(bytes, &bench->arena, &object), "an object is malformed");
-    return object;
-}
-
-static void store_object(struct bench *bench, struct replica *replica, const struct object *object) {
-    buffer_clear(&bench->record);
-    object_encode(&bench->record, object);
-    write_record(bench, replica, KEY, buffer_view(&bench->record));
-}
-
-static bool coordinate_on_object(struct bench *bench, const char *line) {
-    struct object object = load_object(bench, &bench->replicas[0]);
-    struct element_write changes;
-    if (!run_command(bench, line, &object, NULL, &changes)) {
-        return false;
-    }
-    struct stamp stamp = {.dot = {ACTOR, bench->last_dot + 1},
-                          .time = time_after(now_of(bench), object_greatest_time(&object))};
-    struct object alone;
-    object = elements_write(&object, &stamp, &changes, now_of(bench), &bench->arena, &alone);
-    bench->last_dot += changes.events;
-    object_encode(&bench->message, changes.is_apart ? &alone : &object);
-    store_object(bench, &bench->replicas[0], &object);
-    return true;
-}
-
-static void merge_on_object(struct bench *bench, struct replica *replica) {
-    struct object sent;
-    require(object_decode(buffer_view(&bench->message), &bench->arena, &sent) && object_is_whole(&sent),
-            "a message is malformed");
-    struct object object = load_object(bench, replica);
-    object = object_merge(&object, &sent, CONFLICT_SIBLINGS, &bench->arena);
-    store_object(bench, replica, &object);
-}
-
 /* ---- measuring ---- */
 
 static void execute(struct bench *bench, const char *line) {
     buffer_clear(&bench->message);
-    bool has_written = (bench->uses_trees ? coordinate_on_trees : coordinate_on_object)(bench, line);
+    bool has_written = coordinate_on_trees(bench, line);
     arena_reset(&bench->arena);
     for (struct replica *replica = bench->replicas + 1; has_written && replica < bench->replicas + REPLICAS;
          replica++) {
-        (bench->uses_trees ? merge_on_trees : merge_on_object)(bench, replica);
+        merge_on_trees(bench, replica);
         arena_reset(&bench->arena);
         bench->sent_bytes += buffer_size(&bench->message);
     }
@@ -386,7 +343,7 @@ static void execute(struct bench *bench, const char *line) {
 
 static void load_buffers(struct bench *bench) {
     for (struct replica *replica = bench->replicas; replica < bench->replicas + REPLICAS; replica++) {
-        uint64_t last_id = bench->uses_trees ? open_set(bench, replica)->header.forest.last_id : 0;
+        uint64_t last_id = open_set(bench, replica)->header.forest.last_id;
         for (struct tree_node_id id = {1}; id.value <= last_id; id.value++) {
             (void)read_record(replica, view_of(&id, sizeof(id)));
             arena_reset(&bench->arena);
@@ -396,7 +353,7 @@ static void load_buffers(struct bench *bench) {
 
 static void fill(struct bench *bench, const char *line) {
     while (bench->filled < bench->elements) {
-        (bench->uses_trees ? fill_trees : execute)(bench, line);
+        fill_trees(bench, line);
         end_turn(bench);
     }
 }
@@ -454,16 +411,14 @@ static void measure(struct bench *bench, const struct workload *workload, uint64
         end_us = bench->given_bytes > 0 ? cpu_us() : end_us;
     }
     double count = (double)operations;
-    printf("%-9s %-7s %9" PRIu64 " %9.2f %9.0f %9.0f %9.0f %9.1f\n", workload->name,
-           bench->uses_trees ? "trees" : "object", bench->elements, (end_us - start_us) / count,
-           (double)bench->sent_bytes / count, (double)bench->given_bytes / count, (disk_bytes() - start_bytes) / count,
-           stored);
+    printf("%-9s %9" PRIu64 " %9.2f %9.0f %9.0f %9.0f %9.1f\n", workload->name, bench->elements,
+           (end_us - start_us) / count, (double)bench->sent_bytes / count, (double)bench->given_bytes / count,
+           (disk_bytes() - start_bytes) / count, stored);
     fflush(stdout);
 }
 
-static void run_scenario(const struct options *options, const struct scenario *scenario, uint64_t elements,
-                         bool uses_trees) {
-    struct bench bench = {.options = options, .uses_trees = uses_trees, .elements = elements};
+static void run_scenario(const struct options *options, const struct scenario *scenario, uint64_t elements) {
+    struct bench bench = {.options = options, .elements = elements};
     rng_init(&bench.rng, 1);
     arena_init(&bench.arena);
     buffer_init(&bench.reply);
@@ -474,9 +429,8 @@ static void run_scenario(const struct options *options, const struct scenario *s
     if (options->folder != NULL) {
         close_stores(&bench);
     }
-    uint64_t affordable = uses_trees ? UINT64_MAX : OBJECT_ELEMENTS_PER_RUN / elements;
     for (size_t i = 0; i < 2 && scenario->workloads[i].name != NULL; i++) {
-        measure(&bench, &scenario->workloads[i], options->operations < affordable ? options->operations : affordable);
+        measure(&bench, &scenario->workloads[i], options->operations);
     }
     if (options->folder == NULL) {
         close_stores(&bench);
@@ -526,16 +480,12 @@ int main(int argc, char **argv) {
     /* The stores are deleted after each case, so they must not be in a folder that has anything else. */
     require(options.folder == NULL || mkdir(options.folder, 0777) == 0,
             "cannot create the folder; give --disk a path that does not exist yet");
-    printf("%-9s %-7s %9s %9s %9s %9s %9s %9s\n", "workload", "backend", "elements", "cpu_us", "sent", "given", "disk",
-           "stored");
+    printf("%-9s %9s %9s %9s %9s %9s %9s\n", "workload", "elements", "cpu_us", "sent", "given", "disk", "stored");
     for (size_t i = 0; i < sizeof(scenarios) / sizeof(scenarios[0]); i++) {
         bool is_chosen = options.only == NULL || strcmp(options.only, scenarios[i].type) == 0;
         for (size_t size = 0; is_chosen && size < (options.elements == 0 ? 3 : 1); size++) {
             uint64_t elements = options.elements == 0 ? default_sizes[size] : options.elements;
-            run_scenario(&options, &scenarios[i], elements, true);
-            if (elements <= OBJECT_ELEMENTS_MAX) {
-                run_scenario(&options, &scenarios[i], elements, false);
-            }
+            run_scenario(&options, &scenarios[i], elements);
         }
     }
     return options.folder == NULL || remove(options.folder) == 0 ? 0 : 1;

@@ -54,15 +54,14 @@ static void on_next(struct world *world, struct world_event *event) {
     world_schedule(world, event, 1 + rng_below(&backups->rng, backups->period_ms_max * NS_PER_MS));
 }
 
-/* sim/backup_contents.h cannot read the collections of release 0.2.0. With regions and no local faults, requests must
+/* With regions and no local faults, requests must
  * not wait for another region (sim/regions/locality.h), which a paused transaction does. */
 void bank_backups_start(struct run *run, const struct run_options *options) {
     rng_init(&run->backups.rng, hash64(VIEW("backups"), options->seed));
     run->backups.next.happen = on_next;
     run->backups.period_ms_max = options->is_combined ? COMBINED_PERIOD_MS_MAX : PERIOD_MS_MAX;
     run->backups.checks_left = UINT32_MAX;
-    if (run->plan.has_bank && !options->is_basic && !run->plan.has_old_collections &&
-        (run->regions == NULL || run->region_plan.has_local_faults) &&
+    if (run->plan.has_bank && !options->is_basic && (run->regions == NULL || run->region_plan.has_local_faults) &&
         (options->is_combined || rng_below(&run->backups.rng, 2) == 0)) {
         world_schedule(&run->world, &run->backups.next, NS_PER_S);
     }

@@ -91,8 +91,7 @@ struct node {
     uint64_t runs;           /* times it was started */
     uint16_t protocol;       /* the latest that it speaks, since then */
     struct instant upgraded; /* a start before this time uses `old_protocol` (sim/upgrades.h) */
-    bool has_trees;          /* its disk is marked as holding a collection part */
-    bool has_ttl_claims;     /* ... and one with TTL claims */
+    bool has_trees;          /* its disk is marked as holding tree nodes */
     struct memory_leaf *leaf;
     struct disk_watch disk_watch;
     struct sim_shard shards[SIM_SHARDS_MOST];
@@ -152,7 +151,6 @@ struct cluster {
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool has_had_far_clock;  /* see clocks_in_use() */
     bool trusts_own_clocks;  /* see struct shard_options */
-    bool delays_trees;       /* see struct shard_options */
     bool reconfigures;       /* nodes start with any number of shards, and members change their zones */
     uint32_t replicas_min;   /* the operator switches N between these two, and keeps this many members */
     uint32_t replicas_max;
@@ -219,6 +217,8 @@ bool node_has_left(const struct node *node);
 void node_stop(struct node *node);
 /* While it is down: it starts elsewhere, and nobody is told. */
 void node_move(struct node *node);
+/* Gives the shard frames as if it had sent them to itself. */
+void node_mail_input(struct node *node, uint32_t shard, struct view bytes);
 void node_pause(struct node *node, bool is_paused);
 /* Short: it takes no values, also after a restart. */
 void node_set_memory(struct node *node, bool is_short);

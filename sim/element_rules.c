@@ -306,23 +306,6 @@ static bool has_converged_between(const struct key_record *key, struct instant f
     return false;
 }
 
-/* Until an upgrade has ended, an addition that has missed a longer TTL drops the elements that it finds expired. */
-static enum excuse excuse_missed_renewal(const struct key_facts *facts, const struct change *expiry,
-                                         const struct element_write_facts *write, const struct op_record *read) {
-    const struct op_record *renewal =
-        may_expire(facts, expiry, write, read) ? canceller_of(facts, expiry, write, read) : NULL;
-    enum excuse excuse = EXCUSE_NONE;
-    for (size_t index = 0; renewal != NULL && excuse == EXCUSE_NONE && index < facts->write_count; index++) {
-        const struct op_record *addition = facts->writes[index].operation;
-        if (operation_of(facts, expiry)->start.ns < facts->history->upgraded.ns &&
-            write->operation->start.ns < renewal->start.ns && addition->clocks.fastest_ms >= expiry->deadline_ms &&
-            addition->start.ns <= read->end.ns && !has_converged_between(facts->key, renewal->end, addition->start)) {
-            excuse = blindness_of(facts, addition);
-        }
-    }
-    return excuse;
-}
-
 /* An addition that has missed the end of a TTL keeps that TTL, and the additions after it share it. */
 static enum excuse excuse_inherited_ttl(const struct key_facts *facts, const struct change *expiry,
                                         const struct element_write_facts *write, const struct op_record *read) {
@@ -349,8 +332,7 @@ enum excuse rules_excuse_absence(const struct key_facts *facts, const struct ele
         excuse = blindness_of(facts, write->operation);
     }
     for (size_t index = 0; excuse == EXCUSE_NONE && index < facts->expiry_count; index++) {
-        excuse = first_of(excuse_missed_renewal(facts, facts->expiries[index], write, read),
-                          excuse_inherited_ttl(facts, facts->expiries[index], write, read));
+        excuse = excuse_inherited_ttl(facts, facts->expiries[index], write, read);
     }
     return excuse;
 }

@@ -196,7 +196,6 @@ struct history {
     uint32_t *key_table; /* open addressing by the hash of a name: a key's index plus one; 0: free */
     uint32_t key_table_size;
     uint32_t flushes_pending;
-    struct instant upgraded;   /* since then all nodes know that all support the current protocol */
     struct instant last_fault; /* sim/recent_faults.h */
     uint64_t ring_version;     /* when `last_fault` was brought up to date */
     uint64_t outcomes[OP_NAMES][4];

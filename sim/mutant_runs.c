@@ -6,11 +6,9 @@
 
 enum { NODES = 4, BUSIER = 3, SHORTER = 3 };
 
-/* OLD_ELEMENTS are stored as values, as release 0.2.0 stored them. */
 enum workload_kind {
     STRINGS,
     ELEMENTS,
-    OLD_ELEMENTS,
     FIELD_TTLS,
     TRANSACTIONS,
     QUEUES,
@@ -74,16 +72,8 @@ static const struct mutant_run {
     [MUTANT_HANDOFF_UNSYNCED] = {1, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_FORGOTTEN_AT_BOOT] = {17, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_DROPPED] = {1, STRINGS, MISSED_WRITES, 5, 0},
-    [MUTANT_FIELD_COVERS_ALL] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
-    [MUTANT_FIELD_KEEPS_OLDEST] = {15, OLD_ELEMENTS, FAULT_BIT(PARTITION), 4, STRICT | MANY_FAULTS | LONG | CALM},
-    [MUTANT_FIELD_BESIDE_ITSELF] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
     [MUTANT_MEMBER_UNWRITTEN] = {1, ELEMENTS, NO_FAULTS, 3, 0},
     [MUTANT_SCORE_IS_SET] = {1, ELEMENTS, NO_FAULTS, 3, 0},
-    [MUTANT_SCORE_WITHOUT_BASE] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
-    [MUTANT_SCORES_UNSORTED] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
-    [MUTANT_FIELD_WITHOUT_HOUR] = {3, OLD_ELEMENTS, NO_FAULTS, 3, 0},
-    [MUTANT_ALONE_FORGETS] = {1, OLD_ELEMENTS, NO_FAULTS, 3, LONG},
-    [MUTANT_CHANGE_OF_ANOTHER] = {4, OLD_ELEMENTS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_KEY_UNHELD] = {3, TRANSACTIONS, NO_FAULTS, 5, STRICT},
     [MUTANT_HOLD_ENDS_EARLY] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_READS_UNCHECKED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
@@ -132,7 +122,6 @@ static const struct mutant_run {
     [MUTANT_READ_SKIPS_CATCH_UP] = {14, ELEMENTS, MISSED_WRITES, 3, 0},
     [MUTANT_NODES_UNSWEPT] = {7, ELEMENTS, MISSED_WRITES, 4, 0},
     [MUTANT_LOST_CHILDREN_STAY] = {1, QUEUES, FAULT_BIT(CORRUPT), 3, MANY_FAULTS | CALM},
-    [MUTANT_OUTLINE_DROPS_CONVERTED] = {3, OLD_ELEMENTS, FAULT_BIT(MEMORY), 3, MANY_FAULTS | CALM},
     [MUTANT_LONG_TASK_IGNORES_CHANGES] = {15, ELEMENTS, MISSED_WRITES, 3, LONG_TASKS},
     [MUTANT_REDO_WRITES_EARLY] = {2, BANK, NO_FAULTS, 4, 0},
     [MUTANT_REPLAY_WRITES_EARLY] = {2, BANK, FAULT_BIT(CRASH), 4, CALM},
@@ -180,6 +169,10 @@ static const uint8_t region_faults[MUTANT_COUNT] = {
 
 /* A scenario finds its bug at once, and goes on finding it when the code changes. Such a bug needs no row above. */
 static const char *const scenario_paths[MUTANT_COUNT] = {
+    [MUTANT_FIELD_KEEPS_OLDEST] = "tests/scenarios/collections/old_format_is_read.scenario",
+    [MUTANT_SCORE_WITHOUT_BASE] = "tests/scenarios/collections/old_format_is_read.scenario",
+    [MUTANT_SCORES_UNSORTED] = "tests/scenarios/collections/old_format_is_read.scenario",
+    [MUTANT_OUTLINE_DROPS_CONVERTED] = "tests/scenarios/collections/old_copy_answers_a_read.scenario",
     [MUTANT_BACKUP_UNPAUSED] = "tests/scenarios/backup/commits_wait.scenario",
     [MUTANT_BACKUP_UNDRAINED] = "tests/scenarios/backup/commit_under_way.scenario",
     [MUTANT_BACKUP_IGNORES_LAG] = "tests/scenarios/backup/other_region.scenario",
@@ -311,8 +304,8 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_bad_machines = workload == BAD_MACHINES;
     run.switches = SWITCHES_NONE;
     run.has_long_tasks = (row->traits & LONG_TASKS) != 0;
-    run.has_upgrade = workload == OLD_ELEMENTS || (row->traits & UPGRADE) != 0;
-    run.hashes = workload == ELEMENTS || workload == OLD_ELEMENTS ? HASHES_ALONE : HASHES_NONE;
+    run.has_upgrade = (row->traits & UPGRADE) != 0;
+    run.hashes = workload == ELEMENTS ? HASHES_ALONE : HASHES_NONE;
     run.transactions = workload == TRANSACTIONS || workload == QUEUES ? TRANSACTIONS_SOME : TRANSACTIONS_NONE;
     run.queues = workload == QUEUES ? QUEUES_ALONE : QUEUES_NONE;
     run.bank = workload == BANK ? BANK_SOME : BANK_NONE;

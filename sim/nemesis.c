@@ -139,7 +139,6 @@ static void lose_disk(struct nemesis *nemesis, struct node *node, const char *ho
     node_crash(node, 0);
     nemesis->node_gone(nemesis->self, node);
     node->has_trees = false;
-    node->has_ttl_claims = false;
     nemesis->node_wiped(nemesis->self, node);
 }
 

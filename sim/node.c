@@ -5,7 +5,7 @@
 #include "links/lane.h"
 #include "members/roster.h"
 #include "members/witness.h"
-#include "replica/collection_parts.h"
+#include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
 #include "wire/member_record.h"
 #include "sim/summary_check.h"
@@ -217,6 +217,11 @@ static void carry_mail(struct world *world, struct world_event *event) {
         }
     }
     turn_end(to);
+}
+
+void node_mail_input(struct node *node, uint32_t shard, struct view bytes) {
+    shard_mail_input(node->shards[shard].shard, shard, bytes, node_moment(node));
+    turn_end(&node->shards[shard]);
 }
 
 /* ---- the shard's driver ---- */
@@ -534,9 +539,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .outline_bytes = cluster->options.outline_bytes,
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
         .has_trees = node->has_trees,
-        .delays_trees = node->cluster->delays_trees,
         .trusts_own_clock = cluster->trusts_own_clocks,
-        .has_ttl_claims = node->has_ttl_claims,
         .tree_limits = cluster->options.tree_limits,
         .tree_step_bytes = cluster->options.tree_step_bytes,
         .long_write_elements = cluster->options.long_write_elements,
@@ -652,8 +655,7 @@ static void node_end(struct node *node) {
         buffer_release(&shard->record.key);
         buffer_release(&shard->record.bytes);
         shard->record = (struct watched_record){0};
-        node->has_trees = node->has_trees || shard->shard->has_trees;
-        node->has_ttl_claims = node->has_ttl_claims || collections_have_ttl_claims(shard->shard);
+        node->has_trees = node->has_trees || shard->shard->tree_nodes->has_any;
         assembly_release(&shard->assembly);
         store_free(shard->store);
         shard->shard = NULL;

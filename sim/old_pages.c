@@ -3,7 +3,7 @@
 #include "replica/hint_record.h"
 #include "replica/label.h"
 #include "ring/page.h"
-#include "version/element.h"
+#include "sim/old_elements.h"
 
 #include <stdio.h>
 
@@ -125,10 +125,8 @@ void old_pages_plant(struct nemesis *nemesis, struct history *history, bool has_
                       keeps_hints && !ring_is_owner(cluster->ring, planting.partition, member) ? late : NULL);
         }
     }
-    /* A node that has stored a part knows that all members are upgraded, so it does not wait for the late one. */
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->options.node_count; node++) {
         node_stop(node);
-        node->has_trees = true;
         if (node != late || !has_late_node) {
             node_start(node);
         }

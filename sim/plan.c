@@ -33,7 +33,6 @@ enum {
     DRAW_RECONFIGURE,
     DRAW_HAS_FEATURES,
     DRAW_FEATURES,
-    DRAW_OLD_RELEASE,
     DRAW_SWITCHES = 40000,
     DRAW_OWN_CLOCKS = 50000,
     DRAW_LINEARIZABLE,
@@ -136,9 +135,6 @@ struct run_plan plan_draw(const struct run_options *options) {
     if (!options->is_basic) {
         draw_beyond_basic(options, &plan);
     }
-    /* Release 0.2.0 has no regions. */
-    const bool has_only_trees = options->has_regions || (options->is_combined && one_in(options, DRAW_OLD_RELEASE, 2));
-    plan.has_old_collections = plan.has_upgrade && !has_only_trees;
     /* Pages are planted as in a cluster that has trees already. */
     plan.scenarios &= plan.has_upgrade ? ~SCENARIO_BIT(PAGED) : ~0U;
     /* An atomic batch is written when all its keys are at hand in one step. A real disk caches what was just read, but

@@ -26,7 +26,6 @@ struct run_plan {
     bool has_outage;
     bool has_long_tasks;
     bool has_upgrade;
-    bool has_old_collections; /* until the upgrade has ended, they are stored as release 0.2.0 stored them */
     bool has_bank;
     bool has_groups;
 };

@@ -46,11 +46,10 @@ static void init_cluster(struct run *run, const struct run_options *options) {
         region_plan_cluster(&run->region_plan, options, &cluster, &keyspaces);
     }
     cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
-    /* A node that has stored TTL claims refuses older peers, so only runs without collections downgrade. */
+    /* Only the simplest runs change protocols at every start. The others have their turn with --upgrade. */
     run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
                                    !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
                                    !plan->has_bank && !plan->has_groups && !options->has_regions;
-    run->cluster.delays_trees = plan->has_old_collections;
     run->cluster.reconfigures = options->reconfigures;
     run_watch_cluster(run);
 }
@@ -449,9 +448,6 @@ static void run_workloads(const struct run_options *options, struct run_result *
     if (run->plan.has_upgrade) {
         upgrades_prepare(&run->cluster, PROTOCOL_VERSION_LEAST);
     }
-    if (run->plan.has_old_collections) {
-        run->history.upgraded = WINDOW_STILL_OPEN;
-    }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         if (node_takes_part(&run->cluster.nodes[index])) {
             node_start(&run->cluster.nodes[index]);
@@ -465,8 +461,7 @@ static void run_workloads(const struct run_options *options, struct run_result *
     }
     pass(run, 3 * NS_PER_S);
     if (run->plan.has_upgrade) {
-        upgrades_start(&run->upgrades, &run->nemesis, run->plan.has_old_collections ? &run->history : NULL,
-                       options->time_ns, options->seed);
+        upgrades_start(&run->upgrades, &run->nemesis, options->time_ns, options->seed);
     }
     if (run->region_plan.has_local_faults) {
         nemesis_start(&run->nemesis);

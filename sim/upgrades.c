@@ -1,20 +1,8 @@
 #include "sim/upgrades.h"
 
-#include "links/lane.h"
-#include "sim/recent_faults.h"
 #include "wire/message.h"
 
 enum { LOOK_MS = 100 };
-
-static bool all_know_of_the_upgrade(const struct cluster *cluster) {
-    bool do_know = true;
-    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
-            do_know = do_know && lanes_all_surely_speak(node->shards[at].shard, PROTOCOL_VERSION);
-        }
-    }
-    return do_know;
-}
 
 static void look(struct world *world, struct world_event *event) {
     struct upgrades *upgrades = CONTAINER_OF(event, struct upgrades, look);
@@ -27,11 +15,8 @@ static void look(struct world *world, struct world_event *event) {
         }
         has_old_nodes = has_old_nodes || is_old;
     }
-    const bool may_be_unknown = upgrades->history != NULL && faults_are_recent(cluster, upgrades->history);
-    if (has_old_nodes || (may_be_unknown && !all_know_of_the_upgrade(cluster))) {
+    if (has_old_nodes) {
         world_schedule(world, event, LOOK_MS * NS_PER_MS);
-    } else if (upgrades->history != NULL) {
-        upgrades->history->upgraded = world->now;
     }
 }
 
@@ -42,14 +27,13 @@ void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol) {
     }
 }
 
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, uint64_t time_ns,
-                    uint64_t seed) {
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, uint64_t time_ns, uint64_t seed) {
     struct cluster *cluster = nemesis->cluster;
     const struct instant from = cluster->world->now;
     const struct instant until = instant_after_ns(from, time_ns * 3 / 4);
     struct rng rng;
     rng_init(&rng, hash64(VIEW("upgrades"), seed));
-    *upgrades = (struct upgrades){.nemesis = nemesis, .history = history, .look.happen = look};
+    *upgrades = (struct upgrades){.nemesis = nemesis, .look.happen = look};
     const uint64_t last_ns = rng_between(&rng, (from.ns + until.ns) / 2, until.ns);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         cluster->nodes[index].upgraded.ns = rng_between(&rng, from.ns, last_ns);

@@ -4,19 +4,16 @@
 #ifndef GRAMME_SIM_UPGRADES_H
 #define GRAMME_SIM_UPGRADES_H
 
-#include "sim/history.h"
 #include "sim/nemesis.h"
 
 struct upgrades {
     struct nemesis *nemesis;
-    struct history *history;
     struct world_event look;
 };
 
 /* Call it before the nodes start. */
 void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol);
-/* Upgrades the nodes within three quarters of `time_ns`. The history, if there is one, learns when that has ended. */
-void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, struct history *history, uint64_t time_ns,
-                    uint64_t seed);
+/* Upgrades the nodes within three quarters of `time_ns`. */
+void upgrades_start(struct upgrades *upgrades, struct nemesis *nemesis, uint64_t time_ns, uint64_t seed);
 
 #endif

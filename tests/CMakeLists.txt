@@ -13,6 +13,11 @@ set(GRAMME_SANITIZER_OPTIONS
 add_custom_target(unit_tests)
 include(programs.cmake)
 
+# Tests of several layers make collections of release 0.2.0, and cannot link the whole simulator.
+add_library(old_elements STATIC EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sim/old_elements.c)
+target_include_directories(old_elements PUBLIC ${CMAKE_SOURCE_DIR})
+target_link_libraries(old_elements PUBLIC gramme_version)
+
 add_subdirectory(unit)
 add_subdirectory(transcript)
 add_subdirectory(fuzz)

@@ -192,7 +192,7 @@ struct world {
     struct hybrid_time floor; /* of the latest flush, which reaches the nodes one by one */
     struct forest_limits limits;
     size_t step_bytes;
-    bool keeps_single_ttl; /* as while a member runs release 0.3.0 */
+    bool keeps_single_ttl; /* as release 0.3.0 does */
     bool may_wait;         /* for the disk */
     bool may_lose_data;    /* a run loses one copy at most */
     struct buffer compared[2];

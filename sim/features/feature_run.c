@@ -298,7 +298,7 @@ static void run_without_faults(struct feature_run *run) {
 
 static void inject_faults(struct feature_run *run) {
     if (run->options->has_upgrade) {
-        upgrades_start(&run->upgrades, &run->nemesis, NULL, run->options->time_ns, run->options->seed);
+        upgrades_start(&run->upgrades, &run->nemesis, run->options->time_ns, run->options->seed);
     }
     if (!run->options->is_quiet_network) {
         nemesis_start(&run->nemesis);

@@ -147,7 +147,6 @@ static void create_cluster(struct player *player, struct view *line) {
     cluster_init(cluster, &player->world, options, &keyspaces, rng_split(&rng));
     cluster->mixes_protocols = false;
     cluster->trusts_own_clocks = take_option(player, line, "own-clocks", 0) != 0;
-    cluster->delays_trees = take_option(player, line, "old-collections", 0) != 0;
     cluster->watch = watch;
     cluster->watcher = player;
     take_delays(player, line);

@@ -48,7 +48,6 @@ static void wipe(struct player *player, struct node *node) {
         crash(player, node);
     }
     node->has_trees = false;
-    node->has_ttl_claims = false;
     memory_leaf_wipe(node->leaf);
 }
 

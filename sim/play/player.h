@@ -51,6 +51,7 @@ extern const struct verb play_cluster_verbs[];
 extern const struct verb play_client_verbs[];
 extern const struct verb play_fault_verbs[];
 extern const struct verb play_finding_verbs[];
+extern const struct verb play_old_data_verbs[];
 
 /* A line that starts with the name of a connection. */
 void play_client_line(struct player *player, struct view *line);

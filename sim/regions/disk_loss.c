@@ -87,7 +87,6 @@ void disk_loss_strike(struct link_faults *faults, uint32_t region) {
         if (node->region == region && node_takes_part(node) && rng_chance(&faults->plan->rng, 850000) &&
             nemesis_crash(faults->nemesis, node, DOWN_MS_MAX)) {
             node->has_trees = false;
-            node->has_ttl_claims = false;
             faults->nemesis->node_wiped(faults->nemesis->self, node);
             memory_leaf_wipe(node->leaf);
         }

@@ -115,17 +115,12 @@
     X(COUNTERS_ADOPTED, "counters-adopted", "an addition takes over what other actors have added so far")              \
     X(RESETS_FORGOTTEN, "resets-forgotten", "what was replaced of a counter is counted again with a later addition")   \
     X(SUM_BEGINS_AGAIN, "sum-begins-again", "an actor whose counter was replaced begins its sum at zero again")        \
-    X(FIELD_COVERS_ALL, "field-covers-all", "a write of one field replaces the others too")                            \
     X(FIELD_KEEPS_OLDEST, "field-keeps-oldest", "of two values of a field the older one is shown")                     \
-    X(FIELD_BESIDE_ITSELF, "field-beside-itself", "a write of a field leaves what was there of it")                    \
     X(MEMBER_UNWRITTEN, "member-unwritten", "a member that is there already is not written when it is added again")    \
     X(SCORE_IS_SET, "score-is-set", "ZINCRBY sets the score that it comes to")                                         \
     X(SCORE_WITHOUT_BASE, "score-without-base", "a score that was added to forgets what it was set to")                \
     X(SCORES_UNSORTED, "scores-unsorted", "members are told in the order of their names, not of their scores")         \
     X(ELEMENTS_UNREAD, "elements-unread", "a command on a collection is run on what its coordinator has, unread")      \
-    X(FIELD_WITHOUT_HOUR, "field-without-hour", "a field that is set on a key that expires does not expire with it")   \
-    X(ALONE_FORGETS, "alone-forgets", "a change that is sent alone does not say what it replaced")                     \
-    X(CHANGE_OF_ANOTHER, "change-of-another", "a replica takes a change of what it does not hold")                     \
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
     X(HOLD_ENDS_EARLY, "hold-ends-early", "a key is let go when whoever holds it was told what it has")                \
     X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \

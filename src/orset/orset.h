@@ -34,7 +34,7 @@ struct orset {
     struct wall_time now;           /* of orset_prepare(); before that it is 0, and no field counts as expired */
     uint64_t expired_count;         /* of the stored fields */
     struct wall_time hidden_before; /* versions born earlier have expired with the collection (orset/expired.h) */
-    /* The caller sets it while some member may not support TTL claims (orset/registers.h). */
+    /* Only the model sets it, to write the registers of older releases, which nodes must still merge. */
     bool keeps_single_ttl;
     bool is_linearizable;
     struct arena *arena;

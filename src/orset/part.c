@@ -167,13 +167,10 @@ struct orset *part_open(const struct object *object, struct part_env *env, struc
     if (set == NULL) {
         return NULL;
     }
-    set->keeps_single_ttl = env->keeps_single_ttl;
     set->is_linearizable = env->is_linearizable;
     if (part == NULL && !object_is_absent(object)) {
         struct update values = update_of_values(object, arena);
-        if (orset_uses_claims(set)) {
-            update_claim_deletion(&values, object, arena);
-        }
+        update_claim_deletion(&values, object, arena);
         (void)orset_merge(set, &values, (struct view){0});
     }
     return set;

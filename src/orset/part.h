@@ -19,8 +19,7 @@ struct part_env {
     struct forest_limits limits;
     struct hybrid_time floor;
     size_t step_bytes;
-    bool keeps_single_ttl; /* some member may not support TTL claims (orset/registers.h) */
-    bool is_linearizable;  /* each write has seen all earlier ones */
+    bool is_linearizable; /* each write has seen all earlier ones */
     /* A view that was not complete, for the owner of the environment to look at; NULL at first. */
     const struct orset *failed;
 };
@@ -34,9 +33,6 @@ struct object part_commit(const struct object *object, struct orset *set);
 /* Likewise after a write that has ended with that delta. */
 struct object part_commit_write(const struct object *object, const struct orset_write *write,
                                 const struct update *delta);
-
-/* Whether the object can get a part. Paged collections and counters of elements need more than a local conversion. */
-bool part_suits(const struct object *object);
 
 /* What another node's object says about the collection, as an update. A header with nodes gives only a summary. An
  * object without a part counts as one piece over all keys. False if the part is malformed. */

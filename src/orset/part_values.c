@@ -12,10 +12,6 @@ static bool is_tree_value(const struct object *object, const struct value *value
     return value_is_element(value) && !value_is_counter(value) && !object->is_split;
 }
 
-bool part_suits(const struct object *object) {
-    return !object->is_split && !object_has_element_counters(object);
-}
-
 struct object object_without_tree_values(const struct object *object, struct arena *arena) {
     struct value *values = ARENA_ARRAY(arena, struct value, object->value_count);
     struct object rest = *object;

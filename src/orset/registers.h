@@ -5,7 +5,7 @@
  * replicas agree on that, they record those elements as `expired`, by their dots and the time, and drop them.
  *
  * Release 0.3.0 has one last-write-wins TTL instead, and the first write that finds it due records the elements as
- * expired. A collection follows that rule, and keeps its old format, until every member supports claims.
+ * expired. Release 0.4.0 follows that rule too, until it has heard from every member.
  *
  * A flush removes the TTL, and each later write passes that on. A replica that has not heard of the flush therefore
  * shows the flushed elements without a TTL until it does. */

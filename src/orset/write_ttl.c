@@ -62,7 +62,7 @@ static bool is_surely_empty(const struct orset *set) {
 
 void write_ttl_after_removing(struct orset_write *write) {
     const struct registers *registers = &write->set->header.state.registers;
-    if (!is_surely_empty(write->set)) {
+    if (!is_surely_empty(write->set) || write->keeps_ttl) {
         return;
     }
     const struct ttl_status status = registers_ttl(registers);

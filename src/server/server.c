@@ -361,7 +361,6 @@ static uint32_t extra_silence_ms(void) {
 static void set_sizes(struct shard_options *options, struct stage *stage) {
     options->outline_bytes = OUTLINE_BYTES;
     options->has_trees = stage->birth.began_with_trees || node_leaf_format(stage->node.leaf) >= DATA_FORMAT_WITH_TREES;
-    options->has_ttl_claims = node_leaf_format(stage->node.leaf) >= DATA_FORMAT_WITH_TTL_CLAIMS;
     options->tree_limits = tree_limits(stage->config);
     options->tree_step_bytes = 256 * 1024;
     options->long_write_elements = getenv("GRAMME_TINY_TREE_NODES") != NULL ? 32 : 4096;

@@ -156,15 +156,8 @@ struct collection *collection_of(const struct object *object, enum value_type ki
 /* An empty collection, in which a command can build a result. */
 struct collection *collection_new(enum value_type kind, struct wall_time now, struct arena *arena);
 
-enum { LIMIT_COLLECTION_BYTES = 1024 * 1024 };
-#define COLLECTION_TOO_LARGE                                                                                           \
-    "ERR the collection would be larger than 1 MiB, the limit until every member has connected; "                      \
-    "start or upgrade all nodes, or remove elements first"
-
 /* The size after the changes. The collection must come from one of the two functions above. */
 size_t collection_bytes(const struct collection *collection);
-/* False if the changes grow an object beyond LIMIT_COLLECTION_BYTES. Other backends have no such limit. */
-bool collection_fits(const struct collection *collection);
 
 /* All live values of a field, and the context that covers them (element_context()). */
 struct siblings {

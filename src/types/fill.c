@@ -7,7 +7,7 @@
 #include "types/element_cost.h"
 
 enum { FILL_KIND = 2, FILL_EXPIRY = 3, FILL_ABSENCE = 4, FILL_FIRST = 5 /* arguments */ };
-/* In place of the kind: a hash whose values are each followed by an expiry time. Release 0.2.0 refuses it. */
+/* In place of the kind: a hash whose values are each followed by an expiry time. */
 enum { FIELDS_WITH_TTLS = 100 };
 
 static void write_number(struct buffer *buffer, uint64_t number) {
@@ -79,12 +79,7 @@ static void fill_fields_with_ttls(struct type_call *call) {
 static void fill_elements(struct type_call *call, enum value_type kind) {
     struct collection *collection = type_replace(call, kind);
     for (size_t i = FILL_FIRST; i < call->count; i += 2) {
-        const struct view name = call->arguments[i];
-        if (kind != VALUE_ENTRY || !stream_name_is_record(name) || !call->writes_old_format) {
-            (void)collection_set(collection, name, call->arguments[i + 1]);
-        } else if (!stream_name_has_tag(name, STREAM_RECORD_STATISTICS) && !stream_require_records(call)) {
-            return;
-        }
+        (void)collection_set(collection, call->arguments[i], call->arguments[i + 1]);
     }
 }
 

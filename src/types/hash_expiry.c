@@ -6,9 +6,8 @@
 /* The values are replies. */
 enum field_outcome { NO_SUCH_FIELD = -2, NO_TTL = -1, CONDITION_FAILED = 0, TTL_CHANGED = 1, FIELD_REMOVED = 2 };
 
-/* HGETDEL needs this too, because a node of release 0.2.0 could not repeat it for a transaction. */
 bool hash_require_field_ttls(struct type_call *call) {
-    if (call->writes_old_format || call->has_old_counters) {
+    if (call->has_old_counters) {
         type_error(call, VIEW(FIELD_TTLS_NEED_UPGRADE));
     }
     return !call->has_failed;

@@ -261,11 +261,6 @@ size_t collection_bytes(const struct collection *collection) {
     return (size_t)((int64_t)object_source_of(collection->source)->bytes + collection_growth(collection));
 }
 
-bool collection_fits(const struct collection *collection) {
-    return collection->source->functions != &object_functions || !collection_grew(collection) ||
-           collection_bytes(collection) <= LIMIT_COLLECTION_BYTES;
-}
-
 /* ---- siblings ---- */
 
 struct siblings siblings_of_field(const struct object *object, struct view name, struct wall_time now,

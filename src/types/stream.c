@@ -3,20 +3,17 @@
 #include "types/stream_call.h"
 
 /* Call this after the last change. `deleted` is the greatest id that XDEL has removed. */
-static void note_removal(const struct type_call *call, struct stream *stream, uint32_t count,
-                         struct stream_id deleted) {
+static void note_removal(struct stream *stream, uint32_t count, struct stream_id deleted) {
     if (count == 0) {
         return;
     }
     if (stream_id_compare(stream->marked, stream->last) < 0 && stream_find(stream, stream->last) == NULL) {
         stream_mark_last(stream->elements, stream->last);
     }
-    if (!call->writes_old_format) {
-        struct stream_statistics statistics = stream_statistics_of(stream->elements);
-        statistics.removed += count;
-        statistics.max_deleted = stream_id_max(statistics.max_deleted, deleted);
-        stream_set_statistics(stream->elements, statistics);
-    }
+    struct stream_statistics statistics = stream_statistics_of(stream->elements);
+    statistics.removed += count;
+    statistics.max_deleted = stream_id_max(statistics.max_deleted, deleted);
+    stream_set_statistics(stream->elements, statistics);
 }
 
 /* ---- trimming ---- */
@@ -130,7 +127,7 @@ static void type_xtrim(struct type_call *call) {
     if (check_options(call, false, &trimming) && stream_open(call, &stream)) {
         uint32_t excess = count_excess(&stream, &trimming, NULL);
         remove_oldest(&stream, excess);
-        note_removal(call, &stream, excess, STREAM_ID_MIN);
+        note_removal(&stream, excess, STREAM_ID_MIN);
         type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
         resp_write_integer(call->reply, excess);
     }
@@ -224,7 +221,7 @@ static void type_xadd(struct type_call *call) {
             (void)collection_set(stream.elements, stream_id_name(id, call->arena), entry);
         }
         stream.last = id;
-        note_removal(call, &stream, excess, STREAM_ID_MIN);
+        note_removal(&stream, excess, STREAM_ID_MIN);
         type_notify(call, KEY_EVENT_XADD);
         type_notify_if(call, excess > 0, KEY_EVENT_XTRIM);
         stream_write_id(call, id);
@@ -251,7 +248,7 @@ static void type_xdel(struct type_call *call) {
             greatest = stream_id_max(greatest, id);
         }
     }
-    note_removal(call, &stream, removed, greatest);
+    note_removal(&stream, removed, greatest);
     type_notify_if(call, removed > 0, KEY_EVENT_XDEL);
     resp_write_integer(call->reply, removed);
 }
@@ -342,7 +339,7 @@ static void type_xsetid(struct type_call *call) {
         type_error(call, VIEW("ERR The ID specified in XSETID is smaller than the target stream top item"));
     } else if (last.added >= 0 && last.added < span_count(stream.entries)) {
         type_error(call, VIEW("ERR The entries_added specified in XSETID is smaller than the target stream length"));
-    } else if (stream_require_records(call)) {
+    } else {
         if (last.added >= 0) {
             statistics.removed = (uint64_t)last.added - span_count(stream.entries);
         }

@@ -46,14 +46,6 @@ bool stream_require_group(struct type_call *call, const struct stream_group *gro
     return !call->has_failed;
 }
 
-bool stream_require_records(struct type_call *call) {
-    if (call->writes_old_format) {
-        type_error(call, VIEW("ERR consumer groups and XSETID are not available until every member has connected; "
-                              "start or upgrade all nodes first"));
-    }
-    return !call->has_failed;
-}
-
 /* ---- arguments ---- */
 
 bool stream_name_fits(struct type_call *call, size_t argument) {

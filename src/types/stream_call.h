@@ -16,8 +16,6 @@ bool stream_open_group(struct type_call *call, struct view error_end, struct str
                        struct stream_group *ret_group);
 /* For XGROUP and XINFO, whose NOGROUP error has other words. */
 bool stream_require_group(struct type_call *call, const struct stream_group *group);
-/* A node of release 0.2.0 would take a record for an entry, so none is written while a member may run it. */
-bool stream_require_records(struct type_call *call);
 
 /* Checks the name of a new group or consumer against GROUP_NAME_BYTES_MAX. */
 bool stream_name_fits(struct type_call *call, size_t argument);

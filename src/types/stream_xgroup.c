@@ -70,7 +70,7 @@ static void type_create(struct type_call *call) {
     struct xgroup xgroup = {0};
     struct stream_id start = STREAM_ID_MIN;
     if (!read_options(call, true, &xgroup) || !open_key(call, &xgroup) || !has_at_most(call, XGROUP_OPTIONS + 3) ||
-        !read_start(call, &start) || !stream_require_records(call) || !stream_name_fits(call, XGROUP_NAME)) {
+        !read_start(call, &start) || !stream_name_fits(call, XGROUP_NAME)) {
         return;
     }
     if (group_exists(&xgroup.group)) {

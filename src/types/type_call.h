@@ -49,8 +49,7 @@ struct type_call {
     /* A command that knows beforehand that it will change more elements may set `is_long` and stop; 0: no limit. */
     uint32_t short_changes_max;
     int protocol;
-    bool writes_old_format; /* the elements stay in the object, where release 0.2.0 can read them */
-    bool has_old_counters;  /* some increments have not moved into the collection part yet */
+    bool has_old_counters; /* some increments have not moved into the collection part yet */
     /* The positions of list items that are leased to other clients. The command does not see those items. */
     const struct view *reserved;
     size_t reserved_count;

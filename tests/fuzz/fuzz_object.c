@@ -4,6 +4,7 @@
 #include "orset/part.h"
 #include "version/element.h"
 #include "version/object_codec.h"
+#include "sim/old_elements.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -27,7 +28,7 @@ static void check_elements(const struct object *object, struct arena *arena) {
         return;
     }
     struct object written = elements_write(object, &stamp, &write, (struct wall_time){1}, arena, &alone);
-    ENSURE(object_is_valid(&written) && (!write.is_apart || object_is_valid(&alone)));
+    ENSURE(object_is_valid(&written) && (object_is_absent(&alone) || object_is_valid(&alone)));
     ENSURE(view_equal(element_bytes(object_find(&written, stamp.dot)), change.bytes));
 }
 

@@ -14,6 +14,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/resp_reader.h"
+#include "sim/old_elements.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -262,8 +263,8 @@ static void write_elements(struct fuzzed_program *program, struct replica *repli
     struct object before = replica->object;
     struct object alone;
     replica->object = elements_write(&before, &stamp, write, replica->now, &program->arena, &alone);
-    replica->last.n += write->events;
-    if (write->is_apart) {
+    replica->last.n += elements_count_dots(write);
+    if (!object_is_absent(&alone)) {
         struct object merged = object_merge(&before, &alone, CONFLICT_SIBLINGS, &program->arena);
         check_object(program, &alone);
         ENSURE(object_equal(&merged, &replica->object));

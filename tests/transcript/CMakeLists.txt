@@ -15,7 +15,7 @@ if(GRAMME_SANITIZE) # see cmake/hot_files.cmake
     set_source_files_properties(core_harness.c core_peers.c PROPERTIES COMPILE_OPTIONS -O1)
 endif()
 
-test_program(transcript_tests LIBRARIES gramme_core_harness SOURCES ${tests})
+test_program(transcript_tests LIBRARIES gramme_core_harness old_elements SOURCES ${tests})
 foreach(source ${tests})
     get_filename_component(name ${source} NAME_WE)
     add_test(NAME transcript/${name} COMMAND transcript_tests ${name})

@@ -342,7 +342,6 @@ static void make_shard(struct rig *rig) {
         .seed = rig->options.seed != 0 ? rig->options.seed : 42,
         .protocol = rig->options.protocol,
         .is_never_impaired = true,
-        .delays_trees = rig->options.delays_trees,
         .run = run,
         .clock_floor = rig->options.clock_floor,
         .lineage = {.store = 5, .count = 2, .runs = {{.run = 5, .bound = {1000}}, {.run = run}}},
@@ -355,7 +354,6 @@ static void make_shard(struct rig *rig) {
         .exchange_period_ms = rig->options.exchange_period_ms,
         .scrub_period_ms = UINT64_MAX / 4,
         .outline_bytes = RIG_OUTLINE_BYTES,
-        .has_trees = rig->options.has_trees,
         .tree_limits = rig->options.has_tiny_nodes ? tiny_nodes : FOREST_DEFAULT_LIMITS,
         .tree_step_bytes = rig->options.has_tiny_nodes ? TINY_STEP_BYTES : STEP_BYTES,
         .long_write_elements = rig->options.long_write_elements != 0 ? rig->options.long_write_elements : 4096,
@@ -637,9 +635,12 @@ void disk_fails(struct rig *rig) {
 }
 
 void disk_holds(struct rig *rig, const char *key, const char *text) {
+    disk_holds_object(rig, key, notation_object(&rig->notation, text));
+}
+
+void disk_holds_object(struct rig *rig, const char *key, struct object object) {
     struct buffer bytes;
     struct local_actor nobody = {0};
-    struct object object = notation_object(&rig->notation, text);
     buffer_init(&bytes);
     if (!object_is_absent(&object)) {
         record_encode(&bytes, &nobody, &object);

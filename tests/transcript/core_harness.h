@@ -87,13 +87,11 @@ struct rig_options {
     struct view configured_addresses; /* the same, as its configuration has them */
     bool holds_scans;                 /* from the start: see rig.holds_scans */
     uint16_t protocol;                /* PROTOCOL_VERSION */
-    bool delays_trees;                /* shard_options */
     bool answers_for_cluster;         /* front_options */
     uint32_t long_write_elements;     /* 0: as in a server */
     bool has_tiny_nodes;              /* a few elements make a deep tree, and work on it takes many steps */
     bool keeps_messages;              /* in rig.sent, for real peers (core_group.h) */
     uint64_t seed;                    /* 42 */
-    bool has_trees;                   /* the store held a collection part at startup */
     bool has_virtual_work;            /* it has no clock within a step, and counts work as the simulator does */
     bool heeds_later; /* output that may wait does so (links/lane.h); else it leaves with the step that made it */
 };
@@ -247,6 +245,7 @@ void disk_done_first(struct rig *rig); /* the oldest write alone */
 void disk_done_first_if_any(struct rig *rig);
 void disk_fails(struct rig *rig); /* everything written is not durable, and never will be */
 void disk_holds(struct rig *rig, const char *key, const char *object);
+void disk_holds_object(struct rig *rig, const char *key, struct object object);
 void disk_slow(struct rig *rig, const char *key);  /* reads of the key are pending ... */
 void disk_found(struct rig *rig, const char *key); /* ... until now */
 void disk_finishes_read(struct rig *rig, struct disk_record *record, enum storage_status status);

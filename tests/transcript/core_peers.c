@@ -12,7 +12,6 @@
 #include "wire/entry_message.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
-#include "wire/edit.h"
 #include "wire/group_message.h"
 #include "wire/eviction_message.h"
 #include "wire/region_message.h"
@@ -609,7 +608,6 @@ static const struct {
     {"set", OPERATION_PUT, OPERATION_PLAIN},
     {"append", OPERATION_SPLICE, 0},
     {"setnx", OPERATION_PUT, OPERATION_PLAIN | OPERATION_IF_ABSENT | OPERATION_RETURN_OLD},
-    {"set-bit-1", OPERATION_EDIT, 0},
     {"put", OPERATION_PUT, 0},
     {"del", OPERATION_PUT, OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT},
     {"expire", OPERATION_EXPIRE, 0},
@@ -633,13 +631,6 @@ static struct operation operation_of(struct rig *rig, const char *text) {
         operation.splice.offset = operation.kind == OPERATION_SPLICE ? OPERATION_AT_END : 0;
         if (operation_is(&operation, TRAIT_WRITES_VALUE) && words == 3) {
             operation.value = expand_bytes(&rig->notation.arena, view_of_string(argument));
-        } else if (operation.kind == OPERATION_EDIT) {
-            struct buffer edit = {0};
-            edit_write_fields(&edit);
-            edit_write_step(&edit,
-                            &(struct field_step){.verb = FIELD_SET, .field = {.offset = 1, .width = 1}, .number = 1});
-            operation.value = arena_copy(&rig->notation.arena, buffer_view(&edit));
-            buffer_release(&edit);
         } else if (operation.kind == OPERATION_RESTORE) {
             operation.value = notation_object_bytes(&rig->notation, text + rest);
         } else if (operation.kind == OPERATION_EXPIRE) {

@@ -1,13 +1,13 @@
 /* Collections of release 0.2.0: refusals (routing/old_formats.h), conversion
  * (upgrade/conversion.h), and purging (repair/old_pages.h). */
 #include "core_group.h"
-#include "links/lane.h"
 #include "replica/due.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "upgrade/conversion.h"
 #include "wire/catch_up_message.h"
-#include "wire/old_format_errors.h"
+#include "routing/old_formats.h"
+#include "sim/old_elements.h"
 
 #include <stdio.h>
 
@@ -23,30 +23,29 @@ static const char *page_of(struct rig *rig, const char *field, int digits) {
 
 /* ---- before the conversion ---- */
 
-static struct rig *rig_that_has_not_met_c(void) {
+static struct rig *rig_with_a_paged_key(void) {
     struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
-    rig->shard->peers[2].version = 0;
     disk_holds(rig, "k", "split c1=f:v");
     return rig;
 }
 
-static void a_paged_key_is_busy_until_every_member_has_connected(void **state) {
+static void a_paged_key_is_busy_until_it_is_converted(void **state) {
     (void)state;
-    struct rig *rig = rig_that_has_not_met_c();
+    struct rig *rig = rig_with_a_paged_key();
     client(rig, "HSET k g w");
-    says(rig, "client: -" OLD_FORMAT_AWAITS_UPGRADE);
+    says(rig, "client: -" OLD_FORMAT_BEING_CONVERTED);
     client(rig, "TYPE k");
     says(rig, "client: hash");
     client(rig, "SET k v");
-    says(rig, "client: -" OLD_FORMAT_AWAITS_UPGRADE);
+    says(rig, "client: -" OLD_FORMAT_BEING_CONVERTED);
     peer_holds(rig, 'B', "k", 1);
-    says(rig, "B: result refused: " OLD_FORMAT_AWAITS_UPGRADE);
+    says(rig, "B: result refused: " OLD_FORMAT_BEING_CONVERTED);
     rig_free(rig);
 }
 
 static void an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = rig_that_has_not_met_c();
+    struct rig *rig = rig_with_a_paged_key();
     disk_holds(rig, "k", "c1=f:v");
     client(rig, "EXPIRE k 100");
     disk_done(rig);
@@ -93,22 +92,28 @@ static void a_conversion_waits_for_two_epochs_and_reads_every_replica(void **sta
 
 enum { COUNTERS = 20 }; /* too many for a header */
 
-static void set_protocol_of_a_peer(struct group *group, uint16_t protocol) {
-    for (char member = 'A'; member != 'D'; member++) {
-        struct rig *rig = group_rig(group, member);
-        rig->shard->peers[member == 'C' ? 1 : 2].version = protocol;
+static void plant_counters(struct rig *rig, enum value_type kind, uint32_t count) {
+    struct arena *arena = &rig->notation.arena;
+    struct element_change changes[COUNTERS];
+    for (uint32_t i = 0; i < count; i++) {
+        char *name = arena_take(arena, ALIAS_BYTES);
+        (void)snprintf(name, ALIAS_BYTES, "%u", i);
+        changes[i] = (struct element_change){.name = view_of_string(name), .addend.whole = 7, .verb = ELEMENT_ADD};
     }
+    const struct object nothing = object_empty();
+    const struct stamp stamp = {.dot = {1, 1}, .time = hybrid_time_of_wall((struct wall_time){1000}), .mark = 1};
+    struct element_write write = {.kind = kind, .changes = changes, .count = count};
+    struct object delta;
+    disk_holds_object(rig, "k", elements_write(&nothing, &stamp, &write, hybrid_time_wall(stamp.time), arena, &delta));
 }
 
 /* Every field of k is a counter of release 0.2.0 with the sum 7. A converts k when the next epoch has passed. */
 static struct group *group_with_counters(void) {
     struct group *group = group_new((struct rig_options){0});
     struct rig *a = group_rig(group, 'A');
-    set_protocol_of_a_peer(group, 0);
-    for (int field = 0; field < COUNTERS; field++) {
-        assert_string_equal(group_ask(group, 'A', "HINCRBY k %d 7", field), ":7");
+    for (char member = 'A'; member != 'D'; member++) {
+        plant_counters(group_rig(group, member), VALUE_FIELD, COUNTERS);
     }
-    set_protocol_of_a_peer(group, PROTOCOL_VERSION);
     group_run(group, 100);
     assert_int_equal(disk_object(group_rig(group, 'C'), "k").value_count, COUNTERS);
     conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
@@ -163,6 +168,99 @@ static void a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replay
     group_run(group, 5000);
     assert_int_equal(disk_object(a, "k").value_count, 0);
     expect_all_sums(group, 'B');
+    group_free(group);
+}
+
+/* Each has a name and the arguments after the key. The first two make the planted sums, and the third reads. */
+enum { COMMANDS = 16 };
+static const char *const hash_commands[COMMANDS][2] = {{"HINCRBY", "0 7"},
+                                                       {"HINCRBY", "1 7"},
+                                                       {"HMGET", "0 1 f"},
+                                                       {"HINCRBYFLOAT", "1 0.5"},
+                                                       {"HSET", "0 7"},
+                                                       {"HSET", "f v"},
+                                                       {"HSETNX", "1 2"},
+                                                       {"HDEL", "0"},
+                                                       {"HDEL", "1 f"},
+                                                       {"HDEL", "f"},
+                                                       {"HLEN", ""},
+                                                       {"SADD", "x"},
+                                                       {"EXPIREAT", "4000000000"},
+                                                       {"EXPIREAT", "5000000000 GT"},
+                                                       {"PERSIST", ""},
+                                                       {"DEL", ""}};
+static const char *const sorted_set_commands[COMMANDS][2] = {{"ZINCRBY", "7 0"},
+                                                             {"ZINCRBY", "7 1"},
+                                                             {"ZRANGE", "0 -1 WITHSCORES"},
+                                                             {"ZADD", "7 0"},
+                                                             {"ZADD", "GT CH 9 1"},
+                                                             {"ZADD", "1 m"},
+                                                             {"ZADD", "INCR 0.5 1"},
+                                                             {"ZREM", "0"},
+                                                             {"ZREM", "m"},
+                                                             {"ZPOPMIN", ""},
+                                                             {"ZREMRANGEBYSCORE", "7 8"},
+                                                             {"SET", "v"},
+                                                             {"EXPIREAT", "4000000000"},
+                                                             {"EXPIREAT", "5000000000"},
+                                                             {"PERSIST", ""},
+                                                             {"EXPIREAT", "1"}};
+
+static void expect_same_reply(struct group *group, char member, const char *const command[2]) {
+    char wanted[256];
+    (void)snprintf(wanted, sizeof(wanted), "%s", group_ask(group, member, "%s j %s", command[0], command[1]));
+    assert_string_equal(group_ask(group, member, "%s k %s", command[0], command[1]), wanted);
+}
+
+static void compare_with_an_ordinary_key(enum value_type kind, const char *const commands[COMMANDS][2],
+                                         struct rng *rng) {
+    struct group *group = group_new((struct rig_options){0});
+    struct rig *a = group_rig(group, 'A');
+    for (char member = 'A'; member != 'D'; member++) {
+        plant_counters(group_rig(group, member), kind, 2);
+    }
+    (void)group_ask(group, 'A', "%s j %s", commands[0][0], commands[0][1]);
+    (void)group_ask(group, 'A', "%s j %s", commands[1][0], commands[1][1]);
+    for (uint64_t left = 2 + rng_below(rng, 8); left > 0; left--) {
+        if (left > 1) {
+            expect_same_reply(group, 'A', commands[rng_below(rng, COMMANDS)]);
+        } else {
+            conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
+            group_run(group, 500);
+            pass_epoch(group, 2);
+            pass_epoch(group, 3);
+        }
+        expect_same_reply(group, 'B', commands[2]);
+        expect_same_reply(group, 'C', (const char *const[]){"EXPIRETIME", ""});
+    }
+    const struct object converted = disk_object(a, "k");
+    assert_false(object_has_element_counters(&converted));
+    group_free(group);
+}
+
+static void a_key_with_counters_is_served_like_any_other(void **state) {
+    (void)state;
+    struct rng rng;
+    rng_init(&rng, 1);
+    print_message("seed 1\n");
+    for (int round = 0; round < 15; round++) {
+        compare_with_an_ordinary_key(VALUE_FIELD, hash_commands, &rng);
+        compare_with_an_ordinary_key(VALUE_SCORE, sorted_set_commands, &rng);
+    }
+}
+
+static void a_context_replaces_the_counter_that_it_has_read(void **state) {
+    (void)state;
+    struct group *group = group_with_counters();
+    for (int field = 0; field < 3; field++) { /* the first write gives the key its part */
+        char context[256];
+        assert_int_equal(sscanf(group_ask(group, 'B', "GRAMME.HGET k %d", field), "[%255[^,]", context), 1);
+        assert_int_not_equal(group_ask(group, 'B', "GRAMME.HSET k %d 100 CONTEXT %s", field, context)[0], '-');
+    }
+    expect(group, 'A', "HMGET k 0 1 2 3", "[100, 100, 100, 7]");
+    pass_epoch(group, 3);
+    expect(group, 'C', "HMGET k 0 1 2 3", "[100, 100, 100, 7]");
+    assert_int_equal(disk_object(group_rig(group, 'C'), "k").value_count, 0);
     group_free(group);
 }
 
@@ -223,11 +321,13 @@ static void a_page_without_ancestors_is_adopted(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_paged_key_is_busy_until_every_member_has_connected),
+        cmocka_unit_test(a_paged_key_is_busy_until_it_is_converted),
         cmocka_unit_test(an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt),
         cmocka_unit_test(a_conversion_waits_for_two_epochs_and_reads_every_replica),
         cmocka_unit_test(counters_survive_the_loss_of_the_only_converted_copy),
         cmocka_unit_test(a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replayed),
+        cmocka_unit_test(a_key_with_counters_is_served_like_any_other),
+        cmocka_unit_test(a_context_replaces_the_counter_that_it_has_read),
         cmocka_unit_test(pages_are_purged_from_the_leaves_up_and_never_come_back),
         cmocka_unit_test(a_page_without_ancestors_is_adopted),
     };

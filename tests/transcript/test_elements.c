@@ -26,9 +26,11 @@ static void who_holds_anything_else_wants_the_whole(void **state) {
     rig_free(rig);
 }
 
-/* k holds the field f. Elements are values of the object, as they are until every member has connected. */
+enum { HEDGED_MS = 25 }; /* by then a proposal has gone to all replicas */
+
+/* k holds the field f. */
 static struct rig *rig_with_a_hash(void) {
-    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST, .delays_trees = true});
+    struct rig *rig = rig_new((struct rig_options){0});
     client(rig, "HSET k f v");
     says(rig, "B: read k");
     answer(rig, 'B', "absent");
@@ -43,23 +45,25 @@ static void who_has_the_same_was_read_and_takes_the_change_at_once(void **state)
     (void)state;
     struct rig *rig = rig_with_a_hash();
     client(rig, "HSET k g w");
-    says(rig, "B: change k a2!=g:w", "C: change k a2!=g:w");
+    says(rig, "B: change k delta(a2=g:w) of a2");
     answer(rig, 'B', "stored");
-    says(rig, "disk: write k a1=f:v & a2=g:w"); /* not before: it might still be refused */
+    says(rig, "disk: write k tree(a1=f:v & a2=g:w) of a1-2",
+         "C: put k delta(a2=g:w) of a2"); /* not before: it might still be refused */
     disk_done(rig);
     says(rig, "client: :1");
     rig_free(rig);
 }
 
-static void an_owner_that_missed_a_write_is_sent_the_whole(void **state) {
+static void an_owner_that_missed_a_write_gets_the_confirmed_delta(void **state) {
     (void)state;
     struct rig *rig = rig_with_a_hash();
     client(rig, "HSET k g w");
+    pass_ms(rig, HEDGED_MS);
     rig_forget(rig);
     answer(rig, 'C', "other");
     says_nothing(rig);
     answer(rig, 'B', "stored");
-    says(rig, "disk: write k a1=f:v & a2=g:w", "C: put k a1=f:v & a2=g:w");
+    says(rig, "disk: write k tree(a1=f:v & a2=g:w) of a1-2", "C: put k delta(a2=g:w) of a2");
     disk_done(rig);
     says(rig, "client: :1");
     rig_free(rig);
@@ -69,13 +73,14 @@ static void where_nobody_has_the_same_it_was_not_done_and_owners_are_read(void *
     (void)state;
     struct rig *rig = rig_with_a_hash();
     client(rig, "HSET k g w");
+    pass_ms(rig, HEDGED_MS);
     rig_forget(rig);
     answer(rig, 'B', "other");
     says_nothing(rig);
     answer(rig, 'C', "other");
     says(rig, "B: read k");
     answer(rig, 'B', "object b1=text over a1");
-    says(rig, "disk: write k b1=text over a1", "client: -WRONGTYPE...");
+    says(rig, "disk: write k b1=text...", "B: repair k b1=text...", "client: -WRONGTYPE...");
     rig_free(rig);
 }
 
@@ -84,12 +89,13 @@ static void what_may_have_been_taken_is_in_doubt(void **state) {
     (void)state;
     struct rig *rig = rig_with_a_hash();
     client(rig, "HSET k g w");
+    pass_ms(rig, HEDGED_MS);
     rig_forget(rig);
     answer(rig, 'B', "other");
     peer_dies(rig, 'C');
     says(rig, "client: -INDOUBT...");
     client(rig, "HSET k h x");
-    says(rig, "B: change k aa1=h:x");
+    says(rig, "B: change k delta(aa1=h:x) of aa1");
     rig_free(rig);
 }
 
@@ -105,8 +111,8 @@ static void who_waits_for_the_key_is_not_tried_at_once(void **state) {
     disk_done(rig);
     rig_forget(rig);
     answer(rig, 'B', "same");
-    says(rig, "disk: write k a1=f:v & a2=g:w & a3=h:x & a4=i:y", "B: put k a1=f:v & a2=g:w & a3=h:x & a4=i:y",
-         "C: put k a1=f:v & a2=g:w & a3=h:x & a4=i:y");
+    says(rig, "disk: write k tree(a1=f:v & a2=g:w & a3=h:x & a4=i:y) of a1-4",
+         "B: put k delta(a3=h:x & a4=i:y) of a3-4", "C: put k delta(a3=h:x & a4=i:y) of a3-4");
     rig_free(rig);
 }
 
@@ -115,7 +121,7 @@ int main(void) {
         cmocka_unit_test(a_change_is_taken_by_who_holds_what_it_changed),
         cmocka_unit_test(who_holds_anything_else_wants_the_whole),
         cmocka_unit_test(who_has_the_same_was_read_and_takes_the_change_at_once),
-        cmocka_unit_test(an_owner_that_missed_a_write_is_sent_the_whole),
+        cmocka_unit_test(an_owner_that_missed_a_write_gets_the_confirmed_delta),
         cmocka_unit_test(where_nobody_has_the_same_it_was_not_done_and_owners_are_read),
         cmocka_unit_test(what_may_have_been_taken_is_in_doubt),
         cmocka_unit_test(who_waits_for_the_key_is_not_tried_at_once),

@@ -159,18 +159,6 @@ static void a_short_value_is_deleted_while_memory_is_short(void **state) {
     rig_free(rig);
 }
 
-/* Release 0.2.0 sends such a SETBIT as a change. */
-static void settle_writes_a_bit_that_was_set_already(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    disk_holds(rig, "k", "b1=v");
-    peer_holds(rig, 'B', "k", 1);
-    answer(rig, 'B', "same");
-    peer_settles(rig, 'B', "set-bit-1 k");
-    assert_true(was_said(rig, "disk: write k a1=v"));
-    rig_free(rig);
-}
-
 /* ---- the end of a hold ---- */
 
 /* B holds k. */
@@ -395,7 +383,6 @@ int main(void) {
         cmocka_unit_test(only_who_is_older_waits_or_who_holds_nothing_else),
         cmocka_unit_test(a_hold_waits_for_a_set_that_is_between_its_stamps),
         cmocka_unit_test(a_short_value_is_deleted_while_memory_is_short),
-        cmocka_unit_test(settle_writes_a_bit_that_was_set_already),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

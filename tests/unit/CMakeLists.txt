@@ -23,6 +23,9 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
     test_program(${layer}_tests LIBRARIES gramme_${layer} SOURCES ${tests})
     target_sources(${layer}_tests PRIVATE ${helpers})
     target_include_directories(${layer}_tests PRIVATE ${folder})
+    if(layer MATCHES "^(version|orset|types|front)$")
+        target_link_libraries(${layer}_tests PRIVATE old_elements)
+    endif()
     if(layer STREQUAL api) # a whole node without a front end
         target_link_libraries(api_tests PRIVATE gramme_core gramme_store)
     endif()

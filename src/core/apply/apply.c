@@ -230,8 +230,7 @@ static struct result evaluate_put(const struct object *object, const struct oper
     if (operation->kind == OPERATION_EDIT) {
         const char *error =
             edit_apply(bytes, shown == NULL ? NULL : &shown->bytes, env->blobs, &effect->computed, env->reply);
-        /* Release 0.2.0 writes bits that were set already, and its transactions expect their lock holders to. */
-        if (error == NULL && shown != NULL && !env->is_replay && edit_is_of_bits(bytes) &&
+        if (error == NULL && shown != NULL && edit_is_of_bits(bytes) &&
             view_equal(blob_view(&effect->computed), shown->bytes)) {
             blob_give(env->blobs, &effect->computed);
         }
@@ -327,7 +326,6 @@ static struct result evaluate_command(const struct object *object, const struct 
         .arena = env->arena,
         .reply = env->reply,
         .reply_bytes_max = env->reply_bytes_max,
-        .writes_old_format = !collection_takes_changes(object, env),
         .reserved = env->leased,
         .reserved_count = env->leased_count,
     };
@@ -338,8 +336,8 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (command == NULL || (operation_is_read(operation) && command->use != TYPE_READS)) {
         return refused("ERR the key's coordinator does not know this command: upgrade all nodes first");
     }
-    bool may_be_long = env->short_changes_max != 0 && !call.writes_old_format;
-    call.short_changes_max = may_be_long ? env->short_changes_max : 0;
+    bool may_be_long = env->short_changes_max != 0;
+    call.short_changes_max = env->short_changes_max;
     if (may_be_long && call.count / 2 > call.short_changes_max) {
         return too_long(effect);
     }
@@ -356,17 +354,13 @@ static struct result evaluate_command(const struct object *object, const struct 
     if (call.is_long || (may_be_long && writes && effect->elements.count > call.short_changes_max)) {
         return too_long(effect);
     }
-    bool is_for_part = writes && !call.writes_old_format;
     effect->is_conditional = call.is_conditional;
-    if (writes && !is_for_part && !env->is_replay && !collection_fits(call.collection)) {
-        return result_refused(REASON_LIMIT, VIEW(COLLECTION_TOO_LARGE));
-    }
     effect->events = call.events;
     effect->leases = call.reserves;
     effect->releases = call.releases;
     if (writes) {
         const struct context *follows = effect_follows(effect);
-        effect->kind = is_for_part ? EFFECT_COLLECTION : EFFECT_ELEMENTS;
+        effect->kind = EFFECT_COLLECTION;
         effect->grows = collection_grew(call.collection) && !drains_stream(command);
         effect->wakes_all = call.wakes_all;
         effect->backdated_to = operation_backdated_to(operation);
@@ -478,10 +472,6 @@ static struct result evaluate_restore(const struct object *object, const struct 
     }
     if (restored->is_split) {
         return refused("ERR the record belongs to a paged collection: use `gramme restore` of this release");
-    }
-    if (restored->collection != NULL && object->collection == NULL && !env->uses_trees) {
-        return refused(
-            "ERR a member of the cluster runs a version that cannot store this key: upgrade all nodes first");
     }
     if (restored->collection != NULL && restored->context.greatest.value <= env->flushed_until.value) {
         return refused(PREDATES_FLUSH);
@@ -629,9 +619,7 @@ static struct object with_final_expiries(const struct object *object, const stru
     return copy;
 }
 
-/* `ret_delta` is set only for elements that the write reports as `is_apart`. */
-static struct object with_effect(const struct draft *draft, struct effect *effect, const struct apply_env *env,
-                                 struct object *ret_delta) {
+static struct object with_effect(const struct draft *draft, struct effect *effect, const struct apply_env *env) {
     const struct object *object = &draft->object;
     switch (effect->kind) {
     case EFFECT_VALUE:
@@ -640,8 +628,6 @@ static struct object with_effect(const struct draft *draft, struct effect *effec
         return counter_add(object, &draft->stamp, effect->addend, env->now, draft->rule, env->arena);
     case EFFECT_EXPIRY:
         return object_expire(object, (struct expiry){effect->expires_at, draft->stamp.time}, env->now, env->arena);
-    case EFFECT_ELEMENTS:
-        return elements_write(object, &draft->stamp, &effect->elements, env->now, env->arena, ret_delta);
     case EFFECT_COLLECTION:
         return elements_replace_values(object, effect->elements.replaces_all, env->now, env->arena);
     case EFFECT_COUNTERS:
@@ -658,9 +644,6 @@ static struct object with_effect(const struct draft *draft, struct effect *effec
 }
 
 static uint32_t count_dots(const struct effect *effect) {
-    if (effect->kind == EFFECT_ELEMENTS) {
-        return effect->elements.events;
-    }
     return effect->kind == EFFECT_VALUE || effect->kind == EFFECT_INCREMENT ? 1 : 0;
 }
 
@@ -668,20 +651,13 @@ static bool apply_to_values(struct draft *draft, struct effect *effect, const st
     if (effect->kind == EFFECT_NONE) {
         return true;
     }
-    struct object delta;
-    const struct object object = with_effect(draft, effect, env, &delta);
+    const struct object object = with_effect(draft, effect, env);
     if (!context_fits(&object.context)) {
         return false;
-    }
-    bool has_delta = effect->kind == EFFECT_ELEMENTS && effect->elements.is_apart && object.collection == NULL &&
-                     (!draft->is_changed || draft->has_delta);
-    if (has_delta) {
-        draft->delta = draft->is_changed ? object_merge(&draft->delta, &delta, draft->rule, env->arena) : delta;
     }
     draft->object = object;
     draft->is_changed = true;
     draft->has_changed_values = true;
-    draft->has_delta = has_delta;
     draft->stamp.dot.n += count_dots(effect);
     draft->stamp.time.value += draft->stamp.time.value < UINT64_MAX ? 1 : 0;
     return true;
@@ -705,13 +681,12 @@ static uint32_t count_arrivals(const struct object *object, const struct effect 
 }
 
 bool apply_effect(struct draft *draft, struct effect *effect, const struct apply_env *env) {
-    if (!collection_is_affected(&draft->object, effect) && !effect_has_elements(effect) && !effect->wakes_all) {
+    if (!collection_is_affected(&draft->object, effect)) {
         return apply_to_values(draft, effect, env);
     }
     const uint32_t arrivals = count_arrivals(&draft->object, effect);
     struct draft next = *draft;
-    if ((collection_is_affected(&draft->object, effect) && !collection_apply_effect(&next, effect, env)) ||
-        !apply_to_values(&next, effect, env)) {
+    if (!collection_apply_effect(&next, effect, env) || !apply_to_values(&next, effect, env)) {
         return false;
     }
     next.arrivals = arrivals > UINT32_MAX - next.arrivals ? UINT32_MAX : next.arrivals + arrivals;

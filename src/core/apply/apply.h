@@ -36,10 +36,6 @@ struct apply_env {
     /* For a collection part; NULL if the operation cannot meet or make one. If a tree node is not in memory, the
      * operation has no result and no effect, and `failed` is set here. */
     struct part_env *trees;
-    /* False while a member may run a release before 0.3.0. Elements are then values of the object, up to a limit. */
-    bool uses_trees;
-    /* A lock holder repeats what a transaction has done. That has checked the size limit, and has decided to write. */
-    bool is_replay;
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
     size_t whole_bytes_max;    /* for OPERATION_READ_WHOLE */
@@ -51,7 +47,6 @@ enum effect_kind {
     EFFECT_VALUE,      /* writes a string or a tombstone */
     EFFECT_INCREMENT,  /* adds to the counter of a string */
     EFFECT_EXPIRY,     /* sets the expiry time of every live value */
-    EFFECT_ELEMENTS,   /* changes elements that are values of the object */
     EFFECT_COLLECTION, /* changes elements of its collection part */
     EFFECT_COUNTERS,   /* moves the counters of elements into its collection part */
     EFFECT_UPKEEP,     /* writes or purges resets in its collection part, or reclaims expired fields */
@@ -95,7 +90,7 @@ struct draft {
     uint32_t arrivals;      /* how many blocked clients its changes can serve */
     bool is_changed;
     bool has_changed_values; /* unlike `is_changed`, a script does not clear it between commands */
-    bool has_delta;          /* all changes so far are in `delta` */
+    bool has_delta;          /* a long write or a staged tree has brought its own `delta` */
     struct object delta;     /* merged with the original object, it gives `object` */
 };
 
@@ -122,7 +117,7 @@ static inline struct effect effect_of_placeholder(void) {
 }
 
 static inline bool effect_has_elements(const struct effect *effect) {
-    return effect->kind == EFFECT_ELEMENTS || effect->kind == EFFECT_COLLECTION;
+    return effect->kind == EFFECT_COLLECTION;
 }
 
 /* The client's context of a command on elements, or NULL. */

@@ -36,7 +36,7 @@ static void move_counters(struct orset_write *write, struct element_write *sums,
     orset_source_write(write, time, sums);
 }
 
-/* A merge can leave a key with a part and with counters, until the conversion moves them (upgrade/conversion.h).
+/* A key can have both a part and counters, until the conversion moves them (upgrade/conversion.h).
  * Meanwhile commands read a view in which they have moved already. Such a view must not be committed. */
 static struct orset *open_with_counters(const struct object *object, const struct apply_env *env) {
     struct orset *set = open_prepared(object, env);
@@ -69,6 +69,7 @@ static struct object *values_of(const struct object *object, struct arena *arena
 bool collection_open_call(const struct object *object, const struct apply_env *env, struct type_call *call,
                           struct orset **ret_view) {
     *ret_view = NULL;
+    call->has_old_counters = object_has_element_counters(object);
     if (object->collection == NULL) {
         return true;
     }
@@ -76,12 +77,7 @@ bool collection_open_call(const struct object *object, const struct apply_env *e
     call->object = values_of(object, env->arena);
     call->stored = is_shown(call->object, *ret_view, env) ? orset_source_of(*ret_view) : NULL;
     call->read_bytes_max = env->read_bytes_max;
-    call->has_old_counters = object_has_element_counters(object);
     return part_is_complete(*ret_view, env->trees);
-}
-
-bool collection_takes_changes(const struct object *object, const struct apply_env *env) {
-    return env->trees != NULL && (object->collection != NULL || (env->uses_trees && part_suits(object)));
 }
 
 bool collection_read_whole(const struct object *object, const struct apply_env *env, struct result *ret_result) {
@@ -146,9 +142,7 @@ bool collection_is_affected(const struct object *object, const struct effect *ef
     case EFFECT_VALUE:
         return effect->replaces_all && (part != NULL || effect->reported.count > 0);
     case EFFECT_EXPIRY:
-        return has_elements;
-    case EFFECT_ELEMENTS:
-        return has_elements || (part != NULL && effect->elements.replaces_all);
+        return has_elements || (part != NULL && object_has_element_counters(object));
     case EFFECT_COLLECTION:
     case EFFECT_COUNTERS:
     case EFFECT_UPKEEP:
@@ -211,7 +205,7 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
         orset_write_upkeep(write);
     } else if (effect->kind != EFFECT_EXPIRY) {
         (void)orset_clear(write, effect->reported);
-    } else if (orset_live_count(write->set) > 0) {
+    } else if (orset_live_count(write->set) > 0 || write->keeps_ttl) {
         orset_set_ttl(write, effect->expires_at);
     }
     orset_command_end(write);
@@ -231,6 +225,14 @@ struct hybrid_time collection_write_time(const struct object *object, struct hyb
     return earliest.value < assigned.value ? earliest : assigned;
 }
 
+/* Whether the key exists throughout the write because of its counters, even if its part is empty. */
+static bool counters_keep_key(const struct object *object, const struct effect *effect, const struct apply_env *env) {
+    const bool removes = effect->kind == EFFECT_COLLECTION && effect->elements.count > 0 &&
+                         effect->elements.changes[0].verb == ELEMENT_REMOVE;
+    const struct object left = removes ? elements_remove_counters(object, &effect->elements, env->arena) : *object;
+    return collection_sum_counters(&left, env).count > 0;
+}
+
 bool collection_apply_effect(struct draft *draft, struct effect *effect, const struct apply_env *env) {
     struct object *object = &draft->object;
     struct stamp *stamp = &draft->stamp;
@@ -246,6 +248,7 @@ bool collection_apply_effect(struct draft *draft, struct effect *effect, const s
     /* A transaction's version is assigned when it locks the key, which is before it runs. */
     struct wall_time born = env->now.ms < hybrid_time_wall(time).ms ? env->now : hybrid_time_wall(time);
     struct orset_write write = orset_write_begin(set, first_dot_of(effect, set, stamp->dot.actor), born);
+    write.keeps_ttl = has_counters && counters_keep_key(object, effect, env);
     /* An earlier command of this draft has changed the values, as a DEL does. Other replicas move their values into a
      * part before they merge the delta, so the delta must carry that change. */
     if (object->collection == NULL && draft->has_changed_values) {

@@ -125,7 +125,6 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
         .reply = &shard->encoded,
         .encoded = encoded,
         .trees = trees,
-        .uses_trees = trees != NULL && collections_use_trees(shard),
         .whole_bytes_max = shard->load.budget.reply_bytes,
     };
     if (operation->kind == OPERATION_RESTORE) {
@@ -229,7 +228,7 @@ static void keep_reply_context(struct shard *shard, const struct batch *batch, s
         return;
     }
     struct context context = context_add(&effect->past, stamp.dot, &shard->scratch);
-    if (MUTANT(ANSWER_COVERS_SIBLINGS) && effect->kind != EFFECT_ELEMENTS) {
+    if (MUTANT(ANSWER_COVERS_SIBLINGS)) {
         context = batch->draft.object.context;
     }
     context.greatest = stamp.time.value > effect->past.greatest.value ? stamp.time : effect->past.greatest;
@@ -447,7 +446,7 @@ static void run_single(struct shard *shard, struct batch *batch) {
     }
     if (outcome == STEP_REFUSED) {
         request_refuse_because(shard, request, result.reason, result.detail);
-    } else if (request->write.mode == WRITE_OPTIMISTIC && !optimistic_suits_draft(&batch->draft)) {
+    } else if (request->write.mode == WRITE_OPTIMISTIC && !batch->draft.is_changed) {
         read_begin(shard, request);
     } else if (batch->draft.is_changed) {
         commit(shard, batch);

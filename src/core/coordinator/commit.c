@@ -340,9 +340,8 @@ static void send_whole(struct shard *shard, struct request *request, struct part
 
 /* What the other replicas get instead of the whole object. */
 struct payload {
-    enum { PAYLOAD_WHOLE, PAYLOAD_DELTA, PAYLOAD_SIBLING, PAYLOAD_PIECES } kind;
+    enum { PAYLOAD_WHOLE, PAYLOAD_SIBLING, PAYLOAD_PIECES } kind;
     const struct object *object;
-    struct digest base; /* of a delta */
 };
 
 /* The new value by itself, as a coordinator without any siblings would have written it. NULL unless the siblings are
@@ -376,26 +375,20 @@ static void raise_above(const struct object *before, struct object *object, stru
 /* The writes have loaded every node that their delta needs. If one is missing all the same, the replicas get the header
  * and fetch what they lack. A draft that installs a staged tree brings its own delta. */
 static struct payload pieces_payload(struct shard *shard, struct request *request, const struct draft *draft) {
-    bool has_own = draft->has_delta && draft->delta.collection != NULL;
-    struct object delta = has_own ? draft->delta : draft->object;
-    if (!has_own) {
+    struct object delta = draft->has_delta ? draft->delta : draft->object;
+    if (!draft->has_delta) {
         (void)part_delta(&draft->object, draft->trees, &shard->scratch, &delta);
     }
     request_keep(shard, &request->write.whole, encode(shard, &delta));
     return (struct payload){.kind = PAYLOAD_PIECES};
 }
 
-/* A delta can have more detached dots than the merged object, and more than a decoder accepts. */
 static struct payload choose_payload(struct shard *shard, struct request *request, const struct copy *copy,
                                      struct draft *draft, const struct effect *effect) {
     struct payload payload = {.kind = PAYLOAD_WHOLE};
     struct object *sent = NULL;
-    bool is_large = copy->record.object_bytes.size >= shard->options.outline_bytes;
     bool adds_sibling = effect != NULL && effect->kind == EFFECT_VALUE && !request_has(request, OPERATION_PLAIN);
-    if (draft->has_delta && is_large && context_fits(&draft->delta.context) && !request_writes_hint(shard, request)) {
-        sent = &draft->delta;
-        payload = (struct payload){PAYLOAD_DELTA, sent, replica_digest(shard, copy->record.object_bytes)};
-    } else if (adds_sibling && draft->object.collection == NULL && !request_writes_hint(shard, request)) {
+    if (adds_sibling && draft->object.collection == NULL && !request_writes_hint(shard, request)) {
         sent = lone_sibling(shard, request, draft, effect);
         payload = (struct payload){.kind = sent != NULL ? PAYLOAD_SIBLING : PAYLOAD_WHOLE, .object = sent};
     }
@@ -405,20 +398,13 @@ static struct payload choose_payload(struct shard *shard, struct request *reques
     return draft->object.collection != NULL ? pieces_payload(shard, request, draft) : payload;
 }
 
-/* `stored` is the encoded object in this node's store. A fallback has no object to apply a delta to. */
+/* `stored` is the encoded object in this node's store. */
 static void send_payload(struct shard *shard, struct request *request, const struct payload *payload,
                          struct view stored) {
-    struct view sent;
-    if (payload->kind == PAYLOAD_DELTA) {
-        request_keep(shard, &request->write.whole, stored);
-        sent = blob_view(&request->write.whole);
-        commit_send_to_replicas(shard, request, encode(shard, payload->object), &payload->base);
-    } else {
-        sent = payload->kind == PAYLOAD_PIECES    ? blob_view(&request->write.whole)
-               : payload->kind == PAYLOAD_SIBLING ? encode(shard, payload->object)
-                                                  : stored;
-        commit_send_to_replicas(shard, request, sent, NULL);
-    }
+    const struct view sent = payload->kind == PAYLOAD_PIECES    ? blob_view(&request->write.whole)
+                             : payload->kind == PAYLOAD_SIBLING ? encode(shard, payload->object)
+                                                                : stored;
+    commit_send_to_replicas(shard, request, sent, NULL);
     send_hints(shard, request, sent);
     send_to_regions(shard, request, sent, shard_now(shard));
 }

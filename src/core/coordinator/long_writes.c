@@ -50,7 +50,6 @@ static struct apply_env env_for_task(const struct apply_env *env, struct long_ta
         .leased = leased,
         .leased_count = env->leased_count,
         .trees = &task->trees,
-        .uses_trees = env->uses_trees,
     };
 }
 

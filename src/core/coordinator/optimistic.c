@@ -27,7 +27,7 @@ bool optimistic_suits_request(const struct shard *shard, const struct request *r
         return command != NULL;
     }
     bool is_on_sequence = command->info.group == GROUP_LIST || command->info.group == GROUP_STREAM;
-    return is_on_sequence && quorum->primary_read_quorum <= 1 && collections_use_trees(shard);
+    return is_on_sequence && quorum->primary_read_quorum <= 1;
 }
 
 /* A blind command, such as HSET, writes the same whatever the key holds. Any other proposal is right only after a
@@ -37,25 +37,15 @@ static bool is_blind(const struct request *request) {
     return type_command_find(type_arguments_name(request->operation.value))->use == TYPE_SETS;
 }
 
-/* No write may be refused for its size, and no element swept as expired, on the evidence of this node's copy alone. */
+/* No element may be swept as expired on the evidence of this node's copy alone. */
 bool optimistic_suits_copy(struct shard *shard, const struct request *request, const struct copy *copy) {
-    const struct object *object = &copy->object;
-    if (!is_blind(request) && (object->collection == NULL || collections_have_gaps(shard, copy->record.object_bytes))) {
-        return false;
-    }
-    if (object->collection != NULL) {
-        return !collections_need_preparing(shard, request->operation.key, object);
-    }
-    size_t bytes = copy->record.object_bytes.size + request->operation.value.size;
-    return !object_is_absent(object) && !collections_use_trees(shard) && bytes <= LIMIT_COLLECTION_BYTES / 2;
+    return copy->object.collection != NULL &&
+           (is_blind(request) || !collections_have_gaps(shard, copy->record.object_bytes)) &&
+           !collections_need_preparing(shard, request->operation.key, &copy->object);
 }
 
 bool optimistic_suits_effect(const struct result *result, const struct effect *effect) {
     return !effect->is_conditional && (effect->kind != EFFECT_NONE || result->outcome == OUTCOME_REFUSED);
-}
-
-bool optimistic_suits_draft(const struct draft *draft) {
-    return draft->object.collection != NULL ? draft->is_changed : draft->has_delta;
 }
 
 /* A replica that was not sent the proposal cannot have stored it. */
@@ -84,11 +74,9 @@ void optimistic_propose(struct shard *shard, struct request *request, const stru
                         const struct draft *draft, const struct element_write *elements) {
     struct quorum *quorum = &request->quorum;
     request->read.own_digest = replica_digest(shard, copy->record.object_bytes);
-    struct object delta = draft->delta;
-    if (draft->object.collection != NULL) {
-        bool has_delta = part_delta(&draft->object, draft->trees, &shard->scratch, &delta);
-        ENSURE(has_delta); /* a single write carries its delta */
-    }
+    struct object delta;
+    bool has_delta = part_delta(&draft->object, draft->trees, &shard->scratch, &delta);
+    ENSURE(has_delta); /* a single write carries its delta */
     buffer_clear(&shard->encoded);
     object_encode(&shard->encoded, &delta);
     request_keep(shard, &request->write.proposal, buffer_view(&shard->encoded));
@@ -102,7 +90,7 @@ void optimistic_propose(struct shard *shard, struct request *request, const stru
     request->write.round = 1;
     participants_begin_write(shard, request);
     quorum_count_copy(quorum, quorum_self(quorum), true);
-    send_proposal(shard, request, draft->object.collection == NULL);
+    send_proposal(shard, request, false);
     optimistic_advance(shard, request);
 }
 
@@ -127,16 +115,10 @@ static enum storage_status merge_proposal(struct shard *shard, const struct requ
     struct collection_merge merge = {0};
     bool is_valid = object_decode(blob_view(&request->write.proposal), &shard->scratch, &delta);
     ENSURE(is_valid);
-    if (!floor_leaves(shard, key, &delta, &unflushed) ||
-        (delta.collection == NULL && copy->object.collection != NULL)) {
+    if (!floor_leaves(shard, key, &delta, &unflushed)) {
         return STORAGE_ERROR;
     }
-    enum storage_status status = STORAGE_FOUND;
-    if (delta.collection != NULL) {
-        status = collections_merge(shard, request->partition, key, copy, &unflushed, &merge);
-    } else {
-        (void)replica_merged(shard, key, copy, &unflushed, &merge.object);
-    }
+    enum storage_status status = collections_merge(shard, request->partition, key, copy, &unflushed, &merge);
     if (status != STORAGE_FOUND) {
         return status;
     }
@@ -167,10 +149,8 @@ void optimistic_confirm(struct shard *shard, struct request *request) {
         return;
     }
     replica_trace_stored(shard, key, &merged, false);
-    if (merged.collection != NULL) { /* any replica or fallback can merge the delta of a part */
-        request->write.whole = request->write.proposal;
-        request->write.proposal = (struct blob){0};
-    }
+    request->write.whole = request->write.proposal; /* any replica or fallback can merge the delta of a part */
+    request->write.proposal = (struct blob){0};
     commit_after_proposal(shard, request, status);
 }
 

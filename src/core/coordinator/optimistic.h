@@ -19,11 +19,10 @@
 
 #include "coordinator/request.h"
 
-/* A write is optimistic only if all four hold. Otherwise it reads first. */
+/* A write is optimistic only if all three hold. Otherwise it reads first. */
 bool optimistic_suits_request(const struct shard *shard, const struct request *request);
 bool optimistic_suits_copy(struct shard *shard, const struct request *request, const struct copy *copy);
 bool optimistic_suits_effect(const struct result *result, const struct effect *effect);
-bool optimistic_suits_draft(const struct draft *draft);
 
 /* Sends the draft's delta to the other replicas. `elements` is for the trace. */
 void optimistic_propose(struct shard *shard, struct request *request, const struct copy *copy,

@@ -77,8 +77,7 @@ static bool flush_may_delete_counter(const struct shard *shard, struct view key,
     }
     for (uint32_t i = 0; i < copy->object.value_count; i++) {
         const struct value *value = &copy->object.values[i];
-        if (value_is_counter(value) && flush_may_take(shard->flush, key, value->time) &&
-            counter_belongs_to(value, actor)) {
+        if (value_is_counter(value) && flush_may_take(shard->flush, key, value->time) && value->dot.actor == actor) {
             return true;
         }
     }
@@ -242,9 +241,5 @@ void versioning_commit(struct shard *shard, struct request *request, struct copy
     }
     version->after.n = draft->stamp.dot.n - 1;
     copy->record.local = version->after;
-    if (effect != NULL && effect->kind == EFFECT_ELEMENTS) {
-        request->write.dot = effect->elements.changes[0].dot;
-    } else {
-        request->write.dot = dots > 0 ? first : (struct dot){0, 0};
-    }
+    request->write.dot = dots > 0 ? first : (struct dot){0, 0};
 }

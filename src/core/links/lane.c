@@ -140,26 +140,14 @@ void peer_observe_latency(struct peer *peer, uint64_t took_ns) {
     }
 }
 
-static bool all_speak(const struct shard *shard, uint16_t version, bool trusts_unheard) {
+bool lanes_all_speak(const struct shard *shard, uint16_t version) {
     bool do_all = shard_protocol(shard) >= version;
-    /* A cluster gets regions only after all its members have connected, and admits no older node from then on. */
-    trusts_unheard = trusts_unheard || (ring_has_regions(shard->ring) && version == PROTOCOL_VERSION_LEAST);
-    /* The same holds for linearizable keyspaces. */
-    trusts_unheard = trusts_unheard || (shard->has_leaders && version == PROTOCOL_VERSION_LEAST);
     for (uint16_t index = 0; do_all && index < ring_member_count(shard->ring); index++) {
         const struct peer *peer = &shard->peers[index];
         bool is_other = index != shard->self.value && ring_is_present(shard->ring, (struct member_index){index});
-        do_all = !is_other || (peer->version == 0 && trusts_unheard) || peer->version >= version;
+        do_all = !is_other || peer->version == 0 || peer->version >= version;
     }
     return do_all;
-}
-
-bool lanes_all_speak(const struct shard *shard, uint16_t version) {
-    return all_speak(shard, version, true);
-}
-
-bool lanes_all_surely_speak(const struct shard *shard, uint16_t version) {
-    return all_speak(shard, version, false);
 }
 
 bool lanes_clock_is_off(const struct shard *shard) {

@@ -272,8 +272,6 @@ bool lanes_is_primary(const struct shard *shard, struct partition partition);
 bool lanes_clock_is_off(const struct shard *shard);
 /* No member was heard to speak less than that version of the protocol, by this shard, since its start. */
 bool lanes_all_speak(const struct shard *shard, uint16_t version);
-/* And each was heard: for what an older member would misread, rather than refuse. */
-bool lanes_all_surely_speak(const struct shard *shard, uint16_t version);
 
 /* For people and for monitoring. */
 void lanes_figures(const struct shard *shard, const struct figure_list *list);

@@ -554,8 +554,7 @@ static bool keeps_old_format(struct shard *shard, struct partition partition, st
     bool is_unconverted = object_awaits_pages(object);
     if (is_page) {
         uint64_t root = hash64(page_owner(key), 0);
-        is_unconverted = !collections_use_trees(shard) || root == reaper->unconverted_root ||
-                         !old_pages_is_converted(shard, partition, key);
+        is_unconverted = root == reaper->unconverted_root || !old_pages_is_converted(shard, partition, key);
         reaper->unconverted_root = is_unconverted ? root : reaper->unconverted_root;
     }
     if (is_unconverted || (!is_page && object_has_element_counters(object))) {

@@ -1,28 +1,14 @@
 #include "replica/collection_parts.h"
 
-#include "links/lane.h"
 #include "orset/part.h"
 #include "replica/collection_work.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 
-bool collections_use_trees(const struct shard *shard) {
-    return shard->has_trees ||
-           lanes_all_surely_speak(shard, shard->options.delays_trees ? PROTOCOL_VERSION : PROTOCOL_VERSION_LEAST);
-}
-
-bool collections_have_ttl_claims(const struct shard *shard) {
-    return shard->options.has_ttl_claims || shard->collection_work->has_ttl_claims;
-}
-
 bool collections_is_linearizable(const struct shard *shard, struct view key) {
     const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
     return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
-}
-
-bool collections_keep_single_ttl(const struct shard *shard) {
-    return !collections_have_ttl_claims(shard) && !lanes_all_surely_speak(shard, PROTOCOL_VERSION_LEAST);
 }
 
 bool collections_have_gaps(struct shard *shard, struct view object_bytes) {
@@ -74,8 +60,6 @@ const struct object *collections_before_store(struct shard *shard, const struct 
 void collections_after_store(struct shard *shard, struct partition partition, struct view key,
                              const struct collection_part *part, enum durability durability) {
     uint32_t count;
-    shard->has_trees = true;
-    shard->collection_work->has_ttl_claims |= (part->flags & PART_HAS_TTL_CLAIMS) != 0;
     const struct forest_change *changes = part_node_changes(part, &shard->scratch, &count);
     if (part->generation != 0) {
         tree_nodes_store(shard, (struct node_owner){partition, key, part->generation}, changes, count, durability);

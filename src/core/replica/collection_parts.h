@@ -8,13 +8,6 @@
 
 struct shard;
 
-/* Whether collections may get a part. In a store that an older release has created, that begins when every member has
- * connected. Until then a member may still run release 0.2.0, so the data must stay readable for a rollback. */
-bool collections_use_trees(const struct shard *shard);
-/* Whether the store is known to hold TTL claims, which release 0.3.0 cannot read. */
-bool collections_have_ttl_claims(const struct shard *shard);
-/* Whether collections must not get TTL claims yet, because a member may run release 0.3.0. */
-bool collections_keep_single_ttl(const struct shard *shard);
 /* False during a switch, while ordinary writes may still be in progress. */
 bool collections_is_linearizable(const struct shard *shard, struct view key);
 

@@ -66,8 +66,6 @@ void collection_work_found(struct shard *shard, struct partition partition, stru
     if (part == NULL) {
         return;
     }
-    shard->has_trees = true;
-    shard->collection_work->has_ttl_claims |= (part->flags & PART_HAS_TTL_CLAIMS) != 0;
     shard->tree_nodes->has_any = shard->tree_nodes->has_any || part->generation != 0;
     if ((part->flags & PART_IS_UNTIDY) != 0 || collections_need_preparing(shard, key, object)) {
         collection_work_add(shard, partition, key, WORK_TIDY);

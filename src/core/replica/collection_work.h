@@ -33,8 +33,7 @@ struct work_item {
 };
 
 struct collection_work {
-    bool has_ttl_claims; /* this shard has stored or found a part with PART_HAS_TTL_CLAIMS */
-    struct map items;    /* struct work_item by hash of key */
+    struct map items; /* struct work_item by hash of key */
     struct list wakes;
     struct list queue;   /* the other kinds, except those that wait for the disk */
     bool *is_unfinished; /* by partition: some work has left the queue, and may not have succeeded */

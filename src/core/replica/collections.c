@@ -24,7 +24,6 @@ struct collection_access *collections_access(struct shard *shard, struct partiti
                 .limits = shard->options.tree_limits,
                 .floor = floor_of_key(&shard->floor, key),
                 .step_bytes = shard->options.tree_step_bytes,
-                .keeps_single_ttl = collections_keep_single_ttl(shard),
                 .is_linearizable = collections_is_linearizable(shard, key)},
         .shard = shard,
         .family = replica_family(shard, partition),
@@ -188,14 +187,11 @@ static void merge_parts(struct part_merge *merge, const struct object *copy, str
     ours.is_split = !object_is_absent(&ours) && (ours.is_split || merge->theirs.is_split);
     merge->theirs.is_split = ours.is_split || merge->theirs.is_split;
     const bool is_valid = part_as_update(&merge->theirs, arena, &merge->update);
-    if (is_valid && registers_have_claims(&merge->update.state.registers)) {
-        env->keeps_single_ttl = false; /* a claim proves that every member supports claims */
-    }
     merge->set = is_valid ? part_open(&ours, env, arena) : NULL;
     if (merge->set == NULL) {
         return;
     }
-    if (merge->theirs.collection == NULL && orset_uses_claims(merge->set)) {
+    if (merge->theirs.collection == NULL) {
         update_claim_deletion(&merge->update, &merge->theirs, arena);
     }
     merge->result = orset_merge(merge->set, &merge->update, (struct view){0});

@@ -19,9 +19,6 @@ enum {
     COUNT_BYTES_PER_PAUSE_MS = 32,
 };
 
-/* The due time of data that cannot be converted while a member runs release 0.2.0. */
-#define DUE_AFTER_UPGRADE UINT64_MAX
-
 static uint64_t sooner_ms(uint64_t a, uint64_t b) {
     return a == 0 || (b != 0 && b < a) ? b : a;
 }
@@ -161,10 +158,8 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     uint64_t expires_at_ms = object_life(object).expires_at_ms;
     uint64_t at_ms = reapable_ms(object);
     bool is_old_format = due_needs_conversion(object) || page_is(key);
-    bool awaits_upgrade = is_old_format && !collections_use_trees(shard);
-    shard->due->awaits_upgrade = shard->due->awaits_upgrade || awaits_upgrade;
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
-    if (at_ms == 1 || (is_old_format && !awaits_upgrade)) {
+    if (at_ms == 1 || is_old_format) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
         time.prunes = true;
     } else if (has_prunable(shard, object, prunable_min) || due_fold(shard, object).latest != NULL) {
@@ -172,8 +167,6 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
         time.prunes = true;
     } else if (time.expiry_ms == 0 && (at_ms != 0 || expires_at_ms != 0)) {
         time.at_ms = pass_ms(shard, at_ms);
-    } else if (awaits_upgrade) {
-        time.at_ms = DUE_AFTER_UPGRADE;
     }
     if (due_part_has_expired(object)) {
         time.at_ms = sooner_ms(time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
@@ -331,14 +324,12 @@ void due_tick(struct shard *shard) {
             due->retry_ms = sooner_ms(due->retry_ms, due->partitions[index].retry_ms);
         }
     }
-    bool has_upgraded = due->awaits_upgrade && collections_use_trees(shard);
     bool was_set_back = due->counted_ms_max > shard_wall(shard).ms + DUE_MARGIN_MS;
-    for (uint32_t index = 0; (has_upgraded || was_set_back) && index < ring_partition_count(shard->ring); index++) {
+    for (uint32_t index = 0; was_set_back && index < ring_partition_count(shard->ring); index++) {
         if (due->partitions[index].is_first) {
             due_look_again(shard, (struct partition){(uint16_t)index});
         }
     }
-    due->awaits_upgrade = due->awaits_upgrade && !has_upgraded;
     due->counted_ms_max = was_set_back ? 0 : due->counted_ms_max;
 }
 
@@ -481,7 +472,7 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
         time.at_ms = time.prunes ? time.at_ms : 0;
     }
     time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
-    if (!pass->purges && (due_needs_conversion(object) || page_is(key)) && collections_use_trees(shard)) {
+    if (!pass->purges && (due_needs_conversion(object) || page_is(key))) {
         time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
     }
     bring_forward(&pass->found[hash_tree_segment(place)], time);

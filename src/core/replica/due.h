@@ -65,12 +65,10 @@ struct due {
     uint64_t expired;        /* INFO's expired_keys */
     uint64_t counted_ms_max; /* of all partitions */
     uint64_t retry_ms;       /* the soonest of all partitions */
-    bool awaits_upgrade;     /* some data cannot be converted yet */
 };
 
 void due_init(struct shard *shard);
-/* Makes segments due whose purge has failed. Makes everything due when the last member has been upgraded, or when the
- * wall clock has been set far back. */
+/* Makes segments due whose purge has failed. Makes everything due when the wall clock has been set far back. */
 void due_tick(struct shard *shard);
 /* The ring has changed, or a member has restarted. */
 void due_runs_changed(struct shard *shard);

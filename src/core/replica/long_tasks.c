@@ -88,7 +88,6 @@ struct long_task *long_task_begin(struct shard *shard, struct partition partitio
                   .limits = shard->options.tree_limits,
                   .floor = floor_of_key(&shard->floor, key),
                   .step_bytes = shard->options.tree_step_bytes,
-                  .keeps_single_ttl = collections_keep_single_ttl(shard),
                   .is_linearizable = collections_is_linearizable(shard, key)},
         .inputs = inputs,
         .function = function,

@@ -210,14 +210,12 @@ static bool has_other_base(struct shard *shard, const struct message_put *put, c
            !digest_equal(put->before, replica_digest(shard, copy->record.object_bytes));
 }
 
-/* A change says what it replaced, but not what that had replaced before: here this may lie still, if the write between
- * never came, and would be back with the next removal. (Found by the simulator.) Unless the change is here already: a
- * frame may come twice, and its coordinator takes "other" for "not taken". */
+/* Release 0.4.0 can send a delta of elements as values. It covers only what it replaces directly, so a copy that has
+ * missed a write must reject it. A delta that arrives twice must not be rejected. */
 static bool is_change_of_another(struct shard *shard, const struct message_put *put, const struct copy *copy,
                                  const struct object *incoming) {
     struct object merged;
-    return has_other_base(shard, put, copy) && replica_merged(shard, put->key, copy, incoming, &merged) &&
-           !MUTANT(CHANGE_OF_ANOTHER);
+    return has_other_base(shard, put, copy) && replica_merged(shard, put->key, copy, incoming, &merged);
 }
 
 /* A proposal that arrives twice must not be rejected, or its coordinator would apply the command again. The second

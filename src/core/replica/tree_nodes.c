@@ -51,8 +51,7 @@ void tree_nodes_init(struct shard *shard) {
     }
     buffer_init(&nodes->born);
     list_init(&nodes->staged);
-    shard->has_trees = shard->options.has_trees;
-    nodes->has_any = shard->has_trees;
+    nodes->has_any = shard->options.has_trees;
 }
 
 void tree_nodes_release(struct shard *shard) {

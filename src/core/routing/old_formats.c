@@ -41,10 +41,8 @@ bool old_formats_intercept(struct shard *shard, struct request *request, const s
     }
     if (request->write.round > 0) {
         request_fail(shard, request); /* an EXPIRE has learnt of the pages between its rounds */
-    } else if (collections_use_trees(shard)) {
-        await_conversion(shard, request);
     } else {
-        request_refuse_because(shard, request, REASON_AWAITS_UPGRADE, VIEW(OLD_FORMAT_AWAITS_UPGRADE));
+        await_conversion(shard, request);
     }
     return true;
 }

@@ -4,7 +4,10 @@
 #define GRAMME_CORE_ROUTING_OLD_FORMATS_H
 
 #include "shared/origin.h"
-#include "wire/old_format_errors.h"
+
+#define OLD_FORMAT_BEING_CONVERTED                                                                                     \
+    "BUSY this large collection is being converted from the format of release 0.2.0, which needs every member; "       \
+    "nothing was done. Retry shortly"
 
 struct copy;
 struct request;

@@ -128,7 +128,6 @@ struct shard {
     bool bound_pending; /* a new clock bound is on its way to the disk */
     struct hybrid_time bound_wanted;
     struct instant bound_wanted_at;
-    bool has_trees;           /* like the option, but it follows what this shard stores */
     bool has_leaders;         /* keyspace_table_has_leaders() */
     bool is_leaving;          /* see links/leaving.h */
     bool has_watchers;        /* client caches may depend on this replica */

@@ -224,8 +224,6 @@ static bool replay(struct shard *shard, const struct held_message *granted, stru
         .leased = granted->reserved,
         .leased_count = granted->reserved_count,
         .trees = draft->trees,
-        .uses_trees = collections_use_trees(shard),
-        .is_replay = true,
     };
     while (draft->trees->failed == NULL && change_read(&reader, part->key, &seed, &operation)) {
         rng_init(&rng, seed);

@@ -150,7 +150,6 @@ struct apply_env execution_env(struct execution *execution, const struct executi
         .reply_bytes_max = shard->load.budget.reply_bytes,
         .read_bytes_max = shard->load.budget.command_bytes,
         .trees = key->copy.trees,
-        .uses_trees = collections_use_trees(shard),
         .whole_bytes_max = shard->load.budget.reply_bytes,
     };
 }
@@ -225,7 +224,6 @@ static struct result apply_to_copy(struct execution *execution, struct execution
             &(struct trace_record){.kind = TRACE_DRAFTED, .key = key->key, .dot = dot, .object = &key->copy.object});
     }
     key->copy.is_changed = key->copy.is_changed || was_changed;
-    key->copy.has_delta = false; /* it would describe only this operation */
     return result;
 }
 

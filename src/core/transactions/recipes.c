@@ -262,10 +262,13 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, execution->run.job.wall)) {
         return replied(VIEW(":0\r\n"));
     }
-    bool is_alone = execution->run.steps != STEPS_NEVER && collections_use_trees(shard);
+    bool is_alone = execution->run.steps != STEPS_NEVER;
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
+    for (size_t i = 0; i < recipe.source_count; i++) { /* a transfer reads only the collection part */
+        may_transfer = may_transfer && !object_has_element_counters(&sources[i]->object);
+    }
     const struct recipe_budget small = {2 * shard->options.tree_step_bytes, RECIPE_ONE_STEP_ELEMENTS_MAX};
     const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
     const struct apply_env env = execution_env(execution, key, &execution->run.rng);

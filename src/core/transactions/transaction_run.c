@@ -91,7 +91,6 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                   .limits = shard->options.tree_limits,
                   .floor = floor_of_key(&shard->floor, name),
                   .step_bytes = shard->options.tree_step_bytes,
-                  .keeps_single_ttl = collections_keep_single_ttl(shard),
                   .is_linearizable = collections_is_linearizable(shard, name)},
         .nodes = {.key = name,
                   .partition = locked->partition,

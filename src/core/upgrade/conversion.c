@@ -75,8 +75,7 @@ void conversions_release(struct shard *shard) {
 
 /* Two nodes that moved a counter at the same time would add it twice. */
 static bool is_converter(const struct shard *shard, struct partition partition) {
-    return member_index_equal(ring_preference(shard->ring, partition)[0], shard->self) && advance_is_over(shard) &&
-           collections_use_trees(shard);
+    return member_index_equal(ring_preference(shard->ring, partition)[0], shard->self) && advance_is_over(shard);
 }
 
 static void continue_soon(struct shard *shard) {
@@ -267,11 +266,10 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     }
 }
 
-/* The wait starts over if a member goes back to release 0.2.0, because it can write pages again. It also starts over
- * after a membership change, because a key's previous converter may have left a redo record. */
+/* The wait starts over after a membership change, because a key's previous converter may have left a redo record. */
 void conversions_beat(struct shard *shard) {
     struct conversions *conversions = shard->conversions;
-    if (!collections_use_trees(shard) || conversions->ring_version != ring_version(shard->ring)) {
+    if (conversions->ring_version != ring_version(shard->ring)) {
         conversions->ring_version = ring_version(shard->ring);
         conversions->epoch = 0;
         return;

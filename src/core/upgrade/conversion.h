@@ -6,8 +6,8 @@
  *     QUEUED --> READING_ROOT --+--> READING_PAGES <--> WRITING --> WRITING_LAST    paged (orset/page_walk.h)
  *                               +--> WRITING_LAST                                   counters
  *
- * Nothing starts until every member runs this release and two garbage-collection epochs have passed since. No hint or
- * message of an older release is left then, so a read at all replicas finds every write of a page.
+ * Nothing starts until two garbage-collection epochs have passed, which needs every member. No hint or message of
+ * release 0.2.0 is left then, so a read at all replicas finds every write of a page.
  *
  * A conversion that fails just ends. The reaper finds the key again, and the next attempt continues where this one
  * stopped. The reaper also purges the pages, once every replica has the converted root (repair/old_pages.h).
@@ -50,8 +50,8 @@ void conversions_release(struct shard *shard);
 /* Call it after reaper_beat(), which replaces the epoch that this shard asks for. */
 void conversions_beat(struct shard *shard);
 
-/* `key` is the collection's, or that of one of its pages. Does nothing unless this node is the key's first replica and
- * every member has been upgraded. The paged collection that was asked for last is converted first. */
+/* `key` is the collection's, or that of one of its pages. Does nothing unless this node is the key's first replica.
+ * The paged collection that was asked for last is converted first. */
 void conversions_request(struct shard *shard, struct partition partition, struct view key);
 
 void conversions_figures(const struct shard *shard, const struct figure_list *list);

@@ -10,6 +10,7 @@
 #include "wire/listing_message.h"
 #include "wire/resp_writer.h"
 #include "wire/script_message.h"
+#include "sim/old_elements.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -170,7 +171,7 @@ static bool do_type(struct world *world, struct world_entry *entry, const struct
         struct stamp stamp = next_stamp(world, entry);
         struct object alone;
         struct object written = elements_write(&object, &stamp, &write, world->wall, &world->arena, &alone);
-        entry->events = stamp.dot.n + write.events - 1;
+        entry->events = stamp.dot.n + elements_count_dots(&write) - 1;
         entry_write(entry, &written);
         result->object = arena_copy(&world->arena, buffer_view(&world->scratch));
         struct context answered = context_add(&follows, stamp.dot, &world->arena);

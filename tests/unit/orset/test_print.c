@@ -5,6 +5,7 @@
 #include "version/counter.h"
 #include "version/element.h"
 #include "version/shown.h"
+#include "sim/old_elements.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

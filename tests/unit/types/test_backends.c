@@ -8,6 +8,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "wire/resp_reader.h"
+#include "sim/old_elements.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -317,7 +318,7 @@ static struct view run_on_object(struct world *world, bool may_write) {
                               .time = time_after(world, object_greatest_time(&object))};
         struct object alone;
         object = elements_write(&object, &stamp, &write, world->now, &world->arena, &alone);
-        world->object_dots += write.events;
+        world->object_dots += elements_count_dots(&write);
         buffer_clear(&world->object);
         object_encode(&world->object, &object);
     }

@@ -5,6 +5,7 @@
 #include "version/counter.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
+#include "sim/old_elements.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -149,7 +150,7 @@ static void write_changes(struct history *history, struct copy *copy, struct ele
     struct stamp stamp = {.dot = {copy->actor.actor, copy->actor.n + 1}, .time = time};
     struct object alone;
     struct object written = elements_write(&copy->object, &stamp, &write, early, &history->arena, &alone);
-    if (write.is_apart) {
+    if (!object_is_absent(&alone)) {
         struct object merged = object_merge(&copy->object, &alone, history->rule, &history->arena);
         assert_true(object_is_valid(&alone));
         assert_true(object_equal(&merged, &written));
@@ -160,8 +161,8 @@ static void write_changes(struct history *history, struct copy *copy, struct ele
         assert_true(object_is_valid(&copy->changes));
         assert_true(object_equal(&merged, &written));
     }
-    copy->has_changes = write.is_apart;
-    copy->actor.n += write.events;
+    copy->has_changes = !object_is_absent(&alone);
+    copy->actor.n += elements_count_dots(&write);
     copy->object = written;
 }
 

@@ -2,6 +2,7 @@
 
 #include "wire/resp.h"
 #include "wire/resp_reader.h"
+#include "sim/old_elements.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -91,9 +92,9 @@ static void write_changes(struct type_rig *rig, struct element_write *write) {
     struct object alone;
     struct object before = rig->object;
     rig->object = elements_write(&before, &stamp, write, rig->now, &rig->arena, &alone);
-    rig->last.n += write->events;
+    rig->last.n += elements_count_dots(write);
     assert_true(object_is_valid(&rig->object));
-    if (write->is_apart) {
+    if (!object_is_absent(&alone)) {
         /* Whoever holds what was there comes to the same by the write alone. */
         struct object merged = object_merge(&before, &alone, CONFLICT_SIBLINGS, &rig->arena);
         assert_true(object_is_valid(&alone));

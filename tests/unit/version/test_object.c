@@ -4,6 +4,7 @@
 #include "history.h"
 #include "version/element.h"
 #include "version/object_codec.h"
+#include "sim/old_elements.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -330,7 +331,7 @@ static struct object write_field(struct fixture *fixture, const struct object *o
     struct element_change change = {.name = VIEW("f"), .bytes = VIEW("v"), .verb = verb};
     struct element_write write = {.kind = VALUE_FIELD, .changes = &change, .count = 1};
     struct object written = elements_write(object, &stamp, &write, (struct wall_time){1}, &fixture->arena, ret_alone);
-    assert_true(write.is_apart);
+    assert_false(object_is_absent(ret_alone));
     return written;
 }
 

@@ -2,6 +2,7 @@
 
 #include "history.h"
 #include "version/element.h"
+#include "sim/old_elements.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
