@@ -1,5 +1,6 @@
 #include "wire/frame.h"
 
+#include "base/codec.h"
 #include "base/hash.h"
 
 #include <endian.h>
@@ -124,6 +125,17 @@ bool frame_end_with(struct buffer *buffer, size_t position, struct view rest) {
     return true;
 }
 
+bool frame_end_tagged(struct buffer *buffer, size_t position, size_t fields_position) {
+    write_u32(buffer, (uint32_t)(buffer_size(buffer) - fields_position));
+    if (!frame_end(buffer, position)) {
+        return false;
+    }
+    const size_t last = position + (buffer_size(buffer) - position - 1) / LIMIT_FRAME_BYTES * LIMIT_FRAME_BYTES;
+    uint8_t *header = buffer->data + buffer->begin + last;
+    header_store(header, buffer_size(buffer) - last - FRAME_HEADER_BYTES, header[4], FRAME_FLAG_TAGGED);
+    return true;
+}
+
 bool frame_peek(struct view *input, struct frame *ret_frame) {
     if (input->size < FRAME_HEADER_BYTES) {
         return false;
@@ -133,7 +145,8 @@ bool frame_peek(struct view *input, struct frame *ret_frame) {
     if (!header.is_checked || header.flags != 0 || bytes > input->size) {
         return false;
     }
-    *ret_frame = (struct frame){header.kind, view_of(input->data + FRAME_HEADER_BYTES, header.body_bytes)};
+    *ret_frame =
+        (struct frame){.kind = header.kind, .body = view_of(input->data + FRAME_HEADER_BYTES, header.body_bytes)};
     *input = view_slice(*input, bytes, input->size - bytes);
     return true;
 }
@@ -167,8 +180,9 @@ static void take_back(struct frame_reader *reader) {
 static bool header_valid(const struct frame_reader *reader, const struct header *header) {
     bool more = (header->flags & FRAME_FLAG_MORE) != 0;
     return header->is_checked && header->body_bytes <= FRAME_BODY_BYTES_MOST &&
-           (header->flags & ~FRAME_FLAG_MORE) == 0 && (!reader->continues || header->kind == reader->kind) &&
-           (!more || header->body_bytes > 0) && header->body_bytes <= LIMIT_MESSAGE_BYTES - reader->proved;
+           (more ? header->flags == FRAME_FLAG_MORE : (header->flags & ~FRAME_FLAG_TAGGED) == 0) &&
+           (!reader->continues || header->kind == reader->kind) && (!more || header->body_bytes > 0) &&
+           header->body_bytes <= LIMIT_MESSAGE_BYTES - reader->proved;
 }
 
 static void move_front(struct view *input, struct buffer *partial, size_t bytes) {
@@ -194,7 +208,23 @@ static bool next_header(struct frame_reader *reader, struct view *input, struct 
     return !is_new || header_valid(reader, ret_header);
 }
 
-/* A frame of a message of several: its body goes to where the whole message is to lie. */
+static enum frame_status take_message(const struct header *last, struct view bytes, struct frame *ret_frame) {
+    struct frame frame = {.kind = last->kind, .body = bytes};
+    if (last->flags == FRAME_FLAG_TAGGED) {
+        const size_t end = bytes.size < sizeof(uint32_t) ? 0 : bytes.size - sizeof(uint32_t);
+        struct reader tail = reader_of(view_slice(bytes, end, bytes.size - end));
+        const size_t size = read_u32(&tail);
+        if (tail.failed || size > end) {
+            return FRAME_CORRUPT;
+        }
+        frame.body.size = end - size;
+        frame.tagged = view_slice(bytes, end - size, size);
+    }
+    *ret_frame = frame;
+    return FRAME_READY;
+}
+
+/* A frame of a message of several, or with tagged fields: its body goes to where the whole message is to lie. */
 static enum frame_status next_of_message(struct frame_reader *reader, const struct header *header, struct view *input,
                                          struct frame *ret_frame) {
     struct buffer *message = &reader->message;
@@ -214,8 +244,7 @@ static enum frame_status next_of_message(struct frame_reader *reader, const stru
         return FRAME_READY;
     }
     reader->message_lent = true;
-    *ret_frame = (struct frame){header->kind, buffer_view(message)};
-    return FRAME_READY;
+    return take_message(header, buffer_view(message), ret_frame);
 }
 
 static enum frame_status take_single(struct view bytes, struct frame *ret_frame) {
@@ -224,7 +253,7 @@ static enum frame_status take_single(struct view bytes, struct frame *ret_frame)
     if (hash64(body, load64(bytes.data)) != header.checksum) {
         return FRAME_CORRUPT;
     }
-    *ret_frame = (struct frame){header.kind, body};
+    *ret_frame = (struct frame){.kind = header.kind, .body = body};
     return FRAME_READY;
 }
 
@@ -235,7 +264,7 @@ static bool is_whole_in(const struct frame_reader *reader, struct view input, si
     }
     struct header header = header_load(input.data);
     *ret_bytes = FRAME_HEADER_BYTES + (size_t)header.body_bytes;
-    return header_valid(reader, &header) && header.flags == 0 && input.size >= *ret_bytes;
+    return header.flags == 0 && header_valid(reader, &header) && input.size >= *ret_bytes;
 }
 
 /* One frame; READY with reader->continues: one of a message whose end is still to come. */
@@ -251,7 +280,7 @@ static enum frame_status next_frame(struct frame_reader *reader, struct view *in
     if (!next_header(reader, input, &header, &status)) {
         return status;
     }
-    if (reader->continues || (header.flags & FRAME_FLAG_MORE) != 0) {
+    if (reader->continues || header.flags != 0) {
         return next_of_message(reader, &header, input, ret_frame);
     }
     bytes = FRAME_HEADER_BYTES + (size_t)header.body_bytes;

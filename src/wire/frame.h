@@ -9,7 +9,10 @@
  * All little-endian. The checksum is XXH3-64 of the body, seeded with the eight bytes before the checksum, so that it
  * covers both in one pass over memory as it lies. The check is of the six bytes before it: a length that was damaged on
  * its way must not keep a stream waiting for a megabyte that nobody sends. A message too long for one frame continues
- * in the next frame of its stream: the same kind, FRAME_FLAG_MORE on all but the last, and nothing in between. */
+ * in the next frame of its stream: the same kind, FRAME_FLAG_MORE on all but the last, and nothing in between.
+ *
+ * If the last frame has FRAME_FLAG_TAGGED, the message ends with tagged fields (wire/tagged.h) and their size as a u32.
+ * The reader separates them from the body, so a decoder that knows no tags needs no code to skip them. */
 #ifndef GRAMME_WIRE_FRAME_H
 #define GRAMME_WIRE_FRAME_H
 
@@ -20,6 +23,7 @@ enum {
     FRAME_HEADER_BYTES = 16,
     FRAME_BODY_BYTES_MOST = LIMIT_FRAME_BYTES - FRAME_HEADER_BYTES,
     FRAME_FLAG_MORE = 1 << 0,
+    FRAME_FLAG_TAGGED = 1 << 1,
 };
 
 /* Of a header's first six bytes: after Knuth, the upper bits of a multiplication by the golden ratio. */
@@ -37,6 +41,8 @@ bool frame_end(struct buffer *buffer, size_t position);
 /* The same of a body that `rest` ends. What is large goes in by this: its bytes are copied once, to where they leave.
  */
 bool frame_end_with(struct buffer *buffer, size_t position, struct view rest);
+/* Like frame_end(), for a message whose tagged fields began when the buffer's size was `fields_position`. */
+bool frame_end_tagged(struct buffer *buffer, size_t position, size_t fields_position);
 
 enum frame_status {
     FRAME_MORE,    /* the input is used up; more is needed */
@@ -46,7 +52,8 @@ enum frame_status {
 
 struct frame {
     uint8_t kind;
-    struct view body; /* borrowed from the input or from the reader, until the reader is asked again */
+    struct view body;   /* borrowed from the input or from the reader, until the reader is asked again */
+    struct view tagged; /* borrowed likewise; usually empty */
 };
 
 /* Of an input that begins with a message: what that says, if it is here in one piece, and *input goes on behind it.

@@ -1,5 +1,7 @@
 #include "wire/member_record.h"
 
+#include "wire/tagged.h"
+
 /* Versions of the log are counted up by one; none that could overflow is let in. */
 #define VERSION_MOST (UINT64_MAX >> 8)
 
@@ -40,6 +42,9 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report) {
     return true;
 }
 
+/* Gossip passes a record on unchanged, so its tagged fields are its own tail. Release 0.4.0 ignores that. */
+enum record_tag { RECORD_MAJORITY_LOSS = 1, RECORD_IS_CATCHING_UP = 2 };
+
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {
     const struct message_report *report = &record->report;
     write_u64(buffer, report->run);
@@ -62,8 +67,11 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
         health_report_encode(buffer, &record->health);
     }
     if (has_majorities) {
-        loss_report_encode(buffer, record->condition.majority_loss);
-        write_u8(buffer, record->condition.is_catching_up ? 1 : 0);
+        struct buffer loss = {0};
+        loss_report_encode(&loss, record->condition.majority_loss);
+        tagged_write(buffer, RECORD_MAJORITY_LOSS, buffer_view(&loss));
+        tagged_write_number(buffer, RECORD_IS_CATCHING_UP, record->condition.is_catching_up ? 1 : 0);
+        buffer_release(&loss);
     }
 }
 
@@ -78,8 +86,11 @@ static void read_condition(struct reader *reader, struct member_condition *condi
     uint64_t hints = read_varint(&tail);
     if (hints <= UINT32_MAX && loss_report_decode(&tail, &condition->loss)) {
         condition->hints = hints;
-        if (health_report_decode(&tail, health) && loss_report_decode(&tail, &condition->majority_loss)) {
-            condition->is_catching_up = read_u8(&tail) == 1;
+        if (health_report_decode(&tail, health)) {
+            const struct view fields = read_bytes(&tail, reader_left(&tail));
+            struct reader loss = reader_of(tagged_value(fields, RECORD_MAJORITY_LOSS));
+            (void)loss_report_decode(&loss, &condition->majority_loss);
+            condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
         }
     }
 }

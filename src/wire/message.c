@@ -102,33 +102,36 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     return true;
 }
 
+enum ping_tag { PING_ECHO = 1, PING_KNOWS_MEDIAN = 2, PING_CORRECTION = 3, PING_REQUESTS = 4 };
+
 void message_encode_ping(struct buffer *buffer, enum message_kind kind, const struct message_ping *message,
                          uint16_t version) {
     size_t frame = frame_begin(buffer, (uint8_t)kind);
     write_u64(buffer, message->wall.ms);
     write_u64(buffer, message->now.ns);
-    if (version >= PROTOCOL_WITH_ECHOES) {
-        write_u64(buffer, message->echo.ns);
-        write_u8(buffer, message->knows_median ? 1 : 0);
-        write_varint(buffer, (uint64_t)message->correction_ms);
+    if (version < PROTOCOL_WITH_TAGS) {
+        frame_end(buffer, frame);
+        return;
     }
+    const size_t fields = buffer_size(buffer);
+    tagged_write_number(buffer, PING_ECHO, message->echo.ns);
+    tagged_write_number(buffer, PING_KNOWS_MEDIAN, message->knows_median ? 1 : 0);
+    tagged_write_number(buffer, PING_CORRECTION, (uint64_t)message->correction_ms);
     if (version >= PROTOCOL_VERSION_NEXT) {
-        write_u32(buffer, message->requests);
+        tagged_write_number(buffer, PING_REQUESTS, message->requests);
     }
-    frame_end(buffer, frame);
+    frame_end_tagged(buffer, frame, fields);
 }
 
-bool message_decode_ping(struct view body, struct message_ping *ret_message, uint16_t version) {
-    struct reader reader = reader_of(body);
+bool message_decode_ping(const struct frame *frame, struct message_ping *ret_message) {
+    struct reader reader = reader_of(frame->body);
     struct message_ping message = {0};
     message.wall.ms = read_u64(&reader);
     message.now.ns = read_u64(&reader);
-    if (version >= PROTOCOL_WITH_ECHOES) {
-        message.echo.ns = read_u64(&reader);
-        message.knows_median = read_u8(&reader) != 0;
-        message.correction_ms = (int64_t)read_varint(&reader);
-    }
-    message.requests = version >= PROTOCOL_VERSION_NEXT ? read_u32(&reader) : 0;
+    message.echo.ns = tagged_number(frame->tagged, PING_ECHO);
+    message.knows_median = tagged_number(frame->tagged, PING_KNOWS_MEDIAN) != 0;
+    message.correction_ms = (int64_t)tagged_number(frame->tagged, PING_CORRECTION);
+    message.requests = (uint32_t)tagged_number(frame->tagged, PING_REQUESTS);
     if (!reader_finished(&reader) || !time_is_sane(message.wall.ms) || !time_is_sane(message.now.ns) ||
         !time_is_sane(message.wall.ms + (uint64_t)message.correction_ms)) {
         return false;

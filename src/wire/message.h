@@ -13,12 +13,11 @@
 #include "wire/operation.h"
 #include "wire/release.h"
 #include "wire/table_id.h"
+#include "wire/tagged.h"
 
-/* Nodes of neighbouring versions run side by side while a cluster is upgraded. Each says in its HELLO the least and the
- * latest protocol that it speaks, and the link between two speaks the latest that both do. HELLO itself, and the
- * word of fences, may only grow at their ends, and every version passes over what it does not know there; in all other
- * messages a version knows exactly its own fields, so what a later one appended must not be sent to it: encoders are
- * told the link's version, and decoders refuse what is not of it. A message of an unknown kind is passed over.
+/* Nodes of neighbouring releases share a cluster during an upgrade. Each names its oldest and newest protocol version
+ * in its HELLO, and a connection uses the newest that both support. A node skips messages of an unknown kind, and
+ * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO and FENCE may grow at their ends.
  *
  *      11  release 0.4.0. Releases before it are refused.
  *      12  everything that is new since release 0.4.0. Each addition has its own PROTOCOL_WITH_ name.
@@ -29,7 +28,6 @@ enum {
     PROTOCOL_VERSION_LEAST = 11,
     PROTOCOL_VERSION = 12,
     PROTOCOL_VERSION_NEXT = 13,
-    PROTOCOL_WITH_ECHOES = 12,
 };
 
 /* What both ends speak; 0: there is none. */
@@ -97,7 +95,7 @@ enum { HELLO_MAGIC = 0x314d5247 }; /* "GRM1" */
 struct message_ping {
     struct wall_time wall;
     struct instant now;
-    struct instant echo; /* in a PONG, the `now` of its PING; from PROTOCOL_WITH_ECHOES on */
+    struct instant echo; /* in a PONG, the `now` of its PING; from PROTOCOL_WITH_TAGS on */
     /* From then on too: whether the sender has compared its clock with two others, and what it adds to `wall`. */
     bool knows_median;
     int64_t correction_ms;
@@ -194,7 +192,7 @@ void message_add_put(struct buffer *buffer, const struct message_put *message);
 
 /* Each decodes a frame's body; false on anything malformed. */
 bool message_decode_hello(struct view body, struct message_hello *ret_message);
-bool message_decode_ping(struct view body, struct message_ping *ret_message, uint16_t version);
+bool message_decode_ping(const struct frame *frame, struct message_ping *ret_message);
 bool message_decode_put(struct view body, struct message_put *ret_message);
 bool message_decode_put_answer(struct view body, struct message_put_answer *ret_message);
 bool message_decode_read(struct view body, struct message_read *ret_message);

@@ -8,6 +8,7 @@
 #include "base/codec.h"
 #include "base/rng.h"
 #include "wire/frame.h"
+#include "wire/tagged.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -17,7 +18,7 @@ enum {
     LONG_KIND = 0xa5, /* a message of several frames takes a hundred times as long as others: rare on purpose */
 };
 
-/* Every message as kind, length and body, and at the end the status. */
+/* Every message as kind, body and one tagged field, and at the end the status. */
 static enum frame_status read_frames(struct view stream, struct rng *cuts, struct buffer *messages) {
     struct frame_reader reader;
     frame_reader_init(&reader);
@@ -38,6 +39,8 @@ static enum frame_status read_frames(struct view stream, struct rng *cuts, struc
         while ((status = frame_reader_next(&reader, &input, &frame)) == FRAME_READY) {
             write_u8(messages, frame.kind);
             write_sized(messages, frame.body);
+            write_sized(messages, tagged_value(frame.tagged, frame.kind));
+            (void)tagged_number(frame.body, frame.kind);
         }
         ENSURE(status == FRAME_CORRUPT || input.size == 0);
         ENSURE(reader.partial.capacity + reader.message.capacity <= MEMORY_AT_ALL + MEMORY_PER_BYTE * arrived);
@@ -102,9 +105,16 @@ static void check_messages(struct view script, struct rng *cuts) {
         }
         size_t frame = frame_begin(&stream, kind);
         write_bytes(&stream, buffer_view(&body));
-        ENSURE(frame_end(&stream, frame));
+        const size_t fields = buffer_size(&stream);
+        const struct view value = view_slice(script, 0, announced % 4);
+        if (value.size > 0) {
+            tagged_write_number(&stream, kind + 1U, announced);
+            tagged_write(&stream, kind, value);
+        }
+        ENSURE(value.size > 0 ? frame_end_tagged(&stream, frame, fields) : frame_end(&stream, frame));
         write_u8(&expected, kind);
         write_sized(&expected, buffer_view(&body));
+        write_sized(&expected, value);
     }
     struct buffer messages;
     buffer_init(&messages);

@@ -397,8 +397,9 @@ static void check_request(uint8_t kind, struct view body) {
         }
         break;
     case MESSAGE_PING:
-        (void)message_decode_ping(body, &ping, PROTOCOL_VERSION);
-        (void)message_decode_ping(body, &ping, PROTOCOL_VERSION_NEXT);
+        (void)message_decode_ping(&(struct frame){.body = body}, &ping);
+        (void)message_decode_ping(
+            &(struct frame){.body = view_of((uint64_t[2]){0}, sizeof(uint64_t[2])), .tagged = body}, &ping);
         break;
     case MESSAGE_PUT:
         (void)message_decode_put(body, &put);

@@ -144,7 +144,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
         break;
     case MESSAGE_PING:
         rig->pings[index_of(fake->peer)]++;
-        rig->last_ping_bytes = frame->body.size;
+        rig->last_ping_bytes = frame->body.size + frame->tagged.size;
         break;
     case MESSAGE_PONG:
     case MESSAGE_PROBE: /* the detector has tests of its own */

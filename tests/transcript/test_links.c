@@ -1,5 +1,6 @@
 /* Links and lanes: greeting, silence, redialing, replacing (links/lane.h). A has the least id and dials everybody. */
 #include "core_harness.h"
+#include "replica/replica.h"
 
 #include <stdio.h>
 
@@ -233,7 +234,8 @@ static void a_link_speaks_the_latest_that_both_ends_know(void **state) {
     (void)state;
     size_t first = ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION);
     size_t second = ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION_NEXT);
-    assert_int_equal(second, first + 4);
+    assert_int_equal(second, first + 3);
+    assert_int_equal(ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION_LEAST), 2 * sizeof(uint64_t));
     assert_int_equal(ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION_NEXT), first);
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION), first); /* what came later must not be sent */
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION_NEXT + 7), second);
@@ -241,16 +243,34 @@ static void a_link_speaks_the_latest_that_both_ends_know(void **state) {
 
 static void a_message_that_is_not_of_the_links_protocol_ends_it(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_VERSION_NEXT});
+    struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST});
     rig->shows_links = true;
     struct buffer frames;
     struct message_ping ping = {.wall = rig->moment.wall, .now = rig->moment.now};
     buffer_init(&frames);
-    message_encode_ping(&frames, MESSAGE_PING, &ping, PROTOCOL_VERSION_NEXT); /* B's HELLO said one less */
+    message_encode_ping(&frames, MESSAGE_PING, &ping, PROTOCOL_VERSION);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);
     says(rig, "refused: received a ping that does not match the negotiated protocol version", "closes B",
          "down B: protocol version mismatch");
+    rig_free(rig);
+}
+
+static void unknown_tagged_fields_are_skipped(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    const struct message_put put =
+        replica_put_message(rig->shard, rig->ring, rig_partition(rig, "k"), rig_key_name(rig, "k"),
+                            notation_object_bytes(&rig->notation, "b1=v"));
+    struct buffer frames = {0};
+    const size_t begun = frame_begin(&frames, MESSAGE_PUT);
+    message_add_put(&frames, &put);
+    const size_t fields = buffer_size(&frames);
+    tagged_write(&frames, 1000, VIEW("from a later release"));
+    frame_end_tagged(&frames, begun, fields);
+    peer_sends(rig, 'B', 0, false, &frames);
+    says(rig, "disk: write k b1=v");
+    buffer_release(&frames);
     rig_free(rig);
 }
 
@@ -635,6 +655,7 @@ int main(void) {
         cmocka_unit_test(a_peer_names_its_release),
         cmocka_unit_test(a_link_speaks_the_latest_that_both_ends_know),
         cmocka_unit_test(a_message_that_is_not_of_the_links_protocol_ends_it),
+        cmocka_unit_test(unknown_tagged_fields_are_skipped),
         cmocka_unit_test(versions_that_do_not_meet_have_none_in_common),
         cmocka_unit_test(a_link_begins_with_a_greeting),
         cmocka_unit_test(a_greeting_that_does_not_come_ends_the_link),

@@ -536,7 +536,7 @@ static void link_say_ping(struct shard *shard, struct link *link, enum message_k
 
 bool link_take_ping(struct shard *shard, struct link *link, const struct frame *frame) {
     struct message_ping ping;
-    if (!message_decode_ping(frame->body, &ping, link->version)) {
+    if (!message_decode_ping(frame, &ping) || (frame->tagged.size > 0 && link->version < PROTOCOL_WITH_TAGS)) {
         shard_trace_peer(shard, TRACE_REFUSED, link->lane->peer->member,
                          "received a ping that does not match the negotiated protocol version");
         link_abandon(shard, link, "protocol version mismatch");
