@@ -57,30 +57,8 @@ void histogram_record_many(struct histogram *histogram, uint64_t value, uint64_t
     }
 }
 
-void histogram_merge(struct histogram *histogram, const struct histogram *other) {
-    histogram->count += other->count;
-    histogram->sum += other->sum;
-    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
-        histogram->buckets[i] += other->buckets[i];
-    }
-    if (other->least < histogram->least) {
-        histogram->least = other->least;
-    }
-    if (other->most > histogram->most) {
-        histogram->most = other->most;
-    }
-}
-
 uint64_t histogram_count(const struct histogram *histogram) {
     return histogram->count;
-}
-
-uint64_t histogram_least(const struct histogram *histogram) {
-    return histogram->count == 0 ? 0 : histogram->least;
-}
-
-uint64_t histogram_most(const struct histogram *histogram) {
-    return histogram->most;
 }
 
 double histogram_mean(const struct histogram *histogram) {
@@ -119,13 +97,4 @@ uint64_t histogram_percentile(const struct histogram *histogram, double percent)
         }
     }
     return histogram->most;
-}
-
-uint64_t histogram_count_to(const struct histogram *histogram, uint64_t value) {
-    size_t last = bucket_of(value);
-    uint64_t seen = 0;
-    for (size_t i = 0; i <= last; i++) {
-        seen += histogram->buckets[i];
-    }
-    return seen;
 }

@@ -5,8 +5,7 @@
  * its smallest value; a percentile is answered with its bucket's middle and is off by less than
  * 0.8 % (values below 128 are exact). This is the layout that HdrHistogram made known.
  *
- * Memory is fixed (about 30 KiB), recording is a handful of instructions, and merging adds counts,
- * so a histogram per thread and one merge at reading time needs no lock.
+ * Memory is fixed (about 30 KiB), and recording is a handful of instructions.
  */
 #ifndef GRAMME_BASE_HISTOGRAM_H
 #define GRAMME_BASE_HISTOGRAM_H
@@ -38,14 +37,7 @@ void histogram_record(struct histogram *histogram, uint64_t value);
 /* Records `value` as often as `times` says. */
 void histogram_record_many(struct histogram *histogram, uint64_t value, uint64_t times);
 
-/* Adds everything that `other` recorded. */
-void histogram_merge(struct histogram *histogram, const struct histogram *other);
-
 uint64_t histogram_count(const struct histogram *histogram);
-
-/* The smallest and greatest values recorded, exact; 0 when there is none. */
-uint64_t histogram_least(const struct histogram *histogram);
-uint64_t histogram_most(const struct histogram *histogram);
 
 /* The mean of the values recorded; 0 when there is none. */
 double histogram_mean(const struct histogram *histogram);
@@ -56,11 +48,5 @@ double histogram_mean(const struct histogram *histogram);
  * nothing was recorded.
  */
 uint64_t histogram_percentile(const struct histogram *histogram, double percent);
-
-/*
- * How many recorded values are at or below `value`, counting the whole bucket that `value` falls
- * in: what a cumulative bucket of Prometheus' text format asks for.
- */
-uint64_t histogram_count_to(const struct histogram *histogram, uint64_t value);
 
 #endif

@@ -11,8 +11,6 @@ static struct arena *arena_of(const struct tree_cursor *cursor) {
 static bool start(struct tree_cursor *cursor, struct tree *tree) {
     cursor->key = cursor->value = (struct view){0};
     cursor->buffer = (struct key_buffer){0};
-    cursor->offsets = NULL;
-    cursor->offset_count = cursor->offset_capacity = 0;
     cursor->is_backward = false;
     return path_start(&cursor->path, tree);
 }
@@ -44,7 +42,6 @@ static bool read_next(struct tree_cursor *cursor, size_t offset, struct node_ent
 static bool enter_leaf(struct tree_cursor *cursor, size_t offset) {
     size_t size = path_bytes(&cursor->path, 0).size;
     struct node_entry entry;
-    cursor->offset_count = 0;
     for (size_t at = NODE_HEADER_BYTES; read_next(cursor, at, &entry); at = entry.end) {
         if (entry.end > offset || entry.end == size) {
             return publish(cursor, at, &entry);
@@ -202,54 +199,7 @@ bool tree_next(struct tree_cursor *cursor) {
         return next_leaf(cursor);
     }
     struct node_entry entry;
-    cursor->offset_count = 0;
     return read_next(cursor, offset, &entry) && publish(cursor, offset, &entry);
-}
-
-/* Entries can only be decoded forwards, so a backward walk first lists those before the current one. */
-static void list_offsets(struct tree_cursor *cursor) {
-    struct view leaf = path_bytes(&cursor->path, 0);
-    size_t end = cursor->path.steps[0].offset;
-    size_t count = node_count_entries(leaf, NODE_HEADER_BYTES, end, SIZE_MAX);
-    if (count > cursor->offset_capacity) {
-        cursor->offset_capacity = count + cursor->offset_capacity;
-        cursor->offsets = ARENA_ARRAY(arena_of(cursor), size_t, cursor->offset_capacity);
-    }
-    struct node_entry entry;
-    for (size_t at = NODE_HEADER_BYTES; at < end && node_read(leaf, at, &entry); at = entry.end) {
-        cursor->offsets[cursor->offset_count++] = at;
-    }
-}
-
-bool tree_previous(struct tree_cursor *cursor) {
-    struct tree_path *path = &cursor->path;
-    if (path->tree->forest->status != FOREST_COMPLETE) {
-        return false;
-    }
-    if (path->steps[0].offset == NODE_HEADER_BYTES) {
-        return previous_leaf(cursor);
-    }
-    if (cursor->offset_count == 0) {
-        list_offsets(cursor);
-    }
-    struct view leaf = path_bytes(path, 0);
-    struct node_entry entry;
-    if (!node_read(leaf, path->steps[0].offset, &entry)) {
-        return path_damaged(path, 0);
-    }
-    /* The buffer is right up to the length that the current key inherited. The rest of the previous key is rebuilt from
-     * the nearest entry that inherited no more than that. */
-    size_t valid = entry.shared;
-    size_t first = cursor->offset_count - 1;
-    while (first > 0 && node_read(leaf, cursor->offsets[first], &entry) && entry.shared > valid) {
-        first--;
-    }
-    for (size_t i = first; i < cursor->offset_count; i++) {
-        if (!read_next(cursor, cursor->offsets[i], &entry)) {
-            return false;
-        }
-    }
-    return publish(cursor, cursor->offsets[--cursor->offset_count], &entry);
 }
 
 struct search {

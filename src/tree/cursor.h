@@ -1,4 +1,4 @@
-/* Walks a tree's entries in either direction, hidden ones included. Any change to the tree ends its cursors. */
+/* Walks a tree's entries in order, hidden ones included. Any change to the tree ends its cursors. */
 #ifndef GRAMME_TREE_CURSOR_H
 #define GRAMME_TREE_CURSOR_H
 
@@ -10,10 +10,7 @@ struct tree_cursor {
     /* The other fields are private. A copy of a cursor shares its buffers, so only one of the two may move. */
     struct tree_path path;
     struct key_buffer buffer;
-    size_t end;          /* of the current entry in its leaf */
-    size_t *offsets;     /* of the entries before the current one in its leaf; filled by tree_previous() */
-    size_t offset_count; /* 0: not filled */
-    size_t offset_capacity;
+    size_t end; /* of the current entry in its leaf */
     bool is_backward;
 };
 
@@ -30,7 +27,6 @@ bool tree_seek_unflagged(struct tree_cursor *cursor, struct tree *tree, uint64_t
 bool tree_next(struct tree_cursor *cursor);
 /* Like tree_next(), but it reads no other leaf. */
 bool tree_next_in_leaf(struct tree_cursor *cursor);
-bool tree_previous(struct tree_cursor *cursor);
 
 /* Whether something that the caller looks for may be among the entries of that summary. */
 typedef bool tree_filter(const void *context, const struct tree_summary *summary);

@@ -64,10 +64,9 @@ static void commit(struct world *world) {
 }
 
 /* Hashes each entry, so that the sanitizers see its bytes. */
-static void walk(struct tree_cursor *cursor, bool is_placed, uint8_t turn) {
-    for (size_t steps = 0; is_placed; steps++) {
+static void walk(struct tree_cursor *cursor, bool is_placed) {
+    for (; is_placed; is_placed = tree_next(cursor)) {
         hash64(cursor->key, hash64(cursor->value, 0));
-        is_placed = (steps < turn / 2u) == (turn % 2 == 0) ? tree_next(cursor) : tree_previous(cursor);
     }
 }
 
@@ -96,16 +95,16 @@ static void call(struct world *world, const uint8_t bytes[3]) {
         tree_divide(tree, range, KEYS_MAX, found);
         break;
     case 5:
-        walk(&cursor, tree_seek(&cursor, tree, key), bytes[2]);
+        walk(&cursor, tree_seek(&cursor, tree, key));
         break;
     case 6:
-        walk(&cursor, tree_seek_floor(&cursor, tree, key), bytes[2]);
+        walk(&cursor, tree_seek_floor(&cursor, tree, key));
         break;
     case 7:
-        walk(&cursor, tree_seek_rank(&cursor, tree, bytes[1]), bytes[2]);
+        walk(&cursor, tree_seek_rank(&cursor, tree, bytes[1]));
         break;
     case 8:
-        walk(&cursor, tree_search(&cursor, tree, range, has_count, bytes + 1, bytes[2]) == TREE_SEARCH_FOUND, 0);
+        walk(&cursor, tree_search(&cursor, tree, range, has_count, bytes + 1, bytes[2]) == TREE_SEARCH_FOUND);
         break;
     case 9:
         tree_prefetch_key(tree, key);

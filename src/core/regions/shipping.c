@@ -177,7 +177,6 @@ struct shipping_progress shipping_progress_to(const struct shard *shard, struct 
         .unshipped_since = destination_unshipped_since(to),
         .backlog_bytes =
             to->outbox.queues[OUTBOX_AWAITED].bytes + to->outbox.queues[OUTBOX_WRITES].bytes + to->unshipped.bytes,
-        .unshipped_partitions = to->unshipped.count,
     };
 }
 

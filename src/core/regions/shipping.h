@@ -30,7 +30,6 @@ struct shipping_progress {
     /* The region has every write that this shard answers for and that is older than this. 0: it has all of them. */
     struct instant unshipped_since;
     uint64_t backlog_bytes; /* leaves out what was inherited from a neighbour or from the previous incarnation */
-    uint32_t unshipped_partitions;
 };
 
 struct shipping_progress shipping_progress_to(const struct shard *shard, struct region region);

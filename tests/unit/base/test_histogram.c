@@ -39,11 +39,8 @@ static void test_empty(void **state) {
     static struct histogram histogram;
     histogram_init(&histogram);
     assert_int_equal(histogram_count(&histogram), 0);
-    assert_int_equal(histogram_least(&histogram), 0);
-    assert_int_equal(histogram_most(&histogram), 0);
     assert_int_equal(histogram_percentile(&histogram, 50.0), 0);
     assert_true(histogram_mean(&histogram) == 0.0);
-    assert_int_equal(histogram_count_to(&histogram, UINT64_MAX), 0);
 }
 
 static void test_small_values_are_exact(void **state) {
@@ -85,8 +82,6 @@ static void test_ends_are_exact(void **state) {
     assert_int_equal(histogram_percentile(&histogram, 0.0), 123456789);
     assert_int_equal(histogram_percentile(&histogram, 100.0), 987654321);
     assert_int_equal(histogram_percentile(&histogram, 200.0), 987654321);
-    assert_int_equal(histogram_least(&histogram), 123456789);
-    assert_int_equal(histogram_most(&histogram), 987654321);
     assert_true(histogram_mean(&histogram) == 555555555.0);
 }
 
@@ -117,48 +112,6 @@ static void test_percentiles_match_sorted_values(void **state) {
     }
 }
 
-static void test_merge_equals_recording_together(void **state) {
-    (void)state;
-    static struct histogram left;
-    static struct histogram right;
-    static struct histogram both;
-    histogram_init(&left);
-    histogram_init(&right);
-    histogram_init(&both);
-    uint64_t random = 42;
-    printf("seed 42\n");
-    for (size_t i = 0; i < 10000; i++) {
-        uint64_t value = random_next(&random) >> (random_next(&random) % 64);
-        histogram_record(i % 3 == 0 ? &left : &right, value);
-        histogram_record(&both, value);
-    }
-    histogram_merge(&left, &right);
-    assert_memory_equal(&left, &both, sizeof both);
-
-    static struct histogram empty;
-    histogram_init(&empty);
-    histogram_merge(&left, &empty);
-    assert_memory_equal(&left, &both, sizeof both);
-    histogram_merge(&empty, &both);
-    assert_memory_equal(&empty, &both, sizeof both);
-}
-
-static void test_count_to(void **state) {
-    (void)state;
-    static struct histogram histogram;
-    histogram_init(&histogram);
-    histogram_record_many(&histogram, 10, 3);
-    histogram_record_many(&histogram, 5000, 4);
-    histogram_record_many(&histogram, UINT64_MAX, 5);
-    histogram_record_many(&histogram, 7, 0);
-    assert_int_equal(histogram_count_to(&histogram, 9), 0);
-    assert_int_equal(histogram_count_to(&histogram, 10), 3);
-    assert_int_equal(histogram_count_to(&histogram, 4000), 3);
-    assert_int_equal(histogram_count_to(&histogram, 5000), 7);
-    assert_int_equal(histogram_count_to(&histogram, UINT64_MAX), 12);
-    assert_int_equal(histogram_count(&histogram), 12);
-}
-
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_empty),
@@ -166,8 +119,6 @@ int main(void) {
         cmocka_unit_test(test_every_octave_is_within_one_percent),
         cmocka_unit_test(test_ends_are_exact),
         cmocka_unit_test(test_percentiles_match_sorted_values),
-        cmocka_unit_test(test_merge_equals_recording_together),
-        cmocka_unit_test(test_count_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

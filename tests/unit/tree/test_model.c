@@ -225,9 +225,8 @@ static void call_divide(struct run *run) {
     }
 }
 
-/* The cursor must be at entry `at`, or nowhere if there is none. Walks on from there, and sometimes turns round. */
+/* The cursor must be at entry `at`, or nowhere if there is none. Walks on from there. */
 static void walk(struct run *run, struct tree_cursor *cursor, bool is_placed, size_t at) {
-    bool is_forward = below(run, 2) == 0;
     for (uint64_t steps = below(run, 60);; steps--) {
         assert_int_equal(is_placed, at < run->model->count && is_complete(run));
         if (!is_placed) {
@@ -238,9 +237,8 @@ static void walk(struct run *run, struct tree_cursor *cursor, bool is_placed, si
         if (steps == 0) {
             return;
         }
-        is_forward ^= below(run, 12) == 0;
-        is_placed = is_forward ? tree_next(cursor) : tree_previous(cursor);
-        at = is_forward ? at + 1 : at - 1;
+        is_placed = tree_next(cursor);
+        at++;
     }
 }
 
