@@ -97,10 +97,11 @@ class RegionCluster(Cluster):
 
     timeouts = DETECTING if IS_TEST else SHIPPED
 
-    def __init__(self, sizes=None, replicas=3, round_trip_ms=80, settings=None, room=0, declared=True, timeouts=None):
+    def __init__(self, sizes=None, replicas=3, round_trip_ms=80, settings=None, room=0, declared=True, timeouts=None,
+                 dynamodb=False):
         sizes = sizes or {"east": 3, "west": 3}
         count = sum(sizes.values())
-        super().__init__(count, start=False, room=room, timeouts=timeouts, settings={
+        super().__init__(count, start=False, room=room, timeouts=timeouts, dynamodb=dynamodb, settings={
             "partitions": 64, "answers-for": "cluster", "moved-port-offset": 5000, **(settings or {})})
         self.proxy = subprocess.Popen([sys.executable, "-m", __name__, str(round_trip_ms / 2000)],
                                       cwd=ROOT + "/tests/cluster", text=True,

@@ -22,6 +22,7 @@ SETTINGS = {"exchange-period-ms": 1000, "partitions": 16,
             "deadline-ms": 20000}  # a busy machine takes its time over a thousand pages
 CACHE_ARCHIVE = "0.3.0-cache.tar.xz"  # of test_old_cache.py
 CLOCKS_ARCHIVE = "0.4.0-clocks.tar.xz"  # of test_bad_machines.py
+TABLES_ARCHIVE = "0.4.0.tar.xz"  # of test_data_of_0_4_0.py
 YEAR_2100_MS = 4102444800000
 SMALL = 100
 GONE = 25
@@ -291,8 +292,8 @@ def archive_folders(cluster, name, *more_folders):
 
 
 @contextlib.contextmanager
-def stopped_cluster(name, settings):
-    with Cluster(4, start=False, settings=settings) as cluster:
+def stopped_cluster(name, settings, dynamodb=False):
+    with Cluster(4, start=False, settings=settings, dynamodb=dynamodb) as cluster:
         with tarfile.open(os.path.join(FOLDER, name)) as archive:
             about = json.load(archive.extractfile("about.json"))
             archive.extractall(cluster.folder)
@@ -324,7 +325,7 @@ def opens_whole(name):
 
 
 def test_what_older_versions_stored_opens_whole():
-    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE, CLOCKS_ARCHIVE})
+    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE, CLOCKS_ARCHIVE, TABLES_ARCHIVE})
     assert names
     for name in names:
         opens_whole(name)

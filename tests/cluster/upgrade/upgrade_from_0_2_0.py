@@ -1,5 +1,4 @@
-"""Upgrades from the real release 0.2.0, with all nodes stopped or through 0.3.0. GRAMME_0_2_0 and GRAMME_0_3_0 name the
-two programs. `make upgrading` builds them and runs this."""
+"""Upgrades from the real release 0.2.0, whose program GRAMME_0_2_0 names. `make upgrading` builds it."""
 
 import contextlib
 import itertools
@@ -19,7 +18,6 @@ from upgrade.test_old_data import await_purge, has_counted_hints, say, total
 from workloads.rolling import wait_healthy
 
 OLD = os.environ["GRAMME_0_2_0"]
-BETWEEN = os.environ.get("GRAMME_0_3_0")
 SETTINGS = {"exchange-period-ms": 1000, "partitions": 16, "deadline-ms": 5000}
 KINDS = ("hash", "set", "zset", "list")
 
@@ -105,7 +103,7 @@ def test_a_flush_and_a_new_member_during_the_conversion():
         await_purge(cluster, LIVE_KEYS + 1)
 
 
-def test_a_node_that_skips_0_3_0_is_refused_and_can_go_back():
+def test_a_node_that_upgrades_alone_is_refused_and_can_go_back():
     with old_cluster(3, SETTINGS) as cluster:
         nodes = cluster.nodes
         run(nodes[0], fill("zset", "paged", range(300)))
@@ -115,12 +113,12 @@ def test_a_node_that_skips_0_3_0_is_refused_and_can_go_back():
             assert node.stop() == 0
             node.binary = BINARY
             node.start()
-            eventually(lambda log=node.log_text: "upgrade all nodes to 0.3.0 first" in log(), 30, "the cause is logged")
+            eventually(lambda log=node.log_text: "upgrade all nodes to 0.4.0 first" in log(), 30, "the cause is logged")
             restart(node, OLD)
             assert contents(node, "paged") == wanted
 
 
-# ---- a rolling upgrade ----
+# ---- an upgrade under load ----
 
 class Writer(threading.Thread):
     """Changes one collection through random nodes, and remembers what must and what may be in it."""
@@ -130,7 +128,7 @@ class Writer(threading.Thread):
         self.nodes, self.kind, self.key = nodes, kind, key
         self.present, self.doubtful = [*initial], set()
         self.sum_min = self.sum_max = self.acknowledged = self.lost_pops = 0
-        self.problems, self.stops, self.rests = [], threading.Event(), False
+        self.problems, self.stops = [], threading.Event()
 
     def send(self, *words):
         """Returns the reply, or an exception. Only BUSY and the like promise that nothing was written."""
@@ -182,8 +180,6 @@ class Writer(threading.Thread):
 
     def run(self):
         for number in itertools.takewhile(lambda _: not self.stops.wait(0.1), itertools.count(100000)):
-            if self.rests:
-                continue
             self.add(number)
             if len(self.present) > 3:
                 self.remove_oldest()
@@ -222,21 +218,10 @@ def advance(writers):
                "every collection takes writes")
 
 
-def await_repair(node, writers):
-    """Release 0.2.0 compares a partition that is written all the time only once a minute."""
-    for writer in writers:
-        writer.rests = True
-    wait_healthy(node)
-    for writer in writers:
-        writer.rests = False
-
-
 def prepare_writers(cluster):
-    """The last node is a replica of every key, so that it can serve them all while it runs the old release."""
     nodes, writers = cluster.nodes, []
     for kind, size in (*((kind, 400) for kind in KINDS), ("hash", 5), ("zset", 5), ("stream", 5)):
-        key = next(key for key in (f"{kind} {size} {number}" for number in range(100))
-                   if nodes[-1] in cluster.replicas_and_others(key)[0])
+        key = f"{kind} {size}"
         if kind == "stream":
             add(nodes[0], key, range(1, size + 1))
         else:
@@ -246,7 +231,7 @@ def prepare_writers(cluster):
     return writers
 
 
-def test_a_rolling_upgrade_through_0_3_0_under_load_loses_nothing():
+def test_an_upgrade_under_load_loses_nothing():
     with old_cluster(4, SETTINGS) as cluster:
         nodes = cluster.nodes
         write_histories(nodes[0])
@@ -254,19 +239,17 @@ def test_a_rolling_upgrade_through_0_3_0_under_load_loses_nothing():
         writers = prepare_writers(cluster)
         converter = cluster.replicas_and_others("long")[0][0]
         with writing(writers):
-            for node, program in ((nodes[0], BETWEEN), (nodes[1], BETWEEN), (nodes[1], OLD), (nodes[1], BETWEEN),
-                                  (nodes[2], BETWEEN)):
-                restart(node, program)
-                advance(writers)
-                await_repair(node, writers)
-            assert not any(map(is_marked, nodes))
+            advance(writers)
             nodes[0].kill()
             advance(writers)
             assert total(nodes[1:], "gramme_hints_held") > 0
-            assert nodes[3].stop() == 0
-            nodes[3].binary = BINARY
-            nodes[3].start()
-            eventually(lambda: has_counted_hints(nodes[3]), 30, "the last node has started")
+            for node in nodes[1:]:
+                assert node.stop() == 0
+            for node in nodes[1:]:
+                node.binary = BINARY
+                node.start()
+            eventually(lambda: all(map(has_counted_hints, nodes[1:])), 30, "the nodes have started")
+            advance(writers[len(KINDS):])  # the small collections, whose counters cannot be converted yet
             eventually(lambda: is_busy(replies(nodes[3], [encode("LLEN", "long")])[0]), 30, "the key waits for node 0")
             restart(nodes[0], BINARY)
             kill_during_conversion(converter, "long")
