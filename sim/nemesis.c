@@ -1,6 +1,7 @@
 #include "sim/nemesis.h"
 
 #include "base/codec.h"
+#include "replica/tree_nodes.h"
 #include "sim/final.h"
 #include "sim/machine_faults.h"
 #include "sim/parts.h"
@@ -223,6 +224,7 @@ static bool restore(struct nemesis *nemesis) {
 }
 
 struct losing {
+    struct buffer owners; /* the generations that were looked up, each with its key */
     struct nemesis *nemesis;
     enum fault_class fault;
     uint32_t left;        /* records that this strike has not passed yet */
@@ -248,6 +250,22 @@ static bool choose(void *self, struct view key, struct view value) {
     return true;
 }
 
+/* A lookup decodes every object on the disk, and one fault can hit thousands of nodes of a few trees. */
+static struct view owner_of_node(struct losing *losing, struct node *node, struct view record_key) {
+    const uint64_t generation = tree_nodes_generation_of(record_key);
+    for (struct reader reader = reader_of(buffer_view(&losing->owners)); reader_left(&reader) > 0;) {
+        const bool is_same = read_u64(&reader) == generation;
+        const struct view key = read_sized(&reader);
+        if (is_same) {
+            return key;
+        }
+    }
+    const struct view key = final_owner_of_node(losing->nemesis->cluster, node, record_key);
+    write_u64(&losing->owners, generation);
+    write_sized(&losing->owners, key);
+    return key;
+}
+
 static void lose(struct losing *losing, struct node *node, struct view place) {
     struct nemesis *nemesis = losing->nemesis;
     struct view key = view_slice(place, LEAF_PLACE_BYTES, place.size - LEAF_PLACE_BYTES);
@@ -257,7 +275,7 @@ static void lose(struct losing *losing, struct node *node, struct view place) {
     uint64_t hash;
     if (is_node && object_place_read(place, &partition, &hash, &key)) {
         disk_watch_keep_node(node, partition, key);
-        key = final_owner_of_node(nemesis->cluster, node, key);
+        key = owner_of_node(losing, node, key);
     }
     world_trace(nemesis->world, "node %u: %s of %.*s %s", node->index, is_node ? "a tree node" : "the record",
                 (int)key.size, key.size > 0 ? (const char *)key.data : "", is_forgotten ? "vanishes" : "turns bad");
@@ -294,6 +312,7 @@ static bool lose_records(struct nemesis *nemesis, enum fault_class fault) {
         }
     }
     buffer_release(&losing.places);
+    buffer_release(&losing.owners);
     return is_any;
 }
 
