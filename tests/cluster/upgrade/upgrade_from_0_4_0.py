@@ -31,7 +31,7 @@ class Shopper:
 
     def run(self):
         number = 0
-        while not self.stopping.wait(0.01):
+        while not self.stopping.wait(0.03):
             number += 1
             try:
                 with self.nodes[number % len(self.nodes)].connect() as connection:
@@ -59,10 +59,10 @@ def check_keys(nodes, step, kind):
             assert node.ask("INCR", f"{prefix}id") == step * len(nodes) + place + 1
 
 
-def upgrade_under_load(cluster, steps, local_nodes):
+def upgrade_under_load(cluster, steps, local_nodes, *home):
     """Eventual keys are read back at once only through `local_nodes`, which share a region."""
     first = cluster.nodes[0]
-    assert first.ask("GRAMME.KEYSPACE", "SET", "lin:", "consistency", "linearizable") == "OK"
+    assert first.ask("GRAMME.KEYSPACE", "SET", "lin:", "consistency", "linearizable", *home) == "OK"
     create_bank(Client(first))
     stopping = threading.Event()
     workers = [Worker(cluster, seed, stopping) for seed in range(3)]
@@ -112,7 +112,7 @@ def test_two_regions():
     with mock.patch.object(harness, "BINARY", OLD), \
             RegionCluster(round_trip_ms=10, settings=SETTINGS, dynamodb=True) as cluster:
         steps = [(cluster.nodes[index], BINARY) for index in (0, 3, 1, 2, 4, 5)]
-        upgrade_under_load(cluster, steps, cluster.regions["east"])
+        upgrade_under_load(cluster, steps, cluster.regions["east"], "home-region", "east")
 
 
 if __name__ == "__main__":
