@@ -43,6 +43,19 @@ static void extend_landing_times(struct convergence *convergence) {
     }
 }
 
+/* Equal disks prove nothing about a key while a node serves a write of it that its hung disk has not stored. */
+static void forget_repaired_disks(struct convergence *convergence) {
+    const struct cluster *cluster = convergence->cluster;
+    uint32_t stalled = 0;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        const bool was_just_repaired = instant_after_ms(node->repaired, LOOK_MS).ns > cluster->world->now.ns;
+        stalled |= node->is_up && (node->disk_delay_ns != 0 || was_just_repaired) ? 1U << node->index : 0;
+    }
+    for (uint32_t index = 0; index < convergence->history->key_count; index++) {
+        convergence->history->keys[index].stalled_disks &= stalled;
+    }
+}
+
 static bool members_are_at_rest(const struct cluster *cluster) {
     bool are_at_rest = ring_phase(cluster->ring) == RING_REST;
     for (uint32_t index = 0; index < cluster->node_count; index++) {
@@ -72,7 +85,8 @@ static bool flush_is_over(const struct convergence *convergence, struct view nam
 /* Nothing that is under way can change the key any more. */
 static bool is_quiet(const struct convergence *convergence, const struct key_record *key) {
     bool is_flushing = (key->windows.open & EXCUSE_BIT(FLUSH)) != 0;
-    return key->writes_pending == 0 && key->may_land_until.ns < convergence->cluster->world->now.ns &&
+    return key->writes_pending == 0 && key->stalled_disks == 0 &&
+           key->may_land_until.ns < convergence->cluster->world->now.ns &&
            (!is_flushing || flush_is_over(convergence, view_of_string(key->name)));
 }
 
@@ -158,6 +172,7 @@ static void look(struct world *world, struct world_event *event) {
         }
     }
     extend_landing_times(convergence);
+    forget_repaired_disks(convergence);
     if (members_are_at_rest(convergence->cluster)) {
         close_windows(convergence);
     }

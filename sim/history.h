@@ -152,6 +152,7 @@ struct key_record {
     uint32_t recent_regions;       /* those that have used it since it last converged */
     uint32_t writing_regions;      /* those of them that have written it */
     bool has_late_expiry;          /* a node has recorded its expiry after the final check */
+    uint32_t stalled_disks;        /* the nodes that have written it; convergence.c keeps those with a hung disk */
     struct instant may_land_until; /* a write in doubt may reach a replica until then */
     bool is_counter;               /* numbers are added to it */
     bool is_pure;                  /* and nothing else is done to it but reading */

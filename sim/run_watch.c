@@ -294,6 +294,7 @@ static void watch_record(void *watcher, struct sim_shard *shard, const struct wa
     const struct node *node = shard->node;
     const struct view key = buffer_view(&record->key);
     struct copy copy = {0};
+    history_find_key(&run->history, key)->stalled_disks |= 1U << node->index;
     if (is_followed(run, key)) {
         return;
     }

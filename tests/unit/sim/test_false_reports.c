@@ -9,6 +9,7 @@
 #include "sim/parts.h"
 #include "sim/recent_faults.h"
 #include "transactions/redo.h"
+#include "sim/machine_faults.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -193,6 +194,21 @@ static void an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt(void
     redos->unfinished_bytes = 0;
 }
 
+static void a_hung_disk_keeps_only_the_writes_in_doubt_that_it_holds(void **state) {
+    struct run *run = start(state, EVICT_NOTHING, 0);
+    struct key_record *keys = run->history.keys;
+    node_set_disk_delay(&run->cluster.nodes[0], UINT64_MAX);
+    keys[0].stalled_disks = 1;
+    history_note_doubt(&keys[0], run->world.now, run->world.now);
+    history_note_doubt(&keys[1], run->world.now, run->world.now);
+    idle_run_pass_ms(run, LANDING_MS + 500);
+    assert_int_not_equal(keys[0].windows.open & EXCUSE_BIT(IN_DOUBT), 0);
+    assert_int_equal(keys[1].windows.open & EXCUSE_BIT(IN_DOUBT), 0);
+    node_repair(&run->cluster.nodes[0]);
+    idle_run_pass_ms(run, 600);
+    assert_int_equal(keys[0].windows.open & EXCUSE_BIT(IN_DOUBT), 0);
+}
+
 static void a_redo_record_may_be_unseen_only_if_no_running_node_can_store_it(void **state) {
     struct run *run = start(state, EVICT_NOTHING, 0);
     run->cluster.nodes[0].fails_next_sync = true;
@@ -219,6 +235,7 @@ int main(void) {
         WITH_RUN(a_growing_key_is_no_transfer),
         WITH_RUN(a_corrected_clock_counts_only_after_a_fault),
         WITH_RUN(an_unfinished_commit_that_no_disk_shows_keeps_no_write_in_doubt),
+        WITH_RUN(a_hung_disk_keeps_only_the_writes_in_doubt_that_it_holds),
         WITH_RUN(a_redo_record_may_be_unseen_only_if_no_running_node_can_store_it),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
