@@ -313,7 +313,7 @@ static void a_trim_may_leave_an_entry_only_while_its_removal_is_in_doubt(void **
     assert_false(holds(history));
 }
 
-static void an_addition_that_missed_a_persist_may_drop_elements_only_before_an_upgrade_ends(void **state) {
+static void an_addition_that_missed_a_persist_must_not_drop_elements(void **state) {
     struct history *history = *state;
     history->keys[FIRST].type = VALUE_FIELD;
     change_keys(history, 1, 1, OP_OK, put(7));
@@ -325,8 +325,6 @@ static void an_addition_that_missed_a_persist_may_drop_elements_only_before_an_u
     read_first(history, 7, NOTHING);
     assert_true(element_log_show(&history->keys[FIRST].log, FIELD + 1, 8));
     assert_false(holds(history));
-    history->upgraded = at(6);
-    assert_true(holds(history));
 }
 
 #define WITH_HISTORY(test) cmocka_unit_test_setup_teardown(test, make_history, free_history)
@@ -351,7 +349,7 @@ int main(void) {
         WITH_HISTORY(a_lost_region_excuses_half_a_transaction_only_if_it_ran_there),
         WITH_HISTORY(a_blind_set_may_lose_only_to_a_later_timestamp),
         WITH_HISTORY(a_trim_may_leave_an_entry_only_while_its_removal_is_in_doubt),
-        WITH_HISTORY(an_addition_that_missed_a_persist_may_drop_elements_only_before_an_upgrade_ends),
+        WITH_HISTORY(an_addition_that_missed_a_persist_must_not_drop_elements),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
