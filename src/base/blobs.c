@@ -143,13 +143,6 @@ struct blob blob_lying_at(void *data, size_t size) {
     return (struct blob){data, (uint32_t)size, class_of(size)};
 }
 
-size_t blob_bytes_taken(const struct blob *blob) {
-    if (blob->data == NULL) {
-        return 0;
-    }
-    return blob->class_index < BLOB_CLASSES ? class_bytes(blob->class_index) : blob->size;
-}
-
 struct blob blob_copy(struct blobs *blobs, struct view view) {
     struct blob blob = blob_take(blobs, view.size);
     if (view.size > 0) {

@@ -36,7 +36,6 @@ void blob_give(struct blobs *blobs, struct blob *blob); /* leaves it empty; givi
 
 /* The blob that was taken in that size and lies there: for what begins with its own memory's use. */
 struct blob blob_lying_at(void *data, size_t size);
-size_t blob_bytes_taken(const struct blob *blob);
 
 static inline struct view blob_view(const struct blob *blob) {
     return view_of(blob->data, blob->size);

@@ -536,10 +536,6 @@ enum shard_standing shard_standing(const struct shard *shard) {
     return ring_is_present(shard->ring, shard->self) ? SHARD_IS_MEMBER : SHARD_HAS_LEFT;
 }
 
-bool shard_may_stamp(const struct shard *shard) {
-    return router_may_stamp(shard);
-}
-
 bool shard_is_rolled_back(const struct shard *shard) {
     return shard->is_rolled_back;
 }

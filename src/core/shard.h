@@ -77,8 +77,6 @@ bool shard_is_ready(const struct shard *shard);
 /* Members that fences and moves wait for; and those of them with a link that is up and not silent, self included. */
 uint32_t shard_awaited_members(const struct shard *shard);
 uint32_t shard_reachable_members(const struct shard *shard);
-/* False: writes go to other coordinators, since its clock is off or its store has failed. */
-bool shard_may_stamp(const struct shard *shard);
 /* Of each database: what was stamped at or below it is gone (members/flush.h). */
 struct floors shard_flush_floor(const struct shard *shard);
 /* Another node remembers later data of this one: it must stop at once, and not as if all were well (members/witness.h).

@@ -799,7 +799,6 @@ void answer_count(struct answer *answer) {
     struct pending *pending = answer->pending;
     enum outcome outcome = answer->result->outcome;
     pending->tally.done += outcome == OUTCOME_DONE ? 1 : 0;
-    pending->tally.unchanged += outcome == OUTCOME_UNCHANGED ? 1 : 0;
     if (!outcome_is_good(outcome)) {
         answer_count_failure(answer, outcome, answer->result->detail);
     }

@@ -46,7 +46,6 @@ struct part {
 /* Results of a command with several parts, by outcome. */
 struct tally {
     uint32_t done;
-    uint32_t unchanged;
     uint32_t failed;
     uint32_t hits;
     enum outcome worst; /* of the failed */

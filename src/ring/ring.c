@@ -545,19 +545,6 @@ bool ring_is_holder(const struct ring *ring, struct partition partition, struct 
     return ring_is_owner(ring, partition, member) || list_has(others, count, member);
 }
 
-uint32_t ring_holders(const struct ring *ring, struct partition partition, struct member_index *ret_holders) {
-    uint32_t other_count;
-    uint32_t count = ring->read.owners;
-    const struct member_index *others = ring_other_owners(ring, partition, &other_count);
-    memcpy(ret_holders, ring_preference(ring, partition), count * sizeof(*ret_holders));
-    for (uint32_t i = 0; i < other_count; i++) {
-        if (!list_has(ret_holders, count, others[i])) {
-            ret_holders[count++] = others[i];
-        }
-    }
-    return count;
-}
-
 uint64_t ring_placement_mark(const struct ring *ring, struct partition partition) {
     ENSURE(partition.value < ring->fold.options.partition_count);
     return ring->fold.marks[partition.value];

@@ -119,9 +119,8 @@ uint8_t ring_other_replica_bits(const struct ring *ring, struct partition partit
 const struct member_index *ring_other_owners(const struct ring *ring, struct partition partition, uint32_t *ret_count);
 /* An owner in either placement. */
 bool ring_is_holder(const struct ring *ring, struct partition partition, struct member_index member);
-/* Owners of both placements, each once: at most HOLDERS_MOST. Returns how many. */
+/* The most replicas that a partition can have in both placements together. */
 enum { HOLDERS_MOST = 2 * LIMIT_REPLICAS };
-uint32_t ring_holders(const struct ring *ring, struct partition partition, struct member_index *ret_holders);
 
 /* The placement mark of a partition: the version that last changed its owners, in either placement. Frames carry
  * it, so an event elsewhere on the ring makes nobody stale. */

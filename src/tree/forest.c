@@ -4,7 +4,7 @@
 #include "tree/pointer.h"
 #include "tree/records.h"
 
-enum { SLOTS_MIN = 32, WANTED_MIN = 16, CACHE_LINE_BYTES = 64, PREFETCHED_BYTES_MAX = 1024 };
+enum { SLOTS_MIN = 32, CACHE_LINE_BYTES = 64, PREFETCHED_BYTES_MAX = 1024 };
 
 struct forest *forest_open(struct forest_source source, struct forest_limits limits, struct forest_state state,
                            struct arena *arena) {
@@ -22,11 +22,6 @@ struct forest *forest_open(struct forest_source source, struct forest_limits lim
 
 enum forest_status forest_status(const struct forest *forest) {
     return forest->status;
-}
-
-const struct tree_node_id *forest_wanted(const struct forest *forest, uint32_t *ret_count) {
-    *ret_count = forest->wanted_count;
-    return forest->wanted;
 }
 
 size_t forest_loaded_bytes(const struct forest *forest) {
@@ -121,19 +116,6 @@ uint16_t forest_set_version(struct forest *forest, struct tree_node *node) {
 void forest_require(struct forest *forest, struct forest_record *record) {
     ENSURE(record->status == FOREST_WAITING || record->status == FOREST_UNREADABLE);
     forest->status = record->status;
-    if (record->status != FOREST_WAITING || record->is_wanted) {
-        return;
-    }
-    if (forest->wanted_count == forest->wanted_capacity) {
-        forest->wanted_capacity = 2 * forest->wanted_capacity + WANTED_MIN;
-        struct tree_node_id *wanted = ARENA_ARRAY(forest->arena, struct tree_node_id, forest->wanted_capacity);
-        for (uint32_t i = 0; i < forest->wanted_count; i++) {
-            wanted[i] = forest->wanted[i];
-        }
-        forest->wanted = wanted;
-    }
-    forest->wanted[forest->wanted_count++] = record->node.id;
-    record->is_wanted = true;
 }
 
 /* Returns the record's node without any bytes, whatever the store has. */

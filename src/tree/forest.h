@@ -11,7 +11,7 @@ struct tree_node_id {
 
 enum forest_status {
     FOREST_COMPLETE,
-    FOREST_WAITING,    /* for the nodes in forest_wanted() */
+    FOREST_WAITING,    /* for the store to read a node */
     FOREST_UNREADABLE, /* the store reported an error; the node may still exist */
     FOREST_DAMAGED,    /* a node is missing, malformed or outdated; the tree that needed it knows its keys */
 };
@@ -50,8 +50,6 @@ struct forest;
 struct forest *forest_open(struct forest_source source, struct forest_limits limits, struct forest_state state,
                            struct arena *arena);
 enum forest_status forest_status(const struct forest *forest);
-/* The nodes whose load was FOREST_WAITING. */
-const struct tree_node_id *forest_wanted(const struct forest *forest, uint32_t *ret_count);
 /* The bytes of all nodes loaded so far. Callers that work in bounded steps stop when it reaches their budget. */
 size_t forest_loaded_bytes(const struct forest *forest);
 

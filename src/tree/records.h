@@ -8,7 +8,6 @@ struct forest_record {
     struct tree_node node;      /* first, so that a node leads to its record */
     struct view stored;         /* what the source returned; empty if the record was not loaded */
     enum forest_status status;  /* of the load */
-    bool is_wanted;             /* listed in forest_wanted() */
     struct forest_record *next; /* in order of first use */
 };
 
@@ -27,10 +26,6 @@ struct forest {
     size_t record_count;
     struct forest_record *first;
     struct forest_record **last_link;
-
-    struct tree_node_id *wanted;
-    uint32_t wanted_count;
-    uint32_t wanted_capacity;
 
     struct key_buffer scratch_key; /* for measuring a leaf */
 };

@@ -47,10 +47,6 @@ void resp_parser_release(struct resp_parser *parser) {
     buffer_release(&parser->unquoted);
 }
 
-size_t resp_wanted(const struct resp_parser *parser) {
-    return parser->wanted;
-}
-
 struct view resp_problem(const struct resp_parser *parser) {
     return view_of_string(parser->problem);
 }
@@ -273,7 +269,6 @@ static enum step read_arguments(struct resp_parser *parser, struct view bytes) {
         }
         size_t end = (size_t)parser->position + parser->bulk_bytes + 2;
         if (bytes.size < end) {
-            parser->wanted = (uint32_t)(end - bytes.size);
             return STEP_MORE;
         }
         push(parser, parser->position, parser->bulk_bytes);
@@ -469,7 +464,6 @@ enum resp_status resp_parse(struct resp_parser *parser, struct view input, size_
     if (parser->arguments_left == 0) {
         forget_last_command(parser);
     }
-    parser->wanted = 0;
     for (size_t skipped = 0;;) {
         struct view bytes = view_slice(input, skipped, input.size - skipped);
         const uint8_t *base = bytes.data;

@@ -39,7 +39,6 @@ struct resp_parser {
     uint32_t position; /* from the command's first byte to the first that was not parsed */
     uint32_t scanned;  /* bytes from position on that are known to hold no end of line */
     uint32_t bulk_bytes;
-    uint32_t wanted;
     const char *refusal; /* the command is too large: what came of it is forgotten, what comes is skipped */
     bool bulk_begun;
     bool is_stranger;    /* the caller's to set: not authenticated, held to RESP_STRANGER_... */
@@ -70,10 +69,6 @@ enum resp_status resp_parse(struct resp_parser *parser, struct view input, size_
 /* Of an input that begins with a usual command, of few and short arguments: its second argument, the key of most, if
  * all of it is here; *input goes on behind it. For those who want to know what comes next before its turn. */
 bool resp_peek(struct view *input, struct view *ret_key);
-
-/* After RESP_MORE: the bytes missing of the argument that has begun, 0 when that is not known. For sizing the next
- * read, not for claiming memory at once. */
-size_t resp_wanted(const struct resp_parser *parser);
 
 /* After RESP_MORE: whether the parser is within the arguments of a command that it has not refused. */
 bool resp_may_refuse(const struct resp_parser *parser);

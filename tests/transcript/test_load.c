@@ -2,6 +2,7 @@
 #include "core/shard.h"
 #include "core_harness.h"
 #include "shared/shard_state.h"
+#include "coordinator/router_choice.h"
 
 static void beyond_the_bound_an_operation_is_turned_away(void **state) {
     (void)state;
@@ -173,7 +174,7 @@ static void a_disk_that_is_behind_refuses_and_has_not_failed(void **state) {
     peer_puts(rig, 'B', "k", "b1=w", 0);
     says(rig, "disk: refuses write k b1=w", "B: failed");
     rig->disk.is_behind = false;
-    assert_true(shard_may_stamp(rig->shard));
+    assert_true(router_may_stamp(rig->shard));
     client(rig, "SET k v");
     says(rig, "disk: write k aa1=v", "B: put k aa1=v, name what you keep", "C: put k aa1=v, name what you keep");
     rig_free(rig);

@@ -540,7 +540,6 @@ enum storage_status replica_store_merged(struct shard *shard, struct partition p
     if (!context_fits(&merged->context) || (is_hint && !hint_owners_add(&copy->hint_for, hint_for))) {
         return STORAGE_ERROR;
     }
-    shard->replica->merges++;
     replica_trace_stored(shard, key, merged, true);
     enum storage_status status =
         replica_store(shard, partition, key, copy, merged, replica_durability(shard, key), NULL);

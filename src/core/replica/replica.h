@@ -40,7 +40,7 @@ struct replica {
     uint64_t *refreshed;      /* by partition: the round of exchange in which its disk was last written from memory */
     uint32_t *new_cache_keys; /* by partition: how often a key of a cache was stored that this replica lacked */
     bool *lists_only_early_keys; /* by partition: a second sync is running (missed_evictions.h) */
-    uint64_t puts, reads, merges, refusals, damaged;
+    uint64_t puts, reads, refusals, damaged;
     uint32_t tree_writes[TREE_WRITE_COUNTERS]; /* by hash of key */
 };
 

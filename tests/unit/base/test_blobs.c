@@ -53,17 +53,14 @@ static void test_classes_are_close(void **state) {
     blobs_init(&blobs);
     for (size_t size = 1; size <= 1100; size++) {
         struct blob blob = blob_take(&blobs, size);
-        size_t taken = blob_bytes_taken(&blob);
+        size_t taken = blobs.bytes_in_use;
         assert_true(taken >= size && taken <= (size <= 32 ? 32 : size <= 128 ? size + 15 : size + size / 4));
-        assert_int_equal(taken, blobs.bytes_in_use);
         memset(blob.data, 0x55, size);
         struct blob same = blob_lying_at(blob.data, size);
         assert_int_equal(same.class_index, blob.class_index);
         blob_give(&blobs, &same);
         assert_int_equal(blobs.bytes_in_use, 0);
     }
-    struct blob empty = {NULL, 0, 0};
-    assert_int_equal(blob_bytes_taken(&empty), 0);
     blobs_release(&blobs);
 }
 

@@ -1,5 +1,7 @@
 #include "orset_rig.h"
 
+#include "tree/records.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -69,10 +71,10 @@ void replica_make_cold(struct replica *replica) {
 }
 
 bool replica_load_wanted(struct replica *replica, const struct orset *set) {
-    uint32_t count;
-    const struct tree_node_id *wanted = forest_wanted(set->forest, &count);
-    for (uint32_t i = 0; i < count; i++) {
-        replica->is_in_memory[wanted[i].value] = true;
+    for (const struct forest_record *record = set->forest->first; record != NULL; record = record->next) {
+        if (record->status == FOREST_WAITING) {
+            replica->is_in_memory[record->node.id.value] = true;
+        }
     }
     return orset_status(set) == FOREST_WAITING;
 }

@@ -80,9 +80,6 @@ static void is_between(const struct ring *ring, const struct ring *read, const s
             assert_true(node_id_equal(ring_member(ring, others[place])->id, ring_member(other, wanted[place])->id));
             assert_true(ring_is_holder(ring, partition, others[place]));
         }
-        struct member_index holders[HOLDERS_MOST];
-        uint32_t held = ring_holders(ring, partition, holders);
-        assert_true(held >= ring_replica_count(ring) && held <= ring_replica_count(ring) + count);
     }
     assert_true(moving > 0 && moving < Q);
 }
@@ -224,13 +221,15 @@ static void same_state(const struct ring *a, const struct ring *b) {
     assert_int_equal(ring_joint(a), ring_joint(b));
     assert_int_equal(ring_committed(a), ring_committed(b));
     assert_int_equal(ring_present_count(a), ring_present_count(b));
+    same_owners(a, b);
     for (uint16_t i = 0; i < Q; i++) {
         struct partition partition = {i};
-        struct member_index holders[HOLDERS_MOST];
-        struct member_index others[HOLDERS_MOST];
-        uint32_t count = ring_holders(a, partition, holders);
+        uint32_t count;
+        uint32_t other_count;
+        const struct member_index *holders = ring_other_owners(a, partition, &count);
+        const struct member_index *others = ring_other_owners(b, partition, &other_count);
         assert_int_equal(ring_placement_mark(a, partition), ring_placement_mark(b, partition));
-        assert_int_equal(count, ring_holders(b, partition, others));
+        assert_int_equal(count, other_count);
         for (uint32_t place = 0; place < count; place++) {
             assert_true(node_id_equal(ring_member(a, holders[place])->id, ring_member(b, others[place])->id));
         }

@@ -112,10 +112,8 @@ static void test_more_replicas_are_a_move_of_every_partition(void **state) {
     assert_int_equal(ring_replica_count(ring), 3);
     for (uint16_t i = 0; i < Q; i++) {
         uint32_t count;
-        struct member_index holders[HOLDERS_MOST];
         assert_non_null(ring_other_owners(ring, (struct partition){i}, &count));
         assert_int_equal(count, 4);
-        assert_int_equal(ring_holders(ring, (struct partition){i}, holders), 4);
         assert_int_equal(ring_placement_mark(ring, (struct partition){i}), 8);
     }
     ring_free(ring);

@@ -10,6 +10,7 @@
 
 #include "tree/garbage.h"
 #include "tree/pointer.h"
+#include "tree/records.h"
 
 bool rig_measure(const void *context, struct view key, struct view value, struct tree_summary *summary) {
     (void)context;
@@ -139,12 +140,10 @@ void rig_commit(struct rig *rig) {
 
 void rig_fetch_wanted(struct rig *rig) {
     assert_int_equal(forest_status(rig->forest), FOREST_WAITING);
-    uint32_t count;
-    const struct tree_node_id *wanted = forest_wanted(rig->forest, &count);
-    assert_true(count > 0);
-    for (uint32_t i = 0; i < count; i++) {
-        assert_int_equal(rig->records[wanted[i].value].answer, FOREST_WAITING);
-        rig->records[wanted[i].value].answer = FOREST_COMPLETE;
+    for (const struct forest_record *record = rig->forest->first; record != NULL; record = record->next) {
+        if (record->status == FOREST_WAITING) {
+            rig->records[record->node.id.value].answer = FOREST_COMPLETE;
+        }
     }
     rig_begin(rig);
 }

@@ -2,6 +2,7 @@
 
 #include "orset/merge.h"
 #include "orset/upkeep.h"
+#include "tree/records.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -60,11 +61,11 @@ bool stored_set_is_complete(struct stored_set *stored, const struct orset *set) 
     if (orset_status(set) == FOREST_COMPLETE) {
         return true;
     }
-    uint32_t count;
-    const struct tree_node_id *wanted = forest_wanted(set->forest, &count);
-    assert_true(orset_status(set) == FOREST_WAITING && count > 0);
-    for (uint32_t i = 0; i < count; i++) {
-        stored->nodes[wanted[i].value].wanted_in = stored->epoch;
+    assert_int_equal(orset_status(set), FOREST_WAITING);
+    for (const struct forest_record *record = set->forest->first; record != NULL; record = record->next) {
+        if (record->status == FOREST_WAITING) {
+            stored->nodes[record->node.id.value].wanted_in = stored->epoch;
+        }
     }
     stored->waits++;
     return false;

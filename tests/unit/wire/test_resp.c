@@ -277,24 +277,6 @@ static void test_peek(void **state) {
     }
 }
 
-static void test_wanted(void **state) {
-    (void)state;
-    struct resp_parser parser;
-    resp_parser_init(&parser);
-    struct view input = VIEW("*2\r\n$3\r\nGET\r\n$10\r\n0123456789\r\n");
-    size_t consumed;
-    struct resp_command command;
-    assert_int_equal(resp_wanted(&parser), 0);
-    for (size_t size = 0; size < input.size; size++) {
-        assert_int_equal(resp_parse(&parser, view_slice(input, 0, size), &consumed, &command), RESP_MORE);
-        size_t wanted = size < 8 ? 0 : size < 13 ? 13 - size : size < 18 ? 0 : input.size - size;
-        assert_int_equal(resp_wanted(&parser), wanted);
-    }
-    assert_int_equal(resp_parse(&parser, input, &consumed, &command), RESP_COMMAND);
-    assert_int_equal(resp_wanted(&parser), 0);
-    resp_parser_release(&parser);
-}
-
 /* A value of 16 MiB and a command of a million arguments in pieces of 64 KiB; memory follows what came, and goes. */
 static void test_large_commands(void **state) {
     (void)state;
@@ -470,7 +452,6 @@ int main(void) {
         cmocka_unit_test(test_strangers),
         cmocka_unit_test(test_arguments_are_borrowed),
         cmocka_unit_test(test_peek),
-        cmocka_unit_test(test_wanted),
         cmocka_unit_test(test_large_commands),
         cmocka_unit_test(test_too_large),
         cmocka_unit_test(test_problems_in_what_is_too_large),
