@@ -2,6 +2,9 @@
  * read. What became of each is judged at the end (sim/queues.h). */
 #include "sim/client_parts.h"
 
+#include "members/users.h"
+#include "shared/shard_state.h"
+
 static enum operation_name draw_operation(struct client *client) {
     static const enum operation_name names[] = {OP_PUSH, OP_PUSH, OP_PUSH,       OP_PUSH, OP_PUSH,       OP_POP,
                                                 OP_POP,  OP_MOVE, OP_AWAIT_ITEM, OP_MOVE, OP_QUEUE_READ, OP_QUEUE_READ};
@@ -36,6 +39,13 @@ static void plan_hang_up(struct client *client) {
     }
 }
 
+/* A starting node closes all connections at the moment when it learns that its configured users are out of date. */
+static bool has_just_revoked_users(const struct node *node) {
+    const struct shard *shard = node->shards[0].shard;
+    return shard->users->table->version > 0 &&
+           shard->users->opens_at.ns > instant_after_ms(shard_now(shard), USERS_PATIENCE_MS - 1).ns;
+}
+
 bool queue_was_abandoned(struct client *client) {
     if (!client->is_busy || client->session.hangs_up_at.ns == 0) {
         return false;
@@ -43,6 +53,9 @@ bool queue_was_abandoned(struct client *client) {
     const struct op_record *operation = &client->workload->history->operations[client->operation];
     const bool is_up = client->workload->cluster->nodes[operation->node].is_up;
     if (is_up && operation->name != OP_AWAIT_ITEM && operation->name != OP_MOVE) {
+        if (has_just_revoked_users(&client->workload->cluster->nodes[operation->node])) {
+            return false;
+        }
         client_violate(client->workload, "G22", operation, "a command was dropped because its client had hung up");
     }
     return is_up;
