@@ -116,7 +116,9 @@ void witness_receive(struct shard *shard, const struct source *source, uint8_t k
         for (size_t i = 0; i < WITNESS_RETIRED; i++) {
             witness_hear_retired(of, before[i]);
         }
-        shard->witness->has_missed_store |= knew_of_none && of->retired[0] != 0;
+        /* A newcomer can join and lose its disk while a founder is away, and has stored no writes yet. */
+        shard->witness->has_missed_store |=
+            knew_of_none && of->retired[0] != 0 && ring_is_voter(shard->ring, source->lane->peer->member);
         shard->witness->has_news = true;
     }
 }
