@@ -24,7 +24,12 @@ static void expect_no_finding(struct player *player, struct view *line) {
     expect(player, line, false);
 }
 
+static void check_itself(struct player *player, struct node *node) {
+    self_checks_run(&player->self_checks[node->index], node);
+}
+
 const struct verb play_finding_verbs[] = {
+    {"self-check", .on_node = check_itself},
     {"finding", .run = expect_finding},
     {"no-finding", .run = expect_no_finding},
     {0},

@@ -4,6 +4,7 @@
 
 #include "sim/backup.h"
 #include "sim/run.h"
+#include "sim/self_checks.h"
 
 enum { PLAY_NAMES_MAX = 64, PLAY_CONNECTIONS_MAX = 8, PLAY_PATIENCE_MS = 180000 };
 
@@ -31,6 +32,7 @@ struct player {
     struct cluster cluster; /* has no nodes before the verb `nodes` */
     struct steward steward;
     struct sim_backup backup;
+    struct self_checks self_checks[SIM_PLACES];
     struct play_node_name names[PLAY_NAMES_MAX];
     uint32_t name_count;
     struct play_variable variables[PLAY_NAMES_MAX];
