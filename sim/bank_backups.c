@@ -54,8 +54,8 @@ static void on_next(struct world *world, struct world_event *event) {
     world_schedule(world, event, 1 + rng_below(&backups->rng, backups->period_ms_max * NS_PER_MS));
 }
 
-/* With regions and no local faults, requests must
- * not wait for another region (sim/regions/locality.h), which a paused transaction does. */
+/* With regions and no local faults, requests must not wait for another region (sim/regions/locality.h), which a paused
+ * transaction does. */
 void bank_backups_start(struct run *run, const struct run_options *options) {
     rng_init(&run->backups.rng, hash64(VIEW("backups"), options->seed));
     run->backups.next.happen = on_next;

@@ -3,6 +3,10 @@
 #include "base/fiber.h"
 #include "wire/limit_errors.h"
 
+/*     QUEUED --gets a stack--> WAITING --its batch is answered, or can submit more--> RUNNING
+ *                                 ^------------------it yields or returns----------------+
+ *
+ * If the session closes while its task is RUNNING, advance() frees the task once it has left its stack. */
 enum task_state { TASK_QUEUED, TASK_WAITING, TASK_RUNNING };
 
 /* The pending command's `extra`, followed by the bytes of the arguments. */

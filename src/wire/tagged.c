@@ -7,9 +7,8 @@ void tagged_write(struct buffer *buffer, uint64_t tag, struct view value) {
 
 void tagged_write_number(struct buffer *buffer, uint64_t tag, uint64_t number) {
     uint8_t bytes[VARINT_BYTES_MOST];
-    struct buffer value = {.data = bytes, .capacity = sizeof(bytes)};
-    write_varint(&value, number);
-    tagged_write(buffer, tag, buffer_view(&value));
+    const uint8_t *end = varint_store(bytes, number);
+    tagged_write(buffer, tag, view_of(bytes, (size_t)(end - bytes)));
 }
 
 struct view tagged_value(struct view fields, uint64_t tag) {
