@@ -26,7 +26,8 @@ CELL_MAX = 120
 # Each generated page, the gramme command that prints it, and how many entries it must have at least.
 GENERATED = [("docs/reference/commands.md", "commands", 80), ("docs/reference/configuration.md", "settings", 30)]
 CHART = "docs/performance.svg"
-WORDS_MAX = 90_000
+WORDS_MAX = 80_000
+REFERENCE = "docs/reference/"
 GLOSSARY_PAGE = "docs/concepts.md"
 
 # Terms that the source code still uses, and what the manual says instead. Terms that also have an everyday meaning
@@ -195,9 +196,10 @@ def stale_chart():
 
 
 def excess_words():
-    words = sum(len(read_text(name).split()) for name in project_files() if name.endswith(".md"))
+    pages = [name for name in project_files() if name.endswith(".md") and not name.startswith(REFERENCE)]
+    words = sum(len(read_text(name).split()) for name in pages)
     if words > WORDS_MAX:
-        yield f"the Markdown files have {words:,} words; shorten some other page to make room"
+        yield f"the pages outside {REFERENCE} have {words:,} words; shorten some other page to make room"
 
 
 def check_pages(report, chosen=()):
@@ -229,7 +231,7 @@ def main():
         report.check(f"{page} is current", stale_reference(binary, page, command, entries_min))
     if not chosen:
         report.check(f"{CHART} is current", stale_chart())
-        report.check(f"the pages have at most {WORDS_MAX:,} words", excess_words())
+        report.check(f"the pages outside {REFERENCE} have at most {WORDS_MAX:,} words", excess_words())
     return report.finish()
 
 
