@@ -84,13 +84,8 @@ static void expand(struct player *player, struct view line, struct buffer *text)
 
 static const struct verb *take_verb(struct view *line) {
     static const struct verb *const tables[] = {
-        play_backup_verbs,
-        play_cluster_verbs,
-        play_client_verbs,
-        play_fault_verbs,
-        play_finding_verbs,
-        play_old_data_verbs,
-        NULL,
+        play_backup_verbs,  play_cluster_verbs, play_client_verbs,   play_fault_verbs,
+        play_finding_verbs, play_load_verbs,    play_old_data_verbs, NULL,
     };
     for (size_t i = 0; tables[i] != NULL; i++) {
         for (const struct verb *verb = tables[i]; verb->name != NULL; verb++) {

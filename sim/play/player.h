@@ -37,6 +37,7 @@ struct player {
     uint32_t name_count;
     struct play_variable variables[PLAY_NAMES_MAX];
     uint32_t variable_count;
+    uint64_t load_rounds; /* that the clients of all loads have been given */
     struct play_connection connections[SIM_NODES_MOST][PLAY_CONNECTIONS_MAX];
 };
 
@@ -53,6 +54,7 @@ extern const struct verb play_cluster_verbs[];
 extern const struct verb play_client_verbs[];
 extern const struct verb play_fault_verbs[];
 extern const struct verb play_finding_verbs[];
+extern const struct verb play_load_verbs[];
 extern const struct verb play_old_data_verbs[];
 
 /* A line that starts with the name of a connection. */
