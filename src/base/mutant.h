@@ -124,6 +124,9 @@
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
     X(HOLD_ENDS_EARLY, "hold-ends-early", "a key is let go when whoever holds it was told what it has")                \
     X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \
+    X(STALE_TREE_LENT, "stale-tree-lent", "a transaction runs on its own node's stale collection")                     \
+    X(REHEARSAL_COUNTS, "rehearsal-counts", "the reply of a rehearsal reaches the client")                             \
+    X(GUESS_FAILS_SCRIPT, "guess-fails-script", "a script fails on a key that only its rehearsal used")                \
     X(HOLD_OUTLIVES_ITSELF, "hold-outlives-itself", "keys are written though another may have held them since")        \
     X(RIDERS_TOLD_EARLY, "riders-told-early", "who is written with another is answered before that is durable")        \
     X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \

@@ -140,6 +140,10 @@ void core_add_program(struct shard *shard, const struct program *program);
 struct result execution_apply(struct execution *execution, const struct operation *operation);
 /* Has the keys locked together with the next one that the run waits for. */
 void execution_expect(struct execution *execution, const struct view *keys, size_t count);
+/* Announces that the program may use keys that it cannot name in advance. At the first of them, the run may turn into a
+ * rehearsal on unlocked copies, which only finds its keys. The program is then run again. */
+void execution_allow_rehearsal(struct execution *execution);
+bool execution_is_rehearsal(const struct execution *execution);
 /* Locks the watched keys, and returns false if one has changed. */
 bool execution_watches_hold(struct execution *execution);
 /* Marks a point at which clients that are blocked on its keys would be served, if the program were not one transaction.

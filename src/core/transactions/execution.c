@@ -218,7 +218,8 @@ static struct result apply_to_copy(struct execution *execution, struct execution
                operation_was_no_op(execution->shard, operation, &key->before.object, &result)) {
         key->has_no_op = true;
     }
-    if (key->copy.is_changed && operation->kind == OPERATION_INCREMENT && shard_traces_keys(execution->shard)) {
+    if (key->copy.is_changed && operation->kind == OPERATION_INCREMENT && shard_traces_keys(execution->shard) &&
+        !execution_is_rehearsal(execution)) {
         shard_trace(
             execution->shard,
             &(struct trace_record){.kind = TRACE_DRAFTED, .key = key->key, .dot = dot, .object = &key->copy.object});
@@ -320,6 +321,14 @@ struct result execution_apply(struct execution *execution, const struct operatio
 
 void execution_expect(struct execution *execution, const struct view *keys, size_t count) {
     (void)execution_find_keys(execution, keys, count);
+}
+
+void execution_allow_rehearsal(struct execution *execution) {
+    execution->run.rehearsal = execution_is_rehearsal(execution) ? REHEARSAL_BEGUN : REHEARSAL_ALLOWED;
+}
+
+bool execution_is_rehearsal(const struct execution *execution) {
+    return execution->run.rehearsal == REHEARSAL_BEGUN;
 }
 
 void execution_allow_transfer(struct execution *execution) {

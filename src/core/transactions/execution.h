@@ -67,6 +67,8 @@ enum execution_end {
  * only in the shard of its client's session. */
 enum execution_steps { STEPS_NEVER, STEPS_ELSEWHERE, STEPS_HERE };
 
+enum execution_rehearsal { REHEARSAL_UNWANTED, REHEARSAL_ALLOWED, REHEARSAL_BEGUN /* by the host */ };
+
 struct execution_run {
     struct execution_job job;
     enum execution_end end; /* DONE while it goes on */
@@ -84,6 +86,7 @@ struct execution_run {
     const struct program *program; /* NULL until it has started, and for a transaction without one */
     void *state;
     enum execution_steps steps;
+    enum execution_rehearsal rehearsal;
     struct operation transfer; /* the write by a recipe that it has left to a transfer; or OPERATION_NONE */
 };
 

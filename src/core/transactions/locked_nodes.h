@@ -22,7 +22,7 @@ struct locked_nodes {
     struct view key;
     struct partition partition;
     const struct collection_part *part; /* as it was locked, or NULL */
-    bool is_local;                      /* this shard holds the lock */
+    bool is_local;                      /* the part is this shard's own */
 
     struct fetched_node *slots; /* a hash table by id */
     size_t slot_count;

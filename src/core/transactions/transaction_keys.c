@@ -133,6 +133,7 @@ bool transaction_keys_free(struct shard *shard, struct list *keys, size_t count)
         blob_give(&shard->blobs, &key->name);
         blob_give(&shard->blobs, &key->held);
         buffer_release(&key->changes);
+        buffer_release(&key->fetched);
         pool_give(&shard->transactions->key_pool, key);
     }
     return list_empty(keys);

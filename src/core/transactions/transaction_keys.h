@@ -39,6 +39,7 @@ struct transaction_key {
     struct node_id holder;
     struct partition partition;
     struct buffer changes;
+    struct buffer fetched; /* tree nodes from the lock holder, for a repeated run under the same lock */
     struct key_commit commit;
     struct used_key *used;   /* by the present run (transaction_run.c), or NULL */
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
@@ -57,6 +58,14 @@ enum transaction_phase {
     PHASE_ENDING,     /* it unlocks its keys */
     PHASE_CONFIRMING, /* it waits for other regions (no_op_keys.h) */
     PHASE_FREEING,    /* it frees its keys, and answers */
+};
+
+/* Whether the transaction has keys that a rehearsal has named (transaction_run.h). */
+enum transaction_guesses {
+    GUESSES_NONE,
+    GUESSES_MADE,
+    GUESSES_FAILED,    /* they may have caused its failure, so another transaction takes over its request */
+    GUESSES_FORBIDDEN, /* it is that other transaction */
 };
 
 struct transaction_chance {
@@ -104,6 +113,9 @@ struct transaction {
     uint32_t attempt;            /* 1 until the first restart */
     uint32_t failed_attempts;    /* that have lost a lock, and did not merely give way */
     struct transaction_run *run; /* or NULL */
+    enum transaction_guesses guesses;
+    uint32_t rehearsals;      /* in this attempt */
+    bool has_missed_own_node; /* so its runs use only the lock holders' trees */
     struct lock_leases leases;
     struct list_node ready;      /* in transactions.ready, while it waits for its next time slice */
     struct list_node *unlocking; /* RESTARTING, ENDING: the first key that may still be locked */

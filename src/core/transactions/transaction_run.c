@@ -8,8 +8,12 @@
 #include "transactions/runners.h"
 #include "transactions/transaction_commit.h"
 #include "transactions/two_phase.h"
+#include "transactions/own_copies.h"
+#include "base/mutant.h"
+#include "coordinator/locks.h"
 
-enum { LOADS_PER_POLL = 16 };
+enum { LOADS_PER_POLL = 16, KEPT_NODE_BYTES_MAX = 1024 * 1024 };
+enum { REHEARSALS_MAX = 3, REHEARSAL_MS = 20, REHEARSAL_US_PER_KEY = 200 };
 
 /* Everything here lives in the runner's memory. */
 struct used_key {
@@ -18,6 +22,7 @@ struct used_key {
     struct transaction_key *locked;
     struct part_env trees;
     struct locked_nodes nodes;
+    bool has_own_tree; /* and not the lock holder's (own_copies.h) */
     bool is_damaged;
     struct used_key *next_missing;
 };
@@ -32,6 +37,7 @@ struct transaction_run {
     struct used_key *missing;         /* the keys whose nodes must be fetched */
     struct transaction_key *question; /* that must be asked, or NULL */
     size_t node_bytes;
+    size_t guessed_bytes;
     uint32_t loads;
     bool has_missed; /* a node, so that some key may have a list of wanted ones */
 };
@@ -65,12 +71,63 @@ static bool was_flushed(struct shard *shard, struct view key, const struct objec
            collections_have_flushed(shard, key, object);
 }
 
+static bool is_rehearsal(const struct transaction_run *run) {
+    return execution_is_rehearsal(&run->runner->execution);
+}
+
+/* The work of a rehearsal is done twice, and inconsistent copies can send a script into an endless loop. */
+static bool is_cheap_to_repeat(const struct transaction_run *run) {
+    const uint64_t keys = run->runner->execution.run.key_count;
+    return run->runner->ran_ns < REHEARSAL_MS * NS_PER_MS + keys * REHEARSAL_US_PER_KEY * NS_PER_US &&
+           run->guessed_bytes < run->shard->load.budget.transaction_bytes / 4;
+}
+
+static bool may_rehearse(const struct transaction_run *run) {
+    return run->runner->execution.run.rehearsal != REHEARSAL_UNWANTED &&
+           run->transaction->guesses != GUESSES_FORBIDDEN && run->transaction->rehearsals < REHEARSALS_MAX &&
+           is_cheap_to_repeat(run);
+}
+
+/* Stands for the answer of a lock holder. Its version never leaves the rehearsal. */
+static struct held_message guess_lock(struct transaction_run *run, const struct transaction_key *key,
+                                      struct object *ret_object) {
+    run->runner->execution.run.rehearsal = REHEARSAL_BEGUN;
+    run->transaction->guesses = GUESSES_MADE;
+    run->guessed_bytes +=
+        LOCK_OVERHEAD_BYTES + key->name.size +
+        own_copy_read(run->shard, key->partition, blob_view(&key->name), &run->runner->execution.memory, ret_object);
+    const struct hybrid_time latest = hybrid_time_max(shard_time(run->shard), object_greatest_time(ret_object));
+    return (struct held_message){.stamp = {.dot = {run->transaction->chance.seed | 1, 1}, .time = {latest.value + 1}}};
+}
+
+static void choose_tree(struct transaction_run *run, struct used_key *used) {
+    struct shard *shard = run->shard;
+    const struct transaction_key *key = used->locked;
+    struct arena *memory = &run->runner->execution.memory;
+    struct object *object = &used->key.copy.object;
+    const bool is_holder = node_id_equal(key->holder, ring_member(shard->ring, shard->self)->id) &&
+                           shard_of_partition(shard, key->partition) == shard->options.shard_index;
+    used->has_own_tree =
+        key->state != KEY_HELD || (!is_holder && !run->transaction->has_missed_own_node &&
+                                   own_copy_lend_tree(shard, key->partition, used->key.key, memory, object));
+    used->nodes = (struct locked_nodes){.key = used->key.key,
+                                        .partition = key->partition,
+                                        .part = object->collection,
+                                        .is_local = is_holder || used->has_own_tree};
+    if (!used->has_own_tree && buffer_size(&key->fetched) > 0) {
+        locked_nodes_take(&used->nodes, buffer_view(&key->fetched), memory);
+        run->node_bytes += buffer_size(&key->fetched);
+    }
+}
+
 static struct used_key *use_key(struct transaction_run *run, struct transaction_key *locked) {
     struct shard *shard = run->shard;
     struct execution *execution = &run->runner->execution;
     const struct view name = blob_view(&locked->name);
     struct object object;
-    const struct held_message held = transaction_key_decode(locked, &execution->memory, &object);
+    const struct held_message held = locked->state == KEY_HELD
+                                         ? transaction_key_decode(locked, &execution->memory, &object)
+                                         : guess_lock(run, locked, &object);
     struct used_key *used = ARENA_ARRAY(&execution->memory, struct used_key, 1);
     *used = (struct used_key){
         .key = {.key = name,
@@ -92,15 +149,11 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                   .floor = floor_of_key(&shard->floor, name),
                   .step_bytes = shard->options.tree_step_bytes,
                   .is_linearizable = collections_is_linearizable(shard, name)},
-        .nodes = {.key = name,
-                  .partition = locked->partition,
-                  .part = object.collection,
-                  .is_local = node_id_equal(locked->holder, ring_member(shard->ring, shard->self)->id) &&
-                              shard_of_partition(shard, locked->partition) == shard->options.shard_index},
     };
+    choose_tree(run, used);
     execution_add_key(execution, &used->key);
-    if (was_flushed(shard, name, &object) ||
-        (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object))) {
+    if (!is_rehearsal(run) && (was_flushed(shard, name, &object) ||
+                               (run->transaction->is_linearizable && !two_phase_use_key(shard, locked, &object)))) {
         run->state = RUN_IS_OUTDATED;
     }
     return used;
@@ -109,7 +162,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
 static struct execution_key *find_key(void *self, struct view name) {
     struct transaction_run *run = self;
     struct transaction_key *key = transaction_keys_add(run->shard, run->transaction, &run->transaction->keys, name);
-    if (key->state != KEY_HELD) {
+    if (key->state != KEY_HELD && !may_rehearse(run)) {
         return NULL;
     }
     key->used = key->used != NULL ? key->used : use_key(run, key);
@@ -130,19 +183,26 @@ static void want_nodes(void *self, struct execution_key *key, uint32_t attempts)
     struct used_key *used = used_key_of(key);
     used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
     used->trees.failed = NULL;
+    if (used->has_own_tree) {
+        run->transaction->has_missed_own_node |= used->locked->state == KEY_HELD;
+        run->state = RUN_MUST_REPEAT;
+        return;
+    }
     used->nodes.attempts = attempts;
     used->next_missing = run->missing;
     run->missing = used;
 }
 
+/* A rehearsal waits only for tree nodes, which the repeated run needs too. */
 static bool wait_for_answers(void *self) {
     struct transaction_run *run = self;
-    return runner_suspend(run->runner);
+    return run->state != RUN_MUST_REPEAT && (!is_rehearsal(run) || run->missing != NULL) && runner_suspend(run->runner);
 }
 
 static bool poll(void *self, const char **ret_error) {
     struct transaction_run *run = self;
-    bool goes_on = runner_poll(run->runner) && run->state == RUN_SUSPENDED;
+    bool goes_on =
+        runner_poll(run->runner) && run->state == RUN_SUSPENDED && (!is_rehearsal(run) || is_cheap_to_repeat(run));
     *ret_error = run->runner->is_abandoned ? NULL : run->runner->error;
     return goes_on;
 }
@@ -155,7 +215,7 @@ static bool prepare_key(struct transaction_run *run, struct used_key *used) {
          !transaction_commit_prepare_key(run->shard, used->locked, &key->before.object, &key->copy, arena);
          attempts++) {
         want_nodes(run, &used->key, attempts);
-        if (!runner_suspend(run->runner)) {
+        if (!wait_for_answers(run)) {
             return false;
         }
     }
@@ -174,8 +234,12 @@ static bool prepare_commit(struct transaction_run *run) {
 
 static void run_job(void *argument) {
     struct transaction_run *run = argument;
-    bool is_done = execution_run_program(&run->runner->execution) == EXECUTION_DONE && run->state == RUN_SUSPENDED &&
-                   prepare_commit(run);
+    bool is_done = execution_run_program(&run->runner->execution) == EXECUTION_DONE;
+    if (is_rehearsal(run) && !MUTANT(REHEARSAL_COUNTS)) {
+        run->transaction->rehearsals++;
+        run->state = RUN_MUST_REPEAT;
+    }
+    is_done = is_done && run->state == RUN_SUSPENDED && prepare_commit(run);
     if (run->state == RUN_SUSPENDED) {
         run->state = is_done ? RUN_FINISHED : RUN_REFUSED;
     }
@@ -253,7 +317,7 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
     struct runner *runner = run->runner;
     struct execution *execution = &runner->execution;
     if (runner->state == RUNNER_SUSPENDED) {
-        execution->run.read_bytes = transaction->read_bytes + run->node_bytes;
+        execution->run.read_bytes = transaction->read_bytes + run->node_bytes + run->guessed_bytes;
         const uint64_t run_ns = runner_resume(runner, slice_end_ns);
         transaction->leases.run_ns += run_ns;
         transaction->leases.work += (uint32_t)(run_ns / WORK_UNIT_NS);
@@ -262,6 +326,10 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         send_requests(shard, run);
         return RUN_SUSPENDED;
     }
+    if (run->state == RUN_MUST_REPEAT && runner->reason != REASON_KILLED) {
+        return RUN_MUST_REPEAT;
+    }
+    run->state = run->state == RUN_MUST_REPEAT ? RUN_REFUSED : run->state;
     if (run->state != RUN_IS_OUTDATED && runner->error != NULL && buffer_size(&execution->refusal) == 0) {
         buffer_append_view(&execution->refusal, view_of_string(runner->error));
         run->state = RUN_REFUSED;
@@ -272,6 +340,10 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
     return run->state;
 }
 
+bool transaction_run_is_rehearsal(const struct transaction *transaction) {
+    return transaction->run != NULL && is_rehearsal(transaction->run);
+}
+
 const struct execution *transaction_run_execution(const struct transaction *transaction) {
     return &transaction->run->runner->execution;
 }
@@ -280,6 +352,9 @@ void transaction_run_take_nodes(struct transaction_key *key, struct view answer)
     struct transaction_run *run = key->used->run;
     locked_nodes_take(&key->used->nodes, answer, &run->runner->execution.memory);
     run->node_bytes += answer.size;
+    if (may_rehearse(run) && run->node_bytes <= KEPT_NODE_BYTES_MAX) {
+        buffer_append_view(&key->fetched, answer);
+    }
 }
 
 void transaction_run_end(struct transaction *transaction) {
@@ -291,6 +366,11 @@ void transaction_run_end(struct transaction *transaction) {
     runner_abandon(runner);
     for (struct execution_key *key = runner->execution.run.first_key; run->has_missed && key != NULL; key = key->next) {
         locked_nodes_release(&used_key_of(key)->nodes);
+    }
+    for (struct execution_key *key = runner->execution.run.first_key; run->state == RUN_MUST_REPEAT && key != NULL;
+         key = key->next) {
+        buffer_clear(key->changes);
+        used_key_of(key)->locked->used = NULL;
     }
     transaction->run = NULL;
     runner_give(runner);

@@ -7,6 +7,14 @@
 #include "base/pool.h"
 #include "shared/alarm.h"
 
+enum { CONTENDED_KEYS = 64 };
+
+/* The first key of transactions that have recently collided on it. */
+struct contended_key {
+    uint64_t hash;
+    struct instant until;
+};
+
 struct transactions {
     const struct requester *of_keys; /* its token is the id of a struct transaction_key */
     const struct requester *of_transfers;
@@ -20,6 +28,7 @@ struct transactions {
     struct pool pool;
     struct pool key_pool;
     struct instant paused_until; /* commit_pause.h */
+    struct contended_key contended[CONTENDED_KEYS];
     uint64_t commits, begun, begun_anew, transfers, node_requests;
 };
 

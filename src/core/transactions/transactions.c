@@ -25,7 +25,8 @@
 #include "wire/limit_errors.h"
 #include "ring/database.h"
 
-enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3 };
+enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3, NOTABLE_MEMORY_DIVISOR = 16 };
+enum { CONTENDED_MS = 1000 };
 
 /* Locks that are requested at once. More would crowd out other clients' requests at the coordinators. */
 enum { LOCK_WINDOW = 256 };
@@ -36,6 +37,7 @@ enum { KEYS_FREED_AT_ONCE = 1024 };
     "region; nothing was written. Put all the keys into linearizable keyspaces with one home"
 
 static alarm_handler take_turn;
+static void repeat_without_guesses(struct shard *shard, struct transaction *failed);
 static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result);
 static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result);
 
@@ -124,10 +126,42 @@ static bool has_more_declared(const struct transaction *transaction) {
     return declared->added < declared->message.key_count + declared->message.watched_count;
 }
 
+static struct transaction_key *first_key(const struct transaction *transaction) {
+    return CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
+}
+
+static struct contended_key *contention_of(struct shard *shard, const struct transaction_key *key) {
+    return &shard->transactions->contended[key->partition.value % CONTENDED_KEYS];
+}
+
+/* Transactions with the same first key, such as the workers of a job queue, would each get some of their keys and
+ * restart. While they collide, they queue for the first key before they ask for the others. */
+static bool must_queue_first(struct shard *shard, const struct transaction *transaction) {
+    if (transaction->key_count < 2) {
+        return false;
+    }
+    const struct transaction_key *key = first_key(transaction);
+    const struct contended_key *contended = contention_of(shard, key);
+    return shard_now(shard).ns < contended->until.ns && contended->hash == hash64(blob_view(&key->name), 0);
+}
+
+static void note_collision(struct shard *shard, struct transaction_key *key) {
+    struct transaction *transaction = key->transaction;
+    if (key == first_key(transaction)) {
+        *contention_of(shard, key) =
+            (struct contended_key){hash64(blob_view(&key->name), 0), instant_after_ms(shard_now(shard), CONTENDED_MS)};
+    }
+    transaction->busy = transaction->busy == first_key(transaction) ? transaction->busy : key;
+}
+
 /* A transaction with a single key may wait for anybody, since it holds nothing else. */
 static void ask_next_keys(struct shard *shard, struct transaction *transaction) {
     struct declared_keys *declared = &transaction->declared;
     uint32_t asked = 0;
+    if (transaction->attempt == 1 && must_queue_first(shard, transaction) && first_key(transaction)->state == KEY_FREE) {
+        ask(shard, first_key(transaction), true);
+        return;
+    }
     if (transaction->unasked == NULL) {
         declared->added +=
             transaction_keys_add_declared(shard, transaction, &declared->message, declared->added, LOCK_WINDOW);
@@ -264,6 +298,9 @@ static bool go_on_freeing(struct shard *shard, struct transaction *transaction) 
         transaction_note_work(shard, transaction, KEYS_FREED_AT_ONCE);
         return true;
     }
+    if (transaction->guesses == GUESSES_FAILED) {
+        repeat_without_guesses(shard, transaction);
+    }
     free_and_answer(shard, transaction);
     return false;
 }
@@ -283,10 +320,15 @@ static void restart(struct shard *shard, struct transaction *transaction) {
         transaction->attempt > 1 && shard_now(shard).ns < instant_after_ms(transaction->attempt_began, REST_MS).ns;
     begin_unlocking(shard, transaction, PHASE_RESTARTING);
     transaction->must_rest = transaction->busy == NULL ? has_just_begun : transaction->waits_alone;
+    if (transaction->busy != NULL && transaction->busy != first_key(transaction) && must_queue_first(shard, transaction)) {
+        transaction->busy = first_key(transaction);
+        transaction->must_rest = true;
+    }
 }
 
 static void begin_attempt(struct shard *shard, struct transaction *transaction) {
     transaction->attempt++;
+    transaction->rehearsals = 0;
     transaction->attempt_began = shard_now(shard);
     transaction->flush_words = shard->flush->words;
     transaction->chance.wall = shard_wall(shard);
@@ -408,6 +450,14 @@ static bool must_await_backup(const struct shard *shard, struct transaction *tra
            commit_pause_holds_back(shard, transaction);
 }
 
+/* A key that only a rehearsal has used may be unavailable, too large, or of another consistency. */
+static void blame_guesses(const struct shard *shard, struct transaction *transaction) {
+    if (transaction->guesses == GUESSES_MADE && transaction_has_time_to_commit(shard, transaction) &&
+        !MUTANT(GUESS_FAILS_SCRIPT)) {
+        transaction->guesses = GUESSES_FAILED;
+    }
+}
+
 /* A transaction that finds no free runner gives up its locks, because the runners may be waiting for them. */
 static void run(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
     if (flush_was_under_way(shard, transaction->flush_words) ||
@@ -418,7 +468,13 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
     enum run_state state = transaction_run_resume(shard, transaction, slice_end_ns);
     /* A short run waits for a backup without its locks, so that it holds up no other command. */
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
-    if (state == RUN_REFUSED) {
+    if (state == RUN_MUST_REPEAT) {
+        transaction_run_end(transaction);
+    } else if (state == RUN_REFUSED) {
+        if (transaction_run_execution(transaction)->run.reason == REASON_LIMIT &&
+            transaction->read_bytes > shard->load.budget.transaction_bytes / NOTABLE_MEMORY_DIVISOR) {
+            blame_guesses(shard, transaction);
+        }
         end_with_result(shard, transaction, execution_refusal(transaction_run_execution(transaction)));
     } else if (state == RUN_IS_OUTDATED || (awaits_backup && !transaction->leases.is_long)) {
         rest_and_restart(shard, transaction);
@@ -451,6 +507,7 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
 
 static void go_on_locking(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
     if (!check_limits(shard, transaction)) {
+        blame_guesses(shard, transaction);
         return;
     }
     if (transaction->busy != NULL || transaction->must_restart) {
@@ -458,7 +515,8 @@ static void go_on_locking(struct shard *shard, struct transaction *transaction, 
         return;
     }
     transaction_note_work(shard, transaction, 0);
-    if (transaction->unasked != NULL || has_more_declared(transaction)) {
+    if ((transaction->unasked != NULL || has_more_declared(transaction)) &&
+        !transaction_run_is_rehearsal(transaction)) {
         ask_next_keys(shard, transaction);
     } else {
         run(shard, transaction, slice_end_ns);
@@ -574,6 +632,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
     if (is_held) {
         transaction_key_keep_read(shard, key, result->object);
         buffer_clear(&key->changes);
+        buffer_clear(&key->fetched);
         key->used = NULL;
         transaction->sole_holders |= result->sole_holders;
         key->hold = held.hold;
@@ -585,7 +644,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->waits_alone = false;
         note_holder(key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {
-        transaction->busy = key;
+        note_collision(shard, key);
     } else if (result->outcome == OUTCOME_INDOUBT || result->outcome == OUTCOME_DONE) {
         /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */
         transaction->must_restart = true;
@@ -727,13 +786,14 @@ static void add_first_keys(struct shard *shard, struct transaction *transaction,
     }
 }
 
-void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             const struct view *more_keys, size_t more_count) {
+/* Returns NULL if the operation is malformed, and has been answered. */
+static struct transaction *transaction_new(struct shard *shard, const struct operation *operation,
+                                           const struct origin *origin) {
     struct script_message message;
     if (!transaction_decode_message(operation, &shard->scratch, &message)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED,
                               "ERR internal error: the script or transaction request is malformed");
-        return;
+        return NULL;
     }
     struct transaction *transaction = pool_take(&shard->transactions->pool);
     transaction->origin = *origin;
@@ -749,6 +809,25 @@ void transactions_begin_with(struct shard *shard, const struct operation *operat
     transaction->number = shard->transactions->begun++;
     begin_attempt(shard, transaction);
     add_first_keys(shard, transaction, &message);
+    return transaction;
+}
+
+static void repeat_without_guesses(struct shard *shard, struct transaction *failed) {
+    struct transaction *transaction = transaction_new(shard, &failed->operation, &failed->origin);
+    ENSURE(transaction != NULL);
+    transaction->guesses = GUESSES_FORBIDDEN;
+    transaction->until = failed->until;
+    failed->origin = (struct origin){.kind = ORIGIN_NOBODY};
+    failed->failure = OUTCOME_REFUSED;
+    sleep_for(shard, transaction, 1);
+}
+
+void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             const struct view *more_keys, size_t more_count) {
+    struct transaction *transaction = transaction_new(shard, operation, origin);
+    if (transaction == NULL) {
+        return;
+    }
     for (size_t i = 0; i < more_count; i++) {
         (void)transaction_keys_add(shard, transaction, &transaction->keys, more_keys[i]);
     }

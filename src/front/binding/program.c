@@ -176,6 +176,7 @@ static bool run_lua(struct running *running, const struct function_entry *functi
     state->scripts = state->scripts != NULL ? state->scripts : scripts_new();
     state->run.idle_lua_bytes = scripts_bytes(state->scripts);
     state->run.has_lua = true;
+    execution_allow_rehearsal(running->execution);
     const size_t before = buffer_size(reply);
     const enum script_outcome outcome = script_run(state->scripts, &run, &world, reply);
     if (outcome == SCRIPT_ABORTED) {
@@ -362,7 +363,7 @@ static void finish_run(struct program_state *state, const struct program_call *c
     if (buffer_size(call->reply) > reply_bytes_max(state)) {
         (void)execution_refuse(call->execution, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
     }
-    const bool has_finished = execution_goes_on(call->execution);
+    const bool has_finished = execution_goes_on(call->execution) && !execution_is_rehearsal(call->execution);
     if (has_finished && (call->message->kind == SCRIPT_BATCH || call->message->kind == SCRIPT_PIPELINE)) {
         front_take_errors(of_clients, state->front);
     } else {
