@@ -124,6 +124,8 @@
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
     X(HOLD_ENDS_EARLY, "hold-ends-early", "a key is let go when whoever holds it was told what it has")                \
     X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \
+    X(ATTACHED_COPY_UNCOMPARED, "attached-copy-uncompared", "a forwarding replica's newer copy counts as equal")       \
+    X(UNINFORMED_COPY_ATTACHED, "uninformed-copy-attached", "a wiped replica's forward counts as a read")              \
     X(STALE_TREE_LENT, "stale-tree-lent", "a transaction runs on its own node's stale collection")                     \
     X(REHEARSAL_COUNTS, "rehearsal-counts", "the reply of a rehearsal reaches the client")                             \
     X(GUESS_FAILS_SCRIPT, "guess-fails-script", "a script fails on a key that only its rehearsal used")                \

@@ -561,7 +561,7 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
     }
     struct source source = {.lane = link->lane, .generation = link->lane->generation};
     struct lane *lane = link->lane;
-    shard_receive(shard, &source, frame->kind, frame->body);
+    shard_receive(shard, &source, frame);
     return lane->link == link;
 }
 

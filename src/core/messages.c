@@ -80,6 +80,7 @@ static void take_sync(struct shard *shard, const struct source *source, uint8_t 
 
 struct message_route {
     message_handler *of_one;
+    void (*with_fields)(struct shard *shard, const struct source *source, struct view body, struct view tagged);
     void (*of_several)(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 };
 
@@ -153,7 +154,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
     [MESSAGE_COMPARE] = {.of_one = coordinator_on_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
-    [MESSAGE_OPERATION] = {.of_one = router_on_operation},
+    [MESSAGE_OPERATION] = {.with_fields = router_on_operation},
     [MESSAGE_RESULT] = {.of_one = router_on_result},
     [MESSAGE_STILL_WORKING] = {.of_one = router_on_still_working},
     [MESSAGE_SUMMARY] = {.of_several = exchange_on_message},
@@ -182,11 +183,13 @@ static const struct message_route routes[UINT8_MAX + 1] = {
 };
 
 /* A kind without a route belongs to a later protocol, whose sender does without an answer. */
-void shard_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
-    const struct message_route *route = &routes[kind];
+void shard_receive(struct shard *shard, const struct source *source, const struct frame *frame) {
+    const struct message_route *route = &routes[frame->kind];
     if (route->of_one != NULL) {
-        route->of_one(shard, source, body);
+        route->of_one(shard, source, frame->body);
+    } else if (route->with_fields != NULL) {
+        route->with_fields(shard, source, frame->body, frame->tagged);
     } else if (route->of_several != NULL) {
-        route->of_several(shard, source, kind, body);
+        route->of_several(shard, source, frame->kind, frame->body);
     }
 }

@@ -211,7 +211,7 @@ void shard_mail_input(struct shard *shard, uint32_t from_shard, struct view byte
             tracking_end_step(shard);
             return;
         }
-        shard_receive(shard, &source, frame.kind, frame.body);
+        shard_receive(shard, &source, &frame);
     }
 }
 

@@ -281,6 +281,8 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     return true;
 }
 
+enum operation_tag { OPERATION_TAG_COPY = 1 };
+
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message) {
     size_t frame = frame_begin(buffer, MESSAGE_OPERATION);
     write_varint(buffer, message->request);
@@ -288,7 +290,21 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     write_varint(buffer, message->placement_mark);
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
-    frame_end(buffer, frame);
+    if (!message->has_copy) {
+        frame_end(buffer, frame);
+        return;
+    }
+    const size_t fields = buffer_size(buffer);
+    const uint64_t copy[] = {htole64(message->copy.low), htole64(message->copy.high)};
+    tagged_write(buffer, OPERATION_TAG_COPY, view_of(copy, sizeof(copy)));
+    frame_end_tagged(buffer, frame, fields);
+}
+
+void message_decode_operation_fields(struct view tagged, struct message_operation *message) {
+    struct reader copy = reader_of(tagged_value(tagged, OPERATION_TAG_COPY));
+    message->copy.low = read_u64(&copy);
+    message->copy.high = read_u64(&copy);
+    message->has_copy = reader_finished(&copy);
 }
 
 static size_t value_bytes_max(enum operation_kind kind) {

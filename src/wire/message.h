@@ -167,6 +167,8 @@ struct message_operation {
     uint64_t placement_mark;
     struct instant sent; /* the sender's monotonic time: an operation older than its deadline is not begun */
     struct operation operation;
+    bool has_copy; /* a tagged field (coordinator/attached_copy.h) */
+    struct digest copy;
 };
 
 struct message_result {
@@ -198,6 +200,7 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
 bool message_decode_read(struct view body, struct message_read *ret_message);
 bool message_decode_read_answer(struct view body, struct message_read_answer *ret_message);
 bool message_decode_operation(struct view body, struct message_operation *ret_message);
+void message_decode_operation_fields(struct view tagged, struct message_operation *message);
 bool message_decode_result(struct view body, struct message_result *ret_message);
 bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
 

@@ -369,6 +369,7 @@ static void check_operation(struct view body) {
     if (shipping_report_decode(body, &report)) {
         ENSURE(report.region_count <= LIMIT_REGIONS);
     }
+    message_decode_operation_fields(body, &message);
     if (message_decode_operation(body, &message)) {
         const struct operation *operation = &message.operation;
         check_share_ask(operation->value);

@@ -38,6 +38,9 @@ struct coordinator {
     struct request_handlers handlers;
     struct map requests; /* by id */
     struct pool request_pool;
+    /* The forwarded operation of this step if it has a copy attached, or else NULL (attached_copy.h). */
+    const struct message_operation *arriving;
+    const struct lane *arriving_by;
 
     /* Every request is in one of these two. Several searches go through the active ones, so locks are kept apart. */
     struct list active;

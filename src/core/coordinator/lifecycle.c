@@ -17,6 +17,7 @@
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 #include "regions/shipping.h"
+#include "coordinator/attached_copy.h"
 
 /* At most this many bytes of large values are being written at once, or a single larger value. Disks and connections
  * work in order, so small writes would otherwise queue behind all the large ones. */
@@ -72,7 +73,8 @@ static void start(struct shard *shard, struct request *request) {
     }
     if (MUTANT(ELEMENTS_UNREAD) && operation_is(&request->operation, TRAIT_COMMAND)) {
         batch_begin(shard, request);
-    } else if (!request_is_linearizable(request) && optimistic_suits_request(shard, request)) {
+    } else if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
+               optimistic_suits_request(shard, request)) {
         request->write.mode = WRITE_OPTIMISTIC;
         batch_begin(shard, request);
     } else {

@@ -24,6 +24,7 @@
 #include "replica/key_version.h"
 #include "replica/missed_writes.h"
 #include "replica/unsynced_batches.h"
+#include "coordinator/attached_copy.h"
 
 enum { OWN_OBJECT_BYTES_MAX = 1024, RECONNECT_POLL_MS = 20 };
 
@@ -541,6 +542,18 @@ static void count_own_copy_while_catching_up(struct shard *shard, struct request
     }
 }
 
+static void count_attached_copy(struct shard *shard, struct request *request) {
+    const struct digest *copy = attached_copy_of(shard, request);
+    struct participant *sender =
+        copy != NULL ? quorum_find(&request->quorum, request->origin.source.lane->peer->member) : NULL;
+    if (sender != NULL && (digest_equal(*copy, request->read.own_digest) || MUTANT(ATTACHED_COPY_UNCOMPARED))) {
+        sender->asked = shard_now(shard);
+        sender->digest = *copy;
+        participant_mark_answered(shard, sender);
+        quorum_count_copy(&request->quorum, sender, true);
+    }
+}
+
 static void read_own_copy(struct shard *shard, struct request *request) {
     struct participant *self = quorum_self(&request->quorum);
     struct view object;
@@ -567,6 +580,9 @@ static void read_own_copy(struct shard *shard, struct request *request) {
         count_own_copy_while_catching_up(shard, request, object);
     } else if (request->read.own == OWN_COPY_PRESENT || is_in_sync) {
         quorum_count_copy(&request->quorum, self, is_in_sync);
+    }
+    if (shard->coordinator->arriving != NULL) {
+        count_attached_copy(shard, request);
     }
     advance(shard, request);
 }

@@ -245,6 +245,22 @@ bool replica_load_head(struct shard *shard, struct partition partition, struct v
     return true;
 }
 
+bool replica_peek(struct shard *shard, struct partition partition, struct view key, struct view *ret_object) {
+    struct storage *storage = &shard->options.storage;
+    struct view record;
+    struct copy copy;
+    *ret_object = (struct view){0};
+    if (replica_role(shard, partition) != ROLE_HOLDER || replica_is_frozen(shard, key)) {
+        return false;
+    }
+    const enum storage_status status = storage->read(storage->self, STORAGE_OBJECTS, partition, key, &record);
+    if (status != STORAGE_FOUND || !replica_copy_open(STORAGE_OBJECTS, record, &copy)) {
+        return status == STORAGE_ABSENT;
+    }
+    *ret_object = copy.record.object_bytes;
+    return true;
+}
+
 enum storage_status replica_load_bytes(struct shard *shard, struct partition partition, struct view key,
                                        struct view *ret_object) {
     struct storage *storage = &shard->options.storage;

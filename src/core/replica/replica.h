@@ -87,6 +87,10 @@ bool replica_load_head(struct shard *shard, struct partition partition, struct v
 enum storage_status replica_load_bytes(struct shard *shard, struct partition partition, struct view key,
                                        struct view *ret_object);
 
+/* Like replica_load_bytes(), but it has no effects and ignores flushes. Returns false unless the record is in memory
+ * and intact, or is known to be absent. */
+bool replica_peek(struct shard *shard, struct partition partition, struct view key, struct view *ret_object);
+
 /* The ring changed from that version: roles follow. `was_filled`: by partition, that this owner to come had all that
  * reads need in the phase that ends. */
 void replica_adopt(struct shard *shard, uint64_t before, const bool *was_filled);

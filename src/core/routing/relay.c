@@ -13,6 +13,8 @@
 #include "shared/kept_operation.h"
 #include "wire/group_message.h"
 #include "wire/two_phase_message.h"
+#include "coordinator/attached_copy.h"
+#include "wire/tagged.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, LINE_MOST = 8 };
 
@@ -253,6 +255,9 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
         .sent = shard_now(shard),
         .operation = operation,
     };
+    if (!relay->by_mail && shard->peers[relay->target.value].version >= PROTOCOL_WITH_TAGS) {
+        attached_copy_add(shard, relay->partition, &message);
+    }
     message_encode_operation(output, &message);
     relay->tries++;
     relay_arm(shard, relay);

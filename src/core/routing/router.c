@@ -13,6 +13,7 @@
 #include "links/progress.h"
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
+#include "coordinator/coordinator_state.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
@@ -230,7 +231,7 @@ static uint64_t mail_age_ns(const struct shard *shard, struct instant sent) {
     return shard_now(shard).ns > sent.ns ? shard_now(shard).ns - sent.ns : 0;
 }
 
-void router_on_operation(struct shard *shard, const struct source *source, struct view body) {
+void router_on_operation(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_operation message;
     if (!message_decode_operation(body, &message)) {
         return; /* its sender's deadline answers */
@@ -260,5 +261,11 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
         operation->deadline_ms -= message.hopped ? (uint32_t)age_ms : 0;
         operation->stamp_ms -= operation->stamp_ms == 0 ? 0 : (uint32_t)age_ms;
     }
+    if (tagged.size > 0) {
+        message_decode_operation_fields(tagged, &message);
+        shard->coordinator->arriving = message.has_copy ? &message : NULL;
+        shard->coordinator->arriving_by = source->lane;
+    }
     route(shard, &message.operation, &origin, message.hopped);
+    shard->coordinator->arriving = NULL;
 }

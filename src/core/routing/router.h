@@ -63,7 +63,7 @@ void router_ask_shard(struct shard *shard, const struct operation *operation, co
 /* Answers an ORIGIN_MESSAGE. */
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result);
 
-void router_on_operation(struct shard *shard, const struct source *source, struct view body);
+void router_on_operation(struct shard *shard, const struct source *source, struct view body, struct view tagged);
 /* A long write (long_writes.h) tells its sender regularly that it is making progress, and gets another deadline each
  * time. Its version was assigned within the first. */
 void router_send_still_working(struct shard *shard, const struct origin *origin);

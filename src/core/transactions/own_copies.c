@@ -8,14 +8,9 @@
 
 size_t own_copy_read(struct shard *shard, struct partition partition, struct view key, struct arena *arena,
                      struct object *ret_object) {
-    struct storage *storage = &shard->options.storage;
-    struct view record;
-    struct copy copy;
-    if (replica_role(shard, partition) == ROLE_HOLDER && !replica_is_frozen(shard, key) &&
-        storage->read(storage->self, STORAGE_OBJECTS, partition, key, &record) == STORAGE_FOUND &&
-        replica_copy_open(STORAGE_OBJECTS, record, &copy) &&
-        object_decode(arena_copy(arena, copy.record.object_bytes), arena, ret_object)) {
-        return record.size;
+    struct view bytes;
+    if (replica_peek(shard, partition, key, &bytes) && object_decode(arena_copy(arena, bytes), arena, ret_object)) {
+        return bytes.size;
     }
     *ret_object = object_empty();
     return 0;
