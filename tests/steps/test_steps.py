@@ -20,15 +20,16 @@ sys.dont_write_bytecode = True
 from report import Report  # noqa: E402
 from workloads import TABLES, WORKLOADS  # noqa: E402
 
+SIMULATOR = ROOT / "build/release/gramme-sim"
 RECORDED = Path(__file__).with_name("recorded.json")
 CHANGE_MAX = 0.1
 NOISE = 0.15  # background work, such as a heartbeat, can fall into a measurement
 CROWD_OPERATIONS = 192
 
 
-def measure(workload, round_trip_ms, fsync_ms, clients=1, nodes="Q"):
+def measure(workload, round_trip_ms, fsync_ms, clients=1):
     """Returns the milliseconds and the messages for each operation."""
-    rounds = workload.rounds if clients == 1 else CROWD_OPERATIONS // clients
+    rounds, nodes = (workload.rounds, "Q") if clients == 1 else (CROWD_OPERATIONS // clients, "*")
     lines = ["nodes A B C with partitions=256 anti-entropy-ms=600000 cache-bytes=50000000", "replicas {t} P Q R"]
     lines += [f"A: {table} -> [200 *]" for table in TABLES if "DYNAMODB" in workload.requests]
     preparation = [f"load 1 1 P: {request}" for request in workload.preparation]
@@ -38,7 +39,7 @@ def measure(workload, round_trip_ms, fsync_ms, clients=1, nodes="Q"):
               f"load {clients} {rounds} {nodes}: {workload.requests}", "print $(elapsed-us) $(messages)"]
     with tempfile.NamedTemporaryFile("w", suffix=".scenario") as scenario:
         print("\n".join(lines), file=scenario, flush=True)
-        run = subprocess.run([ROOT / "build/release/gramme-sim", "--play", scenario.name], capture_output=True, text=True)
+        run = subprocess.run([SIMULATOR, "--play", scenario.name], capture_output=True, text=True)
     assert run.returncode == 0, run.stdout + run.stderr
     elapsed_us, messages = map(int, run.stdout.split()[:2])
     return elapsed_us / 1000 / (clients * rounds), messages / (clients * rounds)
@@ -49,7 +50,7 @@ def figures_of(workload):
     figures = {"round trips": round(round_trips, 1), "fsyncs": round(measure(workload, 0, 1)[0], 1),
                "messages": round(messages, 1)}
     for clients in (1, 8, 64) if workload.scales else ():
-        figures[f"per second with {clients}"] = round(1000 / measure(workload, 1, 1, clients, "*" if clients > 1 else "Q")[0])
+        figures[f"per second with {clients}"] = round(1000 / measure(workload, 1, 1, clients)[0])
     return figures
 
 

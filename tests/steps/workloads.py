@@ -91,8 +91,8 @@ WORKLOADS = {
         multi("ZADD unacked_index 1 @", "HSET unacked @ job"), multi("SETEX result@ 600 ok", "PUBLISH result@ ok"),
         multi("ZREM unacked_index @", "HDEL unacked @")])),
     "a script that deletes 1,000 undeclared keys": Workload(
-        script(CLEAN_UP, ["old"]), (script(FILL_SET, ["old"]), "MSET " + " ".join(f"old{n + 1} v" for n in range(1000))),
-        rounds=1),
+        script(CLEAN_UP, ["old"]),
+        (script(FILL_SET, ["old"]), "MSET " + " ".join(f"old{n + 1} v" for n in range(1000))), rounds=1),
     "PutItem": Workload(api("PutItem", **put("plain", "@")), scales=True),
     "PutItem with a global index": Workload(api("PutItem", **put("indexed", "@"))),
     "TransactWriteItems": Workload(

@@ -11,6 +11,8 @@
 #include "transactions/own_copies.h"
 #include "base/mutant.h"
 #include "coordinator/locks.h"
+#include "replica/collection_work.h"
+#include "replica/replica.h"
 
 enum { LOADS_PER_POLL = 16, KEPT_NODE_BYTES_MAX = 1024 * 1024 };
 enum { REHEARSALS_MAX = 3, REHEARSAL_MS = 20, REHEARSAL_US_PER_KEY = 200 };
@@ -184,6 +186,9 @@ static void want_nodes(void *self, struct execution_key *key, uint32_t attempts)
     used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
     used->trees.failed = NULL;
     if (used->has_own_tree) {
+        if (used->is_damaged && replica_role(run->shard, used->locked->partition) == ROLE_HOLDER) {
+            collection_work_add(run->shard, used->locked->partition, key->key, WORK_VERIFY);
+        }
         run->transaction->has_missed_own_node |= used->locked->state == KEY_HELD;
         run->state = RUN_MUST_REPEAT;
         return;
