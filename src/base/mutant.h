@@ -93,6 +93,13 @@
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
+    X(GROUP_SHARES_REFUSAL, "group-shares-refusal", "one member's refusal is the result of its whole group")           \
+    X(GROUP_REPEATED_IN_DOUBT, "group-repeated-in-doubt", "the writers of a group in doubt run again")                 \
+    X(GROUP_KEEPS_SLOW_MEMBER, "group-keeps-slow-member", "a slow script stays in its group")                          \
+    X(KILL_HITS_GROUP, "kill-hits-group", "SCRIPT KILL stops a group, whose scripts then run again")                   \
+    X(GROUP_PASSES_BLOCKED, "group-passes-blocked", "a group pops an item that a blocked client is due")               \
+    X(GROUP_HAS_ONE_FOOTPRINT, "group-has-one-footprint", "a group has only its first member's footprint")             \
+    X(QUEUE_STOPS_DEADLINE, "queue-stops-deadline", "a transaction's deadline begins when it leaves the queue")        \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \

@@ -96,6 +96,8 @@ void core_submit(struct shard *shard, const struct core_client *client, const st
 void core_prefetch(struct shard *shard, struct view key);
 /* Whether clients that have operations in flight should wait for them before they submit more. */
 bool core_is_crowded(struct shard *shard);
+/* Whether so many transactions wait for their turn that a client should submit only one at a time. */
+bool core_queue_is_long(const struct shard *shard);
 /* Asks for a call of the listeners' `on_memory_poll` soon. */
 void core_poll_memory(struct shard *shard);
 
@@ -106,7 +108,8 @@ void core_poll_memory(struct shard *shard);
  *
  * The program runs on copies of the keys, at whichever node coordinates the transaction, and may be run again from its
  * start. It must therefore have no effect except through its `execution`. Each function below that takes an execution
- * may suspend the program and let other steps run, so the program must keep nothing in the shard's scratch memory. */
+ * may suspend the program and let other steps run, so the program must keep nothing in the shard's scratch memory.
+ * Transactions with common keys may share an execution, in which their programs run one after the other. */
 struct program_call {
     struct execution *execution;
     const struct operation *operation;

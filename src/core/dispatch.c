@@ -14,6 +14,7 @@
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/participant.h"
+#include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
 
 /* The answer has a buffer of its own, because a front end may submit an operation that uses the shard's. */
@@ -29,7 +30,7 @@ typedef void operation_server(struct shard *shard, const struct operation *opera
 
 static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_STORE] = transactions_begin,
-    [OPERATION_PROGRAM] = transactions_begin,
+    [OPERATION_PROGRAM] = transaction_queue_submit,
     [OPERATION_CONVERT] = transactions_begin,
     [OPERATION_INSPECT] = coordinator_begin_inspection,
     [OPERATION_READ_NODES] = node_reads_answer,

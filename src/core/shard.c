@@ -84,6 +84,7 @@
 #include "transactions/commit_pause.h"
 #include "transactions/runners.h"
 #include "transactions/single_key.h"
+#include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
 #include "core/steps.h"
 #include "links/impairment.h"
@@ -241,6 +242,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(atomic_batches);
     ALLOCATE(bundle);
     ALLOCATE(transactions);
+    ALLOCATE(transaction_queue);
     ALLOCATE(redos);
     ALLOCATE(listing);
     ALLOCATE(publish);
@@ -307,6 +309,7 @@ static void requests_init(struct shard *shard) {
     item_leases_init(shard);
     atomic_batches_init(shard);
     transactions_init(shard);
+    transaction_queue_init(shard);
     redo_log_init(shard);
     redos_init(shard);
     participants_init(shard);
@@ -431,6 +434,7 @@ void shard_free(struct shard *shard) {
     waits_release(shard);
     held_replies_release(shard->held_replies);
     item_leases_release(shard);
+    transaction_queue_release(shard);
     atomic_batches_release(shard);
     bundle_release(shard);
     participants_release(shard);

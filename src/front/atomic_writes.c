@@ -76,10 +76,10 @@ static struct operation transaction_of(const struct atomic_write *write, const s
         .payload = arena_copy(arena, buffer_view(&encoded)),
         .atomicity = may_split(write) ? ATOMICITY_OPTIONAL : ATOMICITY_REQUIRED,
         .spans_slots = true,
-        .may_be_queued = true,
+        .may_be_throttled = true,
         .may_skip_read = write->skips_read,
     });
-    ENSURE(plan.route == TRANSACTION_QUEUED);
+    ENSURE(plan.route == TRANSACTION_THROTTLED);
     buffer_release(&entries);
     buffer_release(&encoded);
     return plan.operation;
@@ -114,7 +114,6 @@ static bool next_piece(struct answer *answer, struct operation *ret_operation) {
         arguments[i] = read_sized(&reader);
     }
     write->piece_end = reader.position;
-    pending->uses_queue = write->piece_keys > 1;
     *ret_operation = write->piece_keys > 1 ? transaction_of(write, arguments, answer->arena)
                                            : plain_write_of(write, arguments, answer->arena);
     return true;
@@ -194,7 +193,8 @@ static bool arguments_fit(struct call *call, size_t stride) {
 }
 
 static bool must_wait(struct call *call, size_t stride, uint32_t key_count) {
-    if (key_count > CHECKED_KEYS_MAX || transaction_queue_is_crowded(&call->front->transaction_queue)) {
+    const struct shard *core = call->front->port.core;
+    if (key_count > CHECKED_KEYS_MAX || (core != NULL && core_queue_is_long(core))) {
         return call_must_wait_alone(call);
     }
     for (size_t i = 1; i < call->count && !call->has_to_wait; i += stride) {

@@ -141,7 +141,7 @@ static struct transaction_plan plan_transaction(struct call *exec, const struct 
         .uses_other_keys = survey->has_several_keys,
         .spans_slots = !survey->is_in_one_slot,
         .must_run_locally = segment->has_select || !has_keys,
-        .may_be_queued = message.watched_count == 0 && !survey->has_script,
+        .may_be_throttled = message.watched_count == 0 && !survey->has_script,
         .has_few_keys = atomicity == ATOMICITY_OPTIONAL && looks_like_transaction(segment) &&
                         survey_has_few_keys(survey, exec->turn),
         .is_read_only = !session->batch->has_writes,

@@ -33,7 +33,6 @@ struct front *front_new(struct front_options options, struct front_port port) {
     blobs_init(&front->blobs);
     flights_init(&front->flights);
     busy_keys_init(&front->busy_keys);
-    transaction_queue_init(&front->transaction_queue);
     texts_init(&front->texts);
     map_init(&front->blocked, 16);
     subscriptions_init(&front->subscriptions);
@@ -74,7 +73,6 @@ void front_free(struct front *front) {
     blobs_release(&front->blobs);
     flights_release(&front->flights);
     busy_keys_release(&front->busy_keys);
-    transaction_queue_release(&front->transaction_queue);
     if (front->scripts != NULL) {
         scripts_free(front->scripts);
     }

@@ -197,11 +197,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     if (pending->tracking != PENDING_UNTRACKED) {
         accesses_prepare(front, token, &submitted);
     }
-    if (pending->uses_queue) {
-        transaction_queue_submit(front, &submitted, token);
-    } else {
-        front->port.submit(front->port.self, &submitted, token);
-    }
+    front->port.submit(front->port.self, &submitted, token);
     struct flight *flight = flight_find(&front->flights, token);
     if (flight != NULL) {
         flight->use = operation_key_use(front, operation);

@@ -78,13 +78,11 @@ struct pending {
     uint32_t answered;
     uint32_t option; /* the handler's */
     bool is_done;
-    bool is_blocked;   /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
-    bool is_asleep;    /* nothing is in flight, and something else lets it go on */
-    bool is_muted;     /* its reply is dropped (CLIENT REPLY) */
-    bool uses_queue;   /* its operation goes through transaction_queue.h */
-    bool is_divisible; /* a group of transactions, which run one by one if it fails */
-    bool writes;       /* one of its operations does */
-    int protocol;      /* of the session when the command came */
+    bool is_blocked; /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
+    bool is_asleep;  /* nothing is in flight, and something else lets it go on */
+    bool is_muted;   /* its reply is dropped (CLIENT REPLY) */
+    bool writes;     /* one of its operations does */
+    int protocol;    /* of the session when the command came */
     enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */

@@ -128,7 +128,7 @@ bool postponed_add(struct front *front, uint64_t token, const struct operation *
     const enum postponed_kind kind = kind_of(operation);
     const size_t cost = kind == POSTPONED_READ ? bytes : write_cost(front, bytes);
     struct buffer encoded = {0};
-    if (flight == NULL || (flight->pending->is_divisible && cost > front->options.memory->tight_bytes)) {
+    if (flight == NULL) {
         return false;
     }
     (void)postponed_release(front, flight);

@@ -161,12 +161,11 @@ void run_submit(struct front *front, struct pending *pending, const struct surve
         .uses_other_keys = survey->has_several_keys,
         .spans_slots = !survey->is_in_one_slot,
         .must_run_locally = survey->key_count == 0,
-        .may_be_queued = !survey->has_script,
+        .may_be_throttled = !survey->has_script,
         .has_few_keys = survey_has_few_keys(survey, turn),
         .is_read_only = !survey->has_write,
     });
     plan.operation.transaction.is_impatient = true;
-    pending->uses_queue = plan.route == TRANSACTION_QUEUED;
     pending_submit(front, pending, 0, &plan.operation);
     buffer_release(&encoded);
 }

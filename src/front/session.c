@@ -457,7 +457,6 @@ void front_beat(struct front *front, struct instant now) {
     if (front->holds_sessions && !front_is_paused(front)) {
         front_wake_paused(front);
     }
-    transaction_queue_tick(front);
     strangers_look(front);
     backlogs_look_at_limit(front);
     reservations_tick(front);

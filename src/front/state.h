@@ -24,7 +24,6 @@
 #include "front/sentinel.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
-#include "front/transaction_queue.h"
 #include "script/function_table.h"
 #include "wire/resp.h"
 #include "wire/wait_message.h"
@@ -351,7 +350,6 @@ struct front {
     struct flights flights;
     struct busy_keys busy_keys;
     struct map blocked; /* struct pending by the id of its session */
-    struct transaction_queue transaction_queue;
     struct subscriptions subscriptions;
     uint32_t notify_flags;        /* notifications.h */
     struct texts texts;           /* of scripts */

@@ -21,9 +21,10 @@ static enum transaction_route route_of(const struct transaction_request *request
     if (request->must_run_locally) {
         return TRANSACTION_LOCAL;
     }
-    const bool is_bulk = request->atomicity == ATOMICITY_OPTIONAL && !(request->may_be_queued && request->has_few_keys);
+    const bool is_bulk =
+        request->atomicity == ATOMICITY_OPTIONAL && !(request->may_be_throttled && request->has_few_keys);
     if (request->spans_slots || is_bulk) {
-        return request->may_be_queued ? TRANSACTION_QUEUED : TRANSACTION_LOCAL;
+        return request->may_be_throttled ? TRANSACTION_THROTTLED : TRANSACTION_LOCAL;
     }
     return is_oversized(request) ? TRANSACTION_LOCAL : TRANSACTION_FORWARDED;
 }
@@ -45,20 +46,11 @@ struct transaction_plan transaction_plan(const struct transaction_request *reque
         .flags = flags,
         .transaction = {.on_keys = is_local || request->uses_other_keys,
                         .in_steps = is_local && !may_split,
-                        .may_fall_back = is_local && may_split},
+                        .may_fall_back = is_local && may_split,
+                        .is_throttled = route == TRANSACTION_THROTTLED},
         .write_quorum = may_split && request->is_read_only ? 1 : 0,
         .key = request->key,
         .value = request->payload,
     };
     return (struct transaction_plan){.route = route, .may_split = may_split, .operation = operation};
-}
-
-/* The group may skip a read, or lock with fewer than W nodes, only if every member may. */
-void transaction_plan_merge(struct operation *group, const struct operation *member) {
-    group->flags |= member->flags & ~(uint32_t)OPERATION_MAY_SKIP_READ;
-    group->flags &= member->flags | ~(uint32_t)OPERATION_MAY_SKIP_READ;
-    group->transaction.on_keys |= member->transaction.on_keys;
-    group->transaction.in_steps |= member->transaction.in_steps;
-    group->transaction.may_fall_back |= member->transaction.may_fall_back;
-    group->write_quorum = group->write_quorum == member->write_quorum ? member->write_quorum : 0;
 }

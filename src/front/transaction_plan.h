@@ -5,8 +5,7 @@
  * and the failure of that node would leave it in doubt. It therefore runs in the client's shard.
  *
  * Invariants:
- * - Only a transaction in the client's shard may take many steps or fall back to single commands. Only a group of
- *   queued transactions may do both.
+ * - Only a transaction in the client's shard may take many steps or fall back to single commands.
  * - A transaction whose payload does not fit into a message between nodes is not forwarded. */
 #ifndef GRAMME_FRONT_TRANSACTION_PLAN_H
 #define GRAMME_FRONT_TRANSACTION_PLAN_H
@@ -29,7 +28,7 @@ struct transaction_request {
     bool uses_other_keys;  /* besides `key` */
     bool spans_slots;      /* its keys, including watched keys, are in several slots */
     bool must_run_locally; /* it names no key, selects a database, or may need a transfer */
-    bool may_be_queued;    /* it has neither scripts nor watched keys, as transaction_queue.h requires */
+    bool may_be_throttled; /* it has neither scripts nor watched keys */
     bool has_few_keys;     /* a pipeline with few distinct keys, which is as cheap to forward as a short transaction */
     bool is_read_only;
     bool may_skip_read; /* it only sets or adds, so it can run without a read quorum */
@@ -39,7 +38,7 @@ struct transaction_request {
 enum transaction_route {
     TRANSACTION_FORWARDED, /* to the coordinator of its first key */
     TRANSACTION_LOCAL,     /* it runs in the client's shard */
-    TRANSACTION_QUEUED,    /* it runs in the client's shard, and the caller submits it through transaction_queue.h */
+    TRANSACTION_THROTTLED, /* it runs in the client's shard, once that shard has room for its locks */
 };
 
 struct transaction_plan {
@@ -49,8 +48,6 @@ struct transaction_plan {
 };
 
 struct transaction_plan transaction_plan(const struct transaction_request *request);
-/* Adjusts the operation of a group of queued transactions for one more member. */
-void transaction_plan_merge(struct operation *group, const struct operation *member);
 
 bool keys_span_slots(const struct view *keys, size_t count);
 

@@ -460,6 +460,7 @@ static void who_waits_for_a_key_is_served_in_order(void **state) {
     (void)state;
     struct rig *rig = with_two_keys((struct rig_options){.members = 1, .replicas = 1});
     rig->disk.writes_at_once = true;
+    client_of(rig, 1, "WATCH j"); /* so that the transactions meet at the locks, and not in the queue */
     client_of(rig, 1, "MULTI");
     client_of(rig, 1, "APPEND j y");
     client_of(rig, 1, "INCR k");
@@ -483,6 +484,7 @@ static void a_group_that_is_written_within_another_is_sent_by_itself(void **stat
     rig_key_beside(rig, "i", "k");
     rig->disk.writes_at_once = true;
     disk_slow(rig, "k");
+    client(rig, "WATCH j"); /* so that the transactions meet at the locks, and not in the queue */
     client_executes(rig, "APPEND k x", "APPEND j x");
     client_of(rig, 1, "EVAL return(redis.call('append',KEYS[1],'y')..redis.call('append',KEYS[2],'y')) 2 k i");
     rig_forget(rig);

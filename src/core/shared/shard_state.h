@@ -230,6 +230,7 @@ struct shard {
     struct atomic_batches *atomic_batches;
     struct bundle *bundle;
     struct transactions *transactions;
+    struct transaction_queue *transaction_queue;
     struct redos *redos;
     struct listing *listing;
     struct publish *publish;

@@ -8,6 +8,7 @@
 #include "shared/shard_state.h"
 #include "transactions/recipes.h"
 #include "transactions/runners.h"
+#include "transactions/transaction_group.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 #include "coordinator/large_writes.h"
@@ -57,7 +58,10 @@ size_t execution_free_bytes(const struct execution *execution) {
 
 bool execution_reserve(struct execution *execution, size_t bytes) {
     struct execution_run *run = &execution->run;
-    if (large_writes_must_wait(execution->shard, run->job.operation, run->job.origin, bytes)) {
+    const struct operation *operation = run->job.operation;
+    const struct origin *origin =
+        transaction_is_shared(operation) ? &operation->transaction.group->running->origin : run->job.origin;
+    if (large_writes_must_wait(execution->shard, operation, origin, bytes)) {
         run->postponed_bytes = bytes;
     }
     return run->postponed_bytes == 0;
@@ -441,11 +445,12 @@ static void run_lone_operation(struct execution *execution) {
                                           : execution_refuse(execution, result.reason, result.detail));
 }
 
-static void run_program(struct execution *execution) {
+void execution_call_program(struct execution *execution, const struct operation *operation,
+                            const struct script_message *message) {
     const struct runners *runners = execution->shard->runners;
     struct execution_run *run = &execution->run;
     uint32_t slot = 0;
-    while (slot < runners->program_count && (runners->programs[slot]->numbers >> run->job.message->kind & 1) == 0) {
+    while (slot < runners->program_count && (runners->programs[slot]->numbers >> message->kind & 1) == 0) {
         slot++;
     }
     if (slot == runners->program_count) {
@@ -461,8 +466,8 @@ static void run_program(struct execution *execution) {
     run->program = program;
     run->state = execution->states[slot];
     program->run(run->state, &(struct program_call){.execution = execution,
-                                                    .operation = run->job.operation,
-                                                    .message = run->job.message,
+                                                    .operation = operation,
+                                                    .message = message,
                                                     .wall = run->job.wall,
                                                     .rng = &run->rng,
                                                     .memory = &execution->memory,
@@ -471,10 +476,13 @@ static void run_program(struct execution *execution) {
 
 enum execution_end execution_run_program(struct execution *execution) {
     ENSURE(execution_goes_on(execution) && execution->run.program == NULL);
-    if (execution->run.job.operation->kind != OPERATION_PROGRAM) {
+    const struct execution_job *job = &execution->run.job;
+    if (job->operation->kind != OPERATION_PROGRAM) {
         run_lone_operation(execution);
+    } else if (transaction_is_shared(job->operation)) {
+        group_run_members(execution, job->operation->transaction.group);
     } else {
-        run_program(execution);
+        execution_call_program(execution, job->operation, job->message);
     }
     if (buffer_size(&execution->reply) > execution->shard->load.budget.reply_bytes) {
         (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));

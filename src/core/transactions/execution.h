@@ -118,8 +118,11 @@ size_t execution_idle_bytes(const struct execution *execution);
 /* Frees the copies. */
 void execution_forget(struct execution *execution);
 
-/* ---- for the parts of a run: recipes.c and watches.c ---- */
+/* ---- for the parts of a run: recipes.c, watches.c and transaction_group.c ---- */
 
+/* Runs the program that the message names. The run's reply must be empty. */
+void execution_call_program(struct execution *execution, const struct operation *operation,
+                            const struct script_message *message);
 /* NULL if the key is not locked yet. The next wait then locks it. */
 struct execution_key *execution_find_key(struct execution *execution, struct view name);
 /* Returns whether all of them are locked already. */

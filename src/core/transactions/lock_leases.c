@@ -3,6 +3,7 @@
 #include "routing/router.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
+#include "transactions/transaction_group.h"
 #include "wire/transfer_message.h"
 
 enum {
@@ -134,8 +135,9 @@ static void renew_if_due(struct shard *shard, struct transaction *transaction) {
 static bool may_extend(const struct transaction *transaction) {
     const bool may_begin_commit = transaction->phase == PHASE_LOCKING || transaction->phase == PHASE_RESTARTING ||
                                   (transaction->phase == PHASE_COMMITTING && transaction->must_restart);
-    return !may_begin_commit || (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
-                                 source_is_heard(&transaction->origin.source));
+    return !may_begin_commit ||
+           (transaction->leases.extended_attempts < EXTENDED_ATTEMPTS_MAX &&
+            !transaction_must_be_brief(&transaction->operation) && source_is_heard(&transaction->origin.source));
 }
 
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units) {

@@ -1,7 +1,9 @@
 #include "transactions/runners.h"
 
 #include "base/fiber.h"
+#include "base/mutant.h"
 #include "shared/shard_state.h"
+#include "transactions/transaction_group.h"
 #include "wire/limit_errors.h"
 
 enum {
@@ -82,12 +84,14 @@ uint64_t runners_slice_ns(const struct shard *shard) {
     return (shard->options.script_slice_us != 0 ? shard->options.script_slice_us : SLICE_US) * NS_PER_US;
 }
 
+/* A group's time is not that of its present member. A slow member soon runs alone, and is visited then. */
 void core_visit_long_runs(struct shard *shard, const struct program *program,
                           const char *(*visit)(void *context, void *state, uint64_t ran_ms), void *context) {
     const struct list *busy = &shard->runners->busy;
     for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
         struct runner *runner = CONTAINER_OF(node, struct runner, link);
-        if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS) {
+        if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS &&
+            (!transaction_is_shared(runner->execution.run.job.operation) || MUTANT(KILL_HITS_GROUP))) {
             const char *error = visit(context, runner->execution.run.state, runner->ran_ns / NS_PER_MS);
             if (runner->error == NULL && error != NULL) {
                 runner->error = error;
@@ -159,8 +163,9 @@ static void check_limits(struct runner *runner) {
     if (runner->error != NULL) {
         return;
     }
-    if (limit_ms != 0 &&
-        runner->ran_ns > limit_ms * NS_PER_MS + runner->execution.run.key_count * US_PER_KEY * NS_PER_US) {
+    const struct execution_run *run = &runner->execution.run;
+    if ((limit_ms != 0 && runner->ran_ns > limit_ms * NS_PER_MS + run->key_count * US_PER_KEY * NS_PER_US) ||
+        group_has_slow_member(shard, run->job.operation, runner->ran_ns)) {
         runner->error = LIMIT_ERROR_TRANSACTION_TIME;
         runner->reason = REASON_LIMIT;
     } else if (runner->bytes > SMALL_JOB_BYTES &&

@@ -8,6 +8,7 @@
 #include "queues/waits.h"
 #include "replica/absences.h"
 #include "transactions/runners.h"
+#include "transactions/transaction_group.h"
 #include "transactions/transactions.h"
 
 /* A script that has run this many operations waits for the disk as a transaction, which does not start again. */
@@ -99,12 +100,14 @@ size_t execution_large_bytes(const struct shard *shard, const struct execution *
     if (execution->run.postponed_bytes > 0) {
         return execution->run.postponed_bytes;
     }
-    size_t bytes = buffer_size(&execution->reply);
+    /* The members of a group have reserved the memory for their own replies. */
+    const bool is_shared = transaction_is_shared(operation);
+    size_t bytes = is_shared ? 0 : buffer_size(&execution->reply);
     for (const struct execution_key *key = execution->run.first_key; key != NULL; key = key->next) {
         const size_t value_bytes = key->copy.is_changed ? object_value_bytes(&key->copy.object) : 0;
         bytes += large_writes_is_large(shard, value_bytes) ? value_bytes : 0;
     }
-    return bytes > operation->value.size ? bytes : 0;
+    return bytes > (is_shared ? operation->transaction.group->bytes : operation->value.size) ? bytes : 0;
 }
 
 void single_key_end_batch(struct shard *shard) {

@@ -12,6 +12,7 @@
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
 #include "transactions/redo.h"
+#include "transactions/transaction_queue.h"
 #include "transactions/transfer.h"
 #include "transactions/two_phase.h"
 #include "wire/limit_errors.h"
@@ -177,6 +178,7 @@ void transaction_commit_reset(struct shard *shard, struct transaction *transacti
 void transaction_commit_release(struct shard *shard, struct transaction *transaction) {
     transaction_unlock_all(shard, transaction);
     abandon_record(shard, &transaction->commit);
+    transaction_queue_leave(shard, &transaction->operation);
 }
 
 /* A leader of release 0.4.0 sends only its list's time, which can be long past. */

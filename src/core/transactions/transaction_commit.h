@@ -42,7 +42,8 @@ enum commit_state transaction_commit_advance(struct shard *shard, struct transac
 /* Takes any answer that comes for one of its keys while the transaction is committing. */
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result);
 
-/* Unlocks the keys that are still locked. A redo record that was sent is finished in the background. */
+/* Unlocks the keys that are still locked, and lets queued transactions have them. A redo record that was sent is
+ * finished in the background. */
 void transaction_commit_release(struct shard *shard, struct transaction *transaction);
 
 /* Whether the commit that was planned stays atomic even if it loses some of its locks. */

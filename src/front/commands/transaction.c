@@ -112,7 +112,6 @@ static void submit(struct call *call, const struct transaction_plan *plan) {
     bool keeps_batch = !segment->is_whole_batch || segment->may_fall_back || segment->database != session->database;
     struct pending *pending = pending_begin(front, session, keeps_batch ? &segment_kind : &exec_kind, 1);
     pending->command = batch->is_running ? NULL : pending->command; /* EXEC is counted once */
-    pending->uses_queue = plan->route == TRANSACTION_QUEUED;
     if (segment->is_whole_batch) {
         monitors_show_batch(call);
     } else {

@@ -30,7 +30,7 @@ static uint32_t options_of(const struct operation *operation) {
 #define ACROSS_SLOTS .uses_other_keys = true, .spans_slots = true
 #define SHORT_EXEC   .atomicity = ATOMICITY_PREFERRED
 #define PIPELINE     .atomicity = ATOMICITY_OPTIONAL
-#define NO_SCRIPTS   .may_be_queued = true
+#define NO_SCRIPTS   .may_be_throttled = true
 #define RESTORE      .is_recipe = true, .must_run_locally = true
 
 static const struct example {
@@ -53,19 +53,24 @@ static const struct example {
 
     {"EXEC", {SHORT_EXEC, NO_SCRIPTS, LONGEST}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
     {"EXEC of reads", {SHORT_EXEC, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_FORWARDED, ONE_KEY, false, 0},
-    {"EXEC across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS}, TRANSACTION_QUEUED, STEPS, false, 0},
+    {"EXEC across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS}, TRANSACTION_THROTTLED, STEPS, false, 0},
     {"EXEC of scripts", {SHORT_EXEC, ACROSS_SLOTS}, TRANSACTION_LOCAL, STEPS, false, 0},
     {"oversized EXEC", {SHORT_EXEC, NO_SCRIPTS, OVERSIZED}, TRANSACTION_LOCAL, SPLITS, true, 0},
-    {"oversized across slots", {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS, OVERSIZED}, TRANSACTION_QUEUED, SPLITS, true, 0},
+    {"oversized across slots",
+     {SHORT_EXEC, NO_SCRIPTS, ACROSS_SLOTS, OVERSIZED},
+     TRANSACTION_THROTTLED,
+     SPLITS,
+     true,
+     0},
 
-    {"pipeline or DEL", {PIPELINE, NO_SCRIPTS}, TRANSACTION_QUEUED, SPLITS, true, 0},
-    {"pipeline of reads", {PIPELINE, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_QUEUED, SPLITS, true, 1},
+    {"pipeline or DEL", {PIPELINE, NO_SCRIPTS}, TRANSACTION_THROTTLED, SPLITS, true, 0},
+    {"pipeline of reads", {PIPELINE, NO_SCRIPTS, .is_read_only = true}, TRANSACTION_THROTTLED, SPLITS, true, 1},
     {"pipeline with SELECT", {PIPELINE, NO_SCRIPTS, .must_run_locally = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
     {"pipeline on few keys", {PIPELINE, NO_SCRIPTS, .has_few_keys = true}, TRANSACTION_FORWARDED, ONE_KEY, true, 0},
     {"pipeline of scripts", {PIPELINE, .has_few_keys = true}, TRANSACTION_LOCAL, SPLITS, true, 0},
     {"MSET",
      {PIPELINE, NO_SCRIPTS, .may_skip_read = true},
-     TRANSACTION_QUEUED,
+     TRANSACTION_THROTTLED,
      SPLITS | OPERATION_MAY_SKIP_READ,
      true,
      0},
@@ -89,21 +94,6 @@ static void test_examples(void **state) {
     }
 }
 
-static void test_a_group_is_as_strict_as_its_strictest_member(void **state) {
-    (void)state;
-    const struct transaction_options splits = {.on_keys = true, .may_fall_back = true};
-    const struct operation lenient = {.flags = OPERATION_MAY_SKIP_READ, .transaction = splits, .write_quorum = 1};
-    struct operation group = lenient;
-    transaction_plan_merge(&group, &lenient);
-    assert_int_equal(group.flags, lenient.flags);
-    assert_int_equal(group.write_quorum, 1);
-
-    transaction_plan_merge(&group, &(struct operation){.transaction = splits});
-    transaction_plan_merge(&group, &lenient);
-    assert_int_equal(options_of(&group), SPLITS);
-    assert_int_equal(group.write_quorum, 0);
-}
-
 static void test_keys_with_one_hash_tag_share_a_slot(void **state) {
     (void)state;
     const struct view keys[] = {VIEW("{a}1"), VIEW("{a}2"), VIEW("b")};
@@ -115,7 +105,6 @@ static void test_keys_with_one_hash_tag_share_a_slot(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_examples),
-        cmocka_unit_test(test_a_group_is_as_strict_as_its_strictest_member),
         cmocka_unit_test(test_keys_with_one_hash_tag_share_a_slot),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

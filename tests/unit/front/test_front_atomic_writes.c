@@ -14,12 +14,6 @@ static int ordered(void **state) {
     return status;
 }
 
-static struct session *client_sends(struct world *world, const char *text) {
-    struct session *session = world_open(world);
-    world_send_to(world, session, view_of_string(text));
-    return session;
-}
-
 /* The arguments of a held transaction's commands, as "set a 1;set b 2;". */
 static void assert_held(struct world *world, size_t index, const char *commands) {
     struct operation operation;
@@ -57,73 +51,6 @@ static void exceed_limit(struct world *world) {
     world->reason = REASON_LIMIT;
     fail_first(world, OUTCOME_REFUSED, LIMIT_ERROR_TRANSACTION_MEMORY);
     world->reason = REASON_NONE;
-}
-
-static void assert_error(struct session *session, const char *code) {
-    assert_true(view_starts_with(buffer_view(session_output(session)), view_of_string(code)));
-}
-
-static void commands_that_waited_for_a_key_run_as_one_transaction(void **state) {
-    struct world *world = *state;
-    world_send(world, "MSET a 1 b 1\r\n");
-    struct session *second = client_sends(world, "MSET b 2 c 2\r\n");
-    struct session *third = client_sends(world, "DEL c d\r\n"); /* it must not pass the second */
-    (void)client_sends(world, "MSET x 1 y 1\r\n");
-    assert_int_equal(world->held_count, 2);
-    assert_held(world, 1, "mset x 1 y 1;");
-    succeed(world, "+OK\r\n");
-    expect(world, "+OK\r\n");
-    succeed(world, "+OK\r\n");
-    assert_held(world, 0, "mset b 2 c 2;del c d;");
-    assert_false(world->last.flags & OPERATION_MAY_SKIP_READ);
-    succeed(world, "+OK\r\n:1\r\n");
-    expect_from(world, second, "+OK\r\n");
-    expect_from(world, third, ":1\r\n");
-}
-
-static void each_exec_of_a_group_gets_its_own_replies(void **state) {
-    struct world *world = *state;
-    world_send(world, "MSET a 1 b 1\r\n");
-    struct session *second = client_sends(world, "MULTI\r\nGET a\r\nLRANGE b 0 1\r\nEXEC\r\n");
-    struct session *third = client_sends(world, "MULTI\r\nINCR a\r\nGET b\r\nGET c\r\nEXEC\r\n");
-    succeed(world, "+OK\r\n");
-    succeed(world, "*5\r\n$4\r\n*1\r\n\r\n*2\r\n$1\r\nx\r\n$-1\r\n:2\r\n-ERR no\r\n$-1\r\n");
-    expect_from(world, second, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n$4\r\n*1\r\n\r\n*2\r\n$1\r\nx\r\n$-1\r\n");
-    expect_from(world, third, "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n*3\r\n:2\r\n-ERR no\r\n$-1\r\n");
-}
-
-static void members_of_a_failed_group_run_alone_unless_it_is_in_doubt(void **state) {
-    struct world *world = *state;
-    world_send(world, "MSET a 1 b 1\r\n");
-    struct session *second = client_sends(world, "MSET a 2 c 2\r\n");
-    struct session *third = client_sends(world, "MSET a 3 d 3\r\n");
-    succeed(world, "+OK\r\n");
-    struct session *fourth = client_sends(world, "MSET a 4 e 4\r\n");
-    struct session *fifth = client_sends(world, "MSET a 5 e 5\r\n");
-    fail_first(world, OUTCOME_NOREPLICAS, "");
-    assert_held(world, 0, "mset a 2 c 2;");
-    assert_held(world, 1, "mset a 3 d 3;");
-    fail_first(world, OUTCOME_NOREPLICAS, "");
-    succeed(world, "+OK\r\n");
-    assert_error(second, "-NOREPLICAS");
-    expect_from(world, third, "+OK\r\n");
-    fail_first(world, OUTCOME_INDOUBT, "");
-    assert_error(fourth, "-INDOUBT");
-    assert_error(fifth, "-INDOUBT");
-    assert_int_equal(world->held_count, 0);
-}
-
-static void a_slow_transaction_stops_holding_others_back(void **state) {
-    struct world *world = *state;
-    world_send(world, "MSET a 1 b 1\r\n");
-    front_close(world->front, client_sends(world, "MSET a 2 c 2\r\n"));
-    front_beat(world->front, instant_after_ms(world->now, 999));
-    assert_int_equal(world->held_count, 1);
-    front_beat(world->front, instant_after_ms(world->now, 1000));
-    assert_held(world, 1, "mset a 2 c 2;");
-    world->script_reply = "+OK\r\n";
-    world_release_all(world);
-    expect(world, "+OK\r\n");
 }
 
 static void only_commands_on_the_same_keys_wait_behind_an_mset(void **state) {
@@ -201,36 +128,14 @@ static void a_failed_segment_still_selects_its_database(void **state) {
     world_release_all(world);
 }
 
-/* An MSET and an EXEC cannot share a group, so each of these would wait one deadline longer than the one before. */
-static void no_transaction_waits_for_more_than_two_deadlines(void **state) {
-    struct world *world = *state;
-    for (int i = 0; i < 5; i++) {
-        (void)client_sends(world, "MSET a 1 b 1\r\n");
-        (void)client_sends(world, "MULTI\r\nINCR a\r\nINCR b\r\nEXEC\r\n");
-    }
-    const struct instant began = world->now;
-    front_beat(world->front, instant_after_ms(began, 1000));
-    assert_int_equal(world->held_count, 2);
-    front_beat(world->front, instant_after_ms(began, 2000));
-    assert_held(world, 2, "mset a 1 b 1;mset a 1 b 1;mset a 1 b 1;mset a 1 b 1;");
-    assert_int_equal(world->held_count, 4);
-    world->outcome = OUTCOME_INDOUBT;
-    world_release_all(world);
-}
-
 int main(void) {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, ordered, world_teardown)
     const struct CMUnitTest tests[] = {
-        TEST(commands_that_waited_for_a_key_run_as_one_transaction),
-        TEST(each_exec_of_a_group_gets_its_own_replies),
-        TEST(members_of_a_failed_group_run_alone_unless_it_is_in_doubt),
-        TEST(a_slow_transaction_stops_holding_others_back),
         TEST(only_commands_on_the_same_keys_wait_behind_an_mset),
         TEST(a_command_past_a_limit_is_written_in_pieces),
         TEST(a_deletion_without_a_read_quorum_writes_every_tombstone),
         TEST(a_barrier_splits_a_batch_and_other_commands_do_not),
         TEST(a_failed_segment_still_selects_its_database),
-        TEST(no_transaction_waits_for_more_than_two_deadlines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
