@@ -189,6 +189,7 @@ static void a_transaction_past_its_budget_writes_nothing(void **state) {
     prepare(rig, "SET long x*8000");
     for (size_t i = 0; i < sizeof(scripts) / sizeof(scripts[0]); i++) {
         client(rig, "EVAL %s 2 i j", scripts[i]);
+        pass_ms(rig, 1); /* a script with an undeclared key is tried again without a rehearsal */
         says(rig, TOO_MUCH_MEMORY);
         assert_int_equal(rig->shard->load.locks, 0);
         assert_int_equal(rig->shard->load.locked_bytes, 0);

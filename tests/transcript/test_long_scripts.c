@@ -127,7 +127,7 @@ static void a_lost_lock_restarts_a_suspended_script(void **state) {
     group_free(group);
 }
 
-static void undeclared_keys_do_not_start_a_script_again(void **state) {
+static void undeclared_keys_do_not_restart_a_transaction(void **state) {
     (void)state;
     struct group *group = three_nodes();
     expect(group, 'A', "EVAL local\tk='x'for\ti=1,100\tdo\tk='k'..redis.call('incrby',k,i)end\treturn(k) 0", "k100");
@@ -153,7 +153,7 @@ int main(void) {
         cmocka_unit_test(a_script_past_the_time_limit_writes_nothing),
         cmocka_unit_test(others_are_answered_until_the_script_is_killed),
         cmocka_unit_test(a_lost_lock_restarts_a_suspended_script),
-        cmocka_unit_test(undeclared_keys_do_not_start_a_script_again),
+        cmocka_unit_test(undeclared_keys_do_not_restart_a_transaction),
         cmocka_unit_test(a_shard_can_end_with_a_suspended_script),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@
 /* The clients that are blocked on a key. Redis would have served them by now if they are SERVED. */
 enum blocked_clients { BLOCKED_NOBODY, BLOCKED_WAITING, BLOCKED_SERVED };
 
-/* A locked key that the run uses. */
+/* A key that the run uses. It is locked, unless the run is a rehearsal. */
 struct execution_key {
     struct view key; /* its stored name */
     struct draft copy;

@@ -6,14 +6,15 @@
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 
-size_t own_copy_read(struct shard *shard, struct partition partition, struct view key, struct arena *arena,
-                     struct object *ret_object) {
-    struct view bytes;
-    if (replica_peek(shard, partition, key, &bytes) && object_decode(arena_copy(arena, bytes), arena, ret_object)) {
-        return bytes.size;
+bool own_copy_read(struct shard *shard, struct partition partition, struct view key, struct arena *arena, size_t *bytes,
+                   struct object *ret_object) {
+    struct view encoded;
+    const bool is_known = replica_peek(shard, partition, key, &encoded);
+    *bytes += encoded.size;
+    if (encoded.size == 0 || !object_decode(arena_copy(arena, encoded), arena, ret_object)) {
+        *ret_object = object_empty();
     }
-    *ret_object = object_empty();
-    return 0;
+    return is_known;
 }
 
 /* Replicas with one fingerprint can still differ in their range contexts, and in how far their upkeep has come. */
@@ -34,7 +35,7 @@ bool own_copy_lend_tree(struct shard *shard, struct partition partition, struct 
                         struct object *locked) {
     const struct collection_part *part = locked->collection;
     struct object own;
-    if (part == NULL || part->generation == 0 || own_copy_read(shard, partition, key, arena, &own) == 0 ||
+    if (part == NULL || part->generation == 0 || !own_copy_read(shard, partition, key, arena, &(size_t){0}, &own) ||
         own.collection == NULL) {
         return false;
     }

@@ -8,9 +8,10 @@
 
 struct shard;
 
-/* Returns the size of the copy, which it decodes into the arena. Without a copy in memory, the object is empty. */
-size_t own_copy_read(struct shard *shard, struct partition partition, struct view key, struct arena *arena,
-                     struct object *ret_object);
+/* Decodes the copy into the arena, and adds its size to `bytes`. Returns false, and an empty object, if the shard does
+ * not store the key, or would have to read the disk. */
+bool own_copy_read(struct shard *shard, struct partition partition, struct view key, struct arena *arena, size_t *bytes,
+                   struct object *ret_object);
 /* Replaces the collection of the locked object with this shard's own, if commands cannot tell the two apart. */
 bool own_copy_lend_tree(struct shard *shard, struct partition partition, struct view key, struct arena *arena,
                         struct object *locked);

@@ -28,6 +28,7 @@ static void add_demands(const struct shard *shard, struct operation *shared, con
     const uint32_t time_ms = own->transaction.is_throttled ? left_ms : left_ms - left_ms / 3;
     shared->deadline_ms = time_ms < shared->deadline_ms ? time_ms : shared->deadline_ms;
     shared->flags &= own->flags;
+    shared->transaction.is_impatient |= own->transaction.is_impatient;
     shared->write_quorum = shared->write_quorum == own->write_quorum ? own->write_quorum : 0;
     if (!MUTANT(GROUP_HAS_ONE_FOOTPRINT)) {
         shared->footprint = shared->footprint != 0 && own->footprint != 0 ? shared->footprint | own->footprint : 0;
@@ -52,7 +53,7 @@ struct operation group_operation(struct shard *shard, const struct transaction_g
     shared.key = arena_copy(scratch, shared.key);
     shared.value = arena_copy(scratch, buffer_view(&encoded));
     buffer_release(&encoded);
-    shared.transaction = (struct transaction_options){.on_keys = true};
+    shared.transaction = (struct transaction_options){.on_keys = true, .is_impatient = shared.transaction.is_impatient};
     return shared;
 }
 

@@ -45,6 +45,7 @@ struct transaction_key {
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
     uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
+    bool is_guess;                   /* only a rehearsal has used it so far */
     bool has_blocked;                /* clients, when it was locked */
     bool awaits_regions;             /* no_op_keys.h */
     bool is_question;                /* `name` is a question to the cluster, as for KEYS, and `held` is its answer */

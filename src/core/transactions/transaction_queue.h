@@ -49,7 +49,7 @@ void transaction_queue_release(struct shard *shard);
 
 /* Takes an OPERATION_PROGRAM that has been routed to this shard. */
 void transaction_queue_submit(struct shard *shard, const struct operation *operation, const struct origin *origin);
-/* The transaction with this operation has given up its locks for good. Others may begin before this returns. */
+/* The transaction with this operation has given up its locks. Others may begin before this returns. */
 void transaction_queue_leave(struct shard *shard, struct operation *operation);
 
 #endif

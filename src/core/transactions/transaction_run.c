@@ -40,6 +40,7 @@ struct transaction_run {
     struct transaction_key *question; /* that must be asked, or NULL */
     size_t node_bytes;
     size_t guessed_bytes;
+    uint32_t blind_guesses; /* from the first key on that this shard knows nothing about */
     uint32_t loads;
     bool has_missed; /* a node, so that some key may have a list of wanted ones */
 };
@@ -84,9 +85,13 @@ static bool is_cheap_to_repeat(const struct transaction_run *run) {
            run->guessed_bytes < run->shard->load.budget.transaction_bytes / 4;
 }
 
+/* A script that searches for an existing key would never find it after a blind guess. So a rehearsal makes only a few
+ * of those, and many more if the repeated run has needed them all. */
 static bool may_rehearse(const struct transaction_run *run) {
+    enum { BLIND_GUESSES_FIRST = 32, BLIND_GROWTH_BITS = 5 };
     return run->runner->execution.run.rehearsal != REHEARSAL_UNWANTED &&
            run->transaction->guesses != GUESSES_FORBIDDEN && run->transaction->rehearsals < REHEARSALS_MAX &&
+           run->blind_guesses < (uint32_t)BLIND_GUESSES_FIRST << (BLIND_GROWTH_BITS * run->transaction->rehearsals) &&
            is_cheap_to_repeat(run);
 }
 
@@ -95,9 +100,10 @@ static struct held_message guess_lock(struct transaction_run *run, const struct 
                                       struct object *ret_object) {
     run->runner->execution.run.rehearsal = REHEARSAL_BEGUN;
     run->transaction->guesses = GUESSES_MADE;
-    run->guessed_bytes +=
-        LOCK_OVERHEAD_BYTES + key->name.size +
-        own_copy_read(run->shard, key->partition, blob_view(&key->name), &run->runner->execution.memory, ret_object);
+    run->guessed_bytes += LOCK_OVERHEAD_BYTES + key->name.size;
+    const bool is_known = own_copy_read(run->shard, key->partition, blob_view(&key->name),
+                                        &run->runner->execution.memory, &run->guessed_bytes, ret_object);
+    run->blind_guesses += !is_known || run->blind_guesses > 0 ? 1 : 0;
     const struct hybrid_time latest = hybrid_time_max(shard_time(run->shard), object_greatest_time(ret_object));
     return (struct held_message){.stamp = {.dot = {run->transaction->chance.seed | 1, 1}, .time = {latest.value + 1}}};
 }
@@ -152,6 +158,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                   .step_bytes = shard->options.tree_step_bytes,
                   .is_linearizable = collections_is_linearizable(shard, name)},
     };
+    locked->is_guess = is_rehearsal(run) && (locked->state != KEY_HELD || locked->is_guess);
     choose_tree(run, used);
     execution_add_key(execution, &used->key);
     if (!is_rehearsal(run) && (was_flushed(shard, name, &object) ||
@@ -164,7 +171,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
 static struct execution_key *find_key(void *self, struct view name) {
     struct transaction_run *run = self;
     struct transaction_key *key = transaction_keys_add(run->shard, run->transaction, &run->transaction->keys, name);
-    if (key->state != KEY_HELD && !may_rehearse(run)) {
+    if (key->state != KEY_HELD && key->used == NULL && !may_rehearse(run)) {
         return NULL;
     }
     key->used = key->used != NULL ? key->used : use_key(run, key);
@@ -331,10 +338,9 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         send_requests(shard, run);
         return RUN_SUSPENDED;
     }
-    if (run->state == RUN_MUST_REPEAT && runner->reason != REASON_KILLED) {
+    if (run->state == RUN_MUST_REPEAT) {
         return RUN_MUST_REPEAT;
     }
-    run->state = run->state == RUN_MUST_REPEAT ? RUN_REFUSED : run->state;
     if (run->state != RUN_IS_OUTDATED && runner->error != NULL && buffer_size(&execution->refusal) == 0) {
         buffer_append_view(&execution->refusal, view_of_string(runner->error));
         run->state = RUN_REFUSED;
@@ -343,6 +349,11 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
         execution->run.reason = runner->reason;
     }
     return run->state;
+}
+
+const char *transaction_run_kill_error(const struct transaction *transaction) {
+    const struct runner *runner = transaction->run != NULL ? transaction->run->runner : NULL;
+    return runner != NULL && runner->reason == REASON_KILLED ? runner->error : NULL;
 }
 
 bool transaction_run_is_rehearsal(const struct transaction *transaction) {

@@ -16,7 +16,7 @@
 #include "transactions/transaction_keys.h"
 
 enum run_state {
-    RUN_SUSPENDED, /* it goes on when the transaction has locked all its keys, and awaits no answer */
+    RUN_SUSPENDED, /* it goes on when no answer is awaited and, unless it is a rehearsal, all keys are locked */
     RUN_FINISHED,
     RUN_REFUSED,
     RUN_MUST_REPEAT, /* it was a rehearsal, or has missed a node of an own tree; its locks are still good */
@@ -27,6 +27,8 @@ enum run_state {
 bool transaction_run_begin(struct shard *shard, struct transaction *transaction);
 /* Once the run has ended, this only returns its state. */
 enum run_state transaction_run_resume(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns);
+/* Returns NULL unless a client has killed the suspended run. */
+const char *transaction_run_kill_error(const struct transaction *transaction);
 bool transaction_run_is_rehearsal(const struct transaction *transaction);
 /* Has the reply or the refusal of a run that has ended. */
 const struct execution *transaction_run_execution(const struct transaction *transaction);

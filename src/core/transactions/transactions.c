@@ -158,7 +158,8 @@ static void note_collision(struct shard *shard, struct transaction_key *key) {
 static void ask_next_keys(struct shard *shard, struct transaction *transaction) {
     struct declared_keys *declared = &transaction->declared;
     uint32_t asked = 0;
-    if (transaction->attempt == 1 && must_queue_first(shard, transaction) && first_key(transaction)->state == KEY_FREE) {
+    if (transaction->attempt == 1 && must_queue_first(shard, transaction) &&
+        first_key(transaction)->state == KEY_FREE) {
         ask(shard, first_key(transaction), true);
         return;
     }
@@ -320,7 +321,8 @@ static void restart(struct shard *shard, struct transaction *transaction) {
         transaction->attempt > 1 && shard_now(shard).ns < instant_after_ms(transaction->attempt_began, REST_MS).ns;
     begin_unlocking(shard, transaction, PHASE_RESTARTING);
     transaction->must_rest = transaction->busy == NULL ? has_just_begun : transaction->waits_alone;
-    if (transaction->busy != NULL && transaction->busy != first_key(transaction) && must_queue_first(shard, transaction)) {
+    if (transaction->busy != NULL && transaction->busy != first_key(transaction) &&
+        must_queue_first(shard, transaction)) {
         transaction->busy = first_key(transaction);
         transaction->must_rest = true;
     }
@@ -355,9 +357,18 @@ static void lock_again(struct shard *shard, struct transaction *transaction) {
     }
 }
 
+/* A key that only a rehearsal has used may be unavailable, too large, or of another consistency. */
+static void blame_guesses(const struct shard *shard, struct transaction *transaction) {
+    if (transaction->guesses == GUESSES_MADE && transaction_has_time_to_commit(shard, transaction) &&
+        !MUTANT(GUESS_FAILS_SCRIPT)) {
+        transaction->guesses = GUESSES_FAILED;
+    }
+}
+
 static bool has_failed_too_often(const struct shard *shard, const struct transaction *transaction) {
     return !transaction_has_time_to_commit(shard, transaction) ||
-           (transaction->operation.transaction.is_impatient && transaction->failed_attempts >= REPEATED_FAILURES);
+           ((transaction->operation.transaction.is_impatient || transaction->guesses == GUESSES_MADE) &&
+            transaction->failed_attempts >= REPEATED_FAILURES);
 }
 
 static void go_on_restarting(struct shard *shard, struct transaction *transaction) {
@@ -368,6 +379,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
         transaction->must_rest = false;
         sleep_for(shard, transaction, REST_MS);
     } else if (transaction->must_restart && has_failed_too_often(shard, transaction)) {
+        blame_guesses(shard, transaction);
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
     } else {
         lock_again(shard, transaction);
@@ -450,14 +462,6 @@ static bool must_await_backup(const struct shard *shard, struct transaction *tra
            commit_pause_holds_back(shard, transaction);
 }
 
-/* A key that only a rehearsal has used may be unavailable, too large, or of another consistency. */
-static void blame_guesses(const struct shard *shard, struct transaction *transaction) {
-    if (transaction->guesses == GUESSES_MADE && transaction_has_time_to_commit(shard, transaction) &&
-        !MUTANT(GUESS_FAILS_SCRIPT)) {
-        transaction->guesses = GUESSES_FAILED;
-    }
-}
-
 /* A transaction that finds no free runner gives up its locks, because the runners may be waiting for them. */
 static void run(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
     if (flush_was_under_way(shard, transaction->flush_words) ||
@@ -506,8 +510,20 @@ static bool check_limits(struct shard *shard, struct transaction *transaction) {
 }
 
 static void go_on_locking(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
+    const char *kill_error = transaction_run_kill_error(transaction);
+    if (kill_error != NULL) {
+        end_refused(shard, transaction, REASON_KILLED, view_of_string(kill_error));
+        return;
+    }
     if (!check_limits(shard, transaction)) {
         blame_guesses(shard, transaction);
+        return;
+    }
+    if (transaction->busy != NULL && transaction->busy->is_guess) {
+        blame_guesses(shard, transaction); /* instead of waiting for a key that it may not need */
+    }
+    if (transaction->guesses == GUESSES_FAILED) {
+        begin_ending(shard, transaction);
         return;
     }
     if (transaction->busy != NULL || transaction->must_restart) {
@@ -817,6 +833,7 @@ static void repeat_without_guesses(struct shard *shard, struct transaction *fail
     ENSURE(transaction != NULL);
     transaction->guesses = GUESSES_FORBIDDEN;
     transaction->until = failed->until;
+    transaction->age = failed->age;
     failed->origin = (struct origin){.kind = ORIGIN_NOBODY};
     failed->failure = OUTCOME_REFUSED;
     sleep_for(shard, transaction, 1);

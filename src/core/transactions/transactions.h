@@ -11,8 +11,8 @@
  * Every phase works in time slices, so a transaction of any size lets other clients go on (transaction_run.h). One that
  * keeps working gets more time than its deadline (lock_leases.h).
  *
- * No two transactions wait for each other: one that holds keys waits only for younger ones (key_lock.c). Of another
- * it is told at once, lets go, waits for that key with nothing in its hands, and begins again with its old age.
+ * Transactions cannot deadlock: one that holds locks waits only for younger or committing ones (key_lock.c). Otherwise
+ * it unlocks, waits for the busy key or for its contended first key, and begins again with its old age.
  *
  * The keys of one partition are written as an atomic batch, and a redo record makes several batches atomic
  * (transaction_commit.h).

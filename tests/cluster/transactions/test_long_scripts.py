@@ -32,7 +32,7 @@ def fill_list(client, count):
         client.command("RPUSH", f"of{count}:", *range(start, start + 1000))
 
 
-def test_scripts_over_many_keys_are_not_run_again(cluster):
+def test_scripts_over_many_keys_keep_their_locks(cluster):
     count = 12000
     with cluster.nodes[0].connect(120) as client:
         fill_list(client, count)
