@@ -52,8 +52,11 @@ def encoded_loading(kind):
 class Pair:
     """Both servers, empty. What one is asked the other is asked too, and whatever differs is an error."""
 
+    def __init__(self, node_count=3):
+        self.node_count = node_count
+
     def __enter__(self):
-        self.gramme = harness.Cluster(3, settings=SETTINGS, room=MOVED_OFFSET)
+        self.gramme = harness.Cluster(self.node_count, settings=SETTINGS, room=MOVED_OFFSET)
         self.redis = RedisCluster(1)
         self.nodes = [node.connect(60) for node in self.gramme.nodes]
         self.their = self.redis.nodes[0].connect(60)

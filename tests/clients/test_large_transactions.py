@@ -107,18 +107,14 @@ def test_ten_thousand_writes_in_one_transaction():
 def test_a_script_is_not_rerun_for_each_tree_node_of_another_coordinator():
     scripts = {"hash": "for i = 1, 3000 do last = redis.call('HGET', KEYS[2], 'field ' .. 3 * i) end",
                "list": "for i = 1, 3000 do last = redis.call('LPOP', KEYS[2]) if not last then break end end"}
-    with Pair() as pair:
+    with Pair(node_count=4) as pair:
         pair.load("hash", "list")
-
-        def coordinator(key):
-            return pair.gramme.replicas_and_others(key)[0][0]
-
         for kind, script in scripts.items():
-            first = next(key for key in map(str, range(100)) if coordinator(key) is not coordinator(kind))
-            before = int(coordinator(first).info()["gramme_collection_node_requests"])
-            call = ["EVAL", f"local last {script} return last", "2", first, kind]
-            assert same(pair, coordinator(first).index, [call]) is not None
-            assert 0 < int(coordinator(first).info()["gramme_collection_node_requests"]) - before < 100
+            outsider = pair.gramme.replicas_and_others(kind)[1][0]  # a replica would use its own tree
+            before = int(outsider.info()["gramme_collection_node_requests"])
+            call = ["EVAL", f"local last {script} return last", "2", "another slot", kind]
+            assert same(pair, outsider.index, [call]) is not None
+            assert 0 < int(outsider.info()["gramme_collection_node_requests"]) - before < 100
 
 
 # Commands without their key. Some of them change nothing.

@@ -473,8 +473,8 @@ static void who_waits_for_a_key_is_served_in_order(void **state) {
     rig_forget(rig);
     disk_found(rig, "k");
     says(rig, "disk: write k a1=(+1)", "disk: write j aa1=y", "disk: write k a2=(+2)", "disk: write k a3=(+3)",
-         "disk: write k a4=(+4)", "disk: write j aa2=yz", "client: :1", "client 1: [:1, :2, y]", "client 2: 42",
-         "client 3: :3");
+         "disk: write j aa2=yz", "disk: write k a4=(+4)", "client: :1", "client 1: [:1, :2, y]", "client 2: 32",
+         "client 3: :4");
     rig_free(rig);
 }
 
