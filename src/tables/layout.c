@@ -50,8 +50,20 @@ struct view bucket_key_for_reads(const struct table *table, const struct table_i
     return bucket_key(table, previous.id != 0 ? &previous : index, bucket, arena);
 }
 
-uint32_t partition_key_hash(struct attribute value) {
-    return (uint32_t)(hash64(value.bytes, 0) >> 32);
+uint32_t partition_key_hash(const struct table_index *index, const struct attribute *values) {
+    uint64_t hash = 0;
+    for (uint32_t i = 0; i < index->partition_key_count; i++) {
+        hash = hash64(values[i].bytes, hash);
+    }
+    return (uint32_t)(hash >> 32);
+}
+
+static uint32_t hash_of_item(const struct table_index *index, struct attribute item) {
+    struct attribute values[KEY_PARTS_MAX];
+    for (uint32_t i = 0; i < index->partition_key_count; i++) {
+        values[i] = attribute_get(item, index->keys[i].name);
+    }
+    return partition_key_hash(index, values);
 }
 
 /* It uses other bits of the hash than the bucket does. */
@@ -66,7 +78,7 @@ uint64_t item_footprint(const struct table *table, struct attribute item) {
 }
 
 uint32_t bucket_of_item(const struct table *table, const struct table_index *index, struct attribute item) {
-    return bucket_of_hash(table, partition_key_hash(attribute_get(item, index->keys[0].name)));
+    return bucket_of_hash(table, hash_of_item(index, item));
 }
 
 /* ---- names of rows ---- */
@@ -101,10 +113,20 @@ static size_t key_bytes_max(bool is_partition_key) {
     return is_partition_key ? PARTITION_KEY_BYTES_MAX : SORT_KEY_BYTES_MAX;
 }
 
+/* The attributes of one key share its size limit. Returns the size of those that come before `place`. */
+static size_t key_bytes_before(const struct table_index *index, uint32_t place, struct attribute item) {
+    size_t bytes = 0;
+    for (uint32_t i = place < index->partition_key_count ? 0 : index->partition_key_count; i < place; i++) {
+        bytes += attribute_get(item, index->keys[i].name).bytes.size;
+    }
+    return bytes;
+}
+
 static bool write_keys(struct buffer *name, const struct table_index *index, struct attribute item) {
     for (uint32_t i = 0; i < index->key_count; i++) {
         const struct attribute value = attribute_get(item, index->keys[i].name);
-        if (value.type != index->keys[i].type || value.bytes.size == 0 || value.bytes.size > key_bytes_max(i == 0)) {
+        if (value.type != index->keys[i].type || value.bytes.size == 0 ||
+            key_bytes_before(index, i, item) + value.bytes.size > key_bytes_max(i < index->partition_key_count)) {
             return false;
         }
         write_key(name, value, true);
@@ -116,7 +138,7 @@ struct view row_of_item(const struct table *table, const struct table_index *ind
                         struct arena *arena) {
     struct buffer name = {0};
     write_index_start(&name, index);
-    write_big_endian(&name, partition_key_hash(attribute_get(item, index->keys[0].name)), sizeof(uint32_t));
+    write_big_endian(&name, hash_of_item(index, item), sizeof(uint32_t));
     if (!write_keys(&name, index, item) ||
         (index->kind != INDEX_PRIMARY && !write_keys(&name, table_primary(table), item))) {
         buffer_clear(&name);
@@ -184,7 +206,7 @@ struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct are
 /* ---- items ---- */
 
 static bool index_has_key(const struct table_index *index, struct view name) {
-    return view_equal(index->keys[0].name, name) || (index->key_count > 1 && view_equal(index->keys[1].name, name));
+    return index_key_place(index, name) < index->key_count;
 }
 
 bool index_projects(const struct table *table, const struct table_index *index, struct view name) {
@@ -250,7 +272,9 @@ struct view key_problem(const struct table *table, const struct table_index *ind
         const struct key_attribute *part =
             i < index->key_count ? &index->keys[place] : &table_primary(table)->keys[place];
         const struct attribute value = attribute_get(key, part->name);
-        problem = value.type == part->type ? key_value_problem(part, place == 0, value, arena) : mismatch;
+        problem = value.type == part->type
+                      ? key_value_problem(part, place == 0 || i < index->partition_key_count, value, arena)
+                      : mismatch;
     }
     return problem;
 }
@@ -268,9 +292,17 @@ static struct view primary_key_problem(const struct table_index *primary, uint32
     return key_value_problem(key, place == 0, value, arena);
 }
 
-static struct view index_key_problem(const struct table_index *index, uint32_t place, struct attribute value,
-                                     struct arena *arena) {
+static struct view index_key_problem(const struct table_index *index, uint32_t place, struct attribute item,
+                                     struct attribute old, struct arena *arena) {
     const struct key_attribute *key = &index->keys[place];
+    const struct attribute value = attribute_get(item, key->name);
+    const size_t bytes_before = key_bytes_before(index, place, item);
+    const size_t bytes = bytes_before + value.bytes.size;
+    const size_t bytes_max = key_bytes_max(place < index->partition_key_count);
+    const bool has_outgrown_limit = bytes > bytes_max && bytes_before > key_bytes_before(index, place, old);
+    if (!attribute_exists(value) || (attribute_equal(value, attribute_get(old, key->name)) && !has_outgrown_limit)) {
+        return VIEW("");
+    }
     if (value.type != key->type) {
         return FORMAT(arena, INVALID_PARAMETER "Type mismatch for Index Key % Expected: % Actual: % IndexName: %",
                       key->name, attribute_type_name(key->type), attribute_type_name(value.type), index->name);
@@ -281,12 +313,11 @@ static struct view index_key_problem(const struct table_index *index, uint32_t p
                       "supported. % IndexName: %, IndexKey: %",
                       emptiness_of(value), index->name, key->name);
     }
-    if (value.bytes.size > key_bytes_max(place == 0)) {
-        return FORMAT(arena,
-                      INVALID_PARAMETER
-                      "Size limit exceeded for Index Key % Actual Size: % bytes Max Size: % bytes IndexName: %",
-                      key->name, text_of_integer(arena, (int64_t)value.bytes.size),
-                      text_of_integer(arena, (int64_t)key_bytes_max(place == 0)), index->name);
+    if (bytes > bytes_max) {
+        return FORMAT(
+            arena,
+            INVALID_PARAMETER "Size limit exceeded for Index Key % Actual Size: % bytes Max Size: % bytes IndexName: %",
+            key->name, text_of_integer(arena, (int64_t)bytes), text_of_integer(arena, (int64_t)bytes_max), index->name);
     }
     return VIEW("");
 }
@@ -295,12 +326,9 @@ struct view item_problem(const struct table *table, struct attribute item, struc
     struct view problem = VIEW("");
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         for (uint32_t i = 0; i < index->key_count && index->deleted_in == 0 && problem.size == 0; i++) {
-            const struct attribute value = attribute_get(item, index->keys[i].name);
-            if (index->kind == INDEX_PRIMARY) {
-                problem = primary_key_problem(index, i, value, arena);
-            } else if (attribute_exists(value) && !attribute_equal(value, attribute_get(old, index->keys[i].name))) {
-                problem = index_key_problem(index, i, value, arena);
-            }
+            problem = index->kind == INDEX_PRIMARY
+                          ? primary_key_problem(index, i, attribute_get(item, index->keys[i].name), arena)
+                          : index_key_problem(index, i, item, old, arena);
         }
     }
     const size_t size = attribute_item_size(item);

@@ -44,7 +44,8 @@ struct view bucket_key(const struct table *table, const struct table_index *inde
 struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
                                  struct arena *arena);
 
-uint32_t partition_key_hash(struct attribute value);
+/* Takes a value for each attribute of the index's partition key. */
+uint32_t partition_key_hash(const struct table_index *index, const struct attribute *values);
 static inline uint32_t bucket_of_hash(const struct table *table, uint64_t hash) {
     return (uint32_t)(hash * table->bucket_count >> 32);
 }

@@ -2,9 +2,17 @@
 
 #include "items/text.h"
 
-/* It stands for the format of the table's buckets too. Format 2 only adds what a rebuild needs to the end of a
- * definition, and is used until the rebuild is over. */
-enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_REBUILDING };
+/* It stands for the format of the table's buckets too. Release 0.4.0 reads only format 1, so a definition or a schema
+ * has format 2 only while it needs the additional fields. */
+enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_EXTENDED };
+
+uint32_t index_key_place(const struct table_index *index, struct view name) {
+    uint32_t place = 0;
+    while (place < index->key_count && !view_equal(index->keys[place].name, name)) {
+        place++;
+    }
+    return place;
+}
 
 struct table_index *table_find_index(const struct table *table, struct view name) {
     for (uint32_t i = 1; i < table->index_count; i++) {
@@ -17,10 +25,22 @@ struct table_index *table_find_index(const struct table *table, struct view name
 
 /* ---- encoding ---- */
 
-static void write_index(struct buffer *buffer, const struct table_index *index) {
+static enum table_format format_of_schema(const struct table *table) {
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        if (index_has_multi_attribute_key(&table->indexes[i])) {
+            return TABLE_FORMAT_EXTENDED;
+        }
+    }
+    return TABLE_FORMAT;
+}
+
+static void write_index(struct buffer *buffer, const struct table_index *index, enum table_format format) {
     write_u8(buffer, (uint8_t)index->kind);
     write_sized(buffer, index->name);
     write_u64(buffer, index->id);
+    if (format == TABLE_FORMAT_EXTENDED && index->kind == INDEX_GLOBAL) {
+        write_u8(buffer, (uint8_t)index->partition_key_count);
+    }
     write_u8(buffer, (uint8_t)index->key_count);
     for (uint32_t i = 0; i < index->key_count; i++) {
         write_sized(buffer, index->keys[i].name);
@@ -44,19 +64,19 @@ static void write_schema(struct buffer *buffer, const struct table *table, enum 
     write_sized(buffer, table->ttl_attribute);
     write_u8(buffer, (uint8_t)table->index_count);
     for (uint32_t i = 0; i < table->index_count; i++) {
-        write_index(buffer, &table->indexes[i]);
+        write_index(buffer, &table->indexes[i], format);
     }
 }
 
 struct view table_encode_schema(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    write_schema(&buffer, table, TABLE_FORMAT);
+    write_schema(&buffer, table, format_of_schema(table));
     return arena_adopt(arena, &buffer);
 }
 
 struct view table_encode(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    const enum table_format format = table->retired_ids.size > 0 ? TABLE_FORMAT_REBUILDING : TABLE_FORMAT;
+    const enum table_format format = table->retired_ids.size > 0 ? TABLE_FORMAT_EXTENDED : format_of_schema(table);
     write_schema(&buffer, table, format);
     write_varint(&buffer, table->finished_version);
     write_u8(&buffer, table->is_deleting ? 1 : 0);
@@ -68,7 +88,7 @@ struct view table_encode(const struct table *table, struct arena *arena) {
         write_varint(&buffer, table->indexes[i].throughput.reads);
         write_varint(&buffer, table->indexes[i].throughput.writes);
     }
-    if (format == TABLE_FORMAT_REBUILDING) {
+    if (format == TABLE_FORMAT_EXTENDED) {
         write_sized(&buffer, table->retired_ids);
         for (uint32_t i = 0; i < table->index_count; i++) {
             write_u64(&buffer, table->indexes[i].previous_id);
@@ -85,13 +105,15 @@ static uint32_t read_between(struct reader *reader, uint32_t min, uint32_t max) 
     return reader->failed ? min : (uint32_t)number;
 }
 
-static struct table_index read_index(struct reader *reader, bool is_first) {
+static struct table_index read_index(struct reader *reader, bool is_first, enum table_format format) {
     struct table_index index = {0};
     index.kind = (enum index_kind)(is_first ? read_between(reader, INDEX_PRIMARY, INDEX_PRIMARY)
                                             : read_between(reader, INDEX_LOCAL, INDEX_GLOBAL));
     index.name = read_sized(reader);
     index.id = read_u64(reader);
-    index.key_count = read_between(reader, 1, 2);
+    const uint32_t parts_max = format == TABLE_FORMAT_EXTENDED && index.kind == INDEX_GLOBAL ? KEY_PARTS_MAX : 1;
+    index.partition_key_count = parts_max > 1 ? read_between(reader, 1, parts_max) : 1;
+    index.key_count = read_between(reader, index.partition_key_count, index.partition_key_count + parts_max);
     for (uint32_t i = 0; i < index.key_count; i++) {
         index.keys[i].name = read_sized(reader);
         index.keys[i].type = (enum attribute_type)read_between(reader, ATTRIBUTE_STRING, ATTRIBUTE_BINARY);
@@ -116,11 +138,19 @@ static void read_rest(struct reader *reader, struct table *table) {
     }
 }
 
+static void read_extension(struct reader *reader, struct table *table) {
+    table->retired_ids = read_sized(reader);
+    reader->failed |= table->retired_ids.size % sizeof(uint64_t) != 0;
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        table->indexes[i].previous_id = read_u64(reader);
+    }
+}
+
 struct table *table_decode(struct view bytes, struct arena *arena) {
     struct reader reader = reader_of(bytes);
     struct table *table = ARENA_ARRAY(arena, struct table, 1);
     *table = (struct table){0};
-    const uint32_t format = read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_REBUILDING);
+    const enum table_format format = (enum table_format)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_EXTENDED);
     table->name = read_sized(&reader);
     table->bucket_count = read_between(&reader, 1, BUCKETS_MAX);
     table->version = read_varint(&reader);
@@ -132,16 +162,12 @@ struct table *table_decode(struct view bytes, struct arena *arena) {
     table->index_count = read_between(&reader, 1, INDEXES_MAX);
     table->indexes = ARENA_ARRAY(arena, struct table_index, table->index_count + 1);
     for (uint32_t i = 0; i < table->index_count; i++) {
-        table->indexes[i] = read_index(&reader, i == 0);
+        table->indexes[i] = read_index(&reader, i == 0, format);
     }
     if (reader_left(&reader) > 0) {
         read_rest(&reader, table);
-    }
-    if (format == TABLE_FORMAT_REBUILDING) {
-        table->retired_ids = read_sized(&reader);
-        reader.failed |= table->retired_ids.size == 0 || table->retired_ids.size % sizeof(uint64_t) != 0;
-        for (uint32_t i = 0; i < table->index_count; i++) {
-            table->indexes[i].previous_id = read_u64(&reader);
+        if (format == TABLE_FORMAT_EXTENDED) {
+            read_extension(&reader, table);
         }
     }
     return reader_finished(&reader) ? table : NULL;

@@ -7,6 +7,9 @@
 
 enum { LOCAL_INDEXES_MAX = 5, GLOBAL_INDEXES_MAX = 20, INDEXES_MAX = 1 + LOCAL_INDEXES_MAX + GLOBAL_INDEXES_MAX };
 enum { BUCKETS_DEFAULT = 64, BUCKETS_MAX = 1024 };
+/* Only a global index can have more than one attribute in its partition key or in its sort key. */
+enum { KEY_PARTS_MAX = 4, KEYS_MAX = 2 * KEY_PARTS_MAX };
+enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12 };
 
 /* The values of these enums are stored. */
 enum index_kind { INDEX_PRIMARY, INDEX_LOCAL, INDEX_GLOBAL };
@@ -29,8 +32,9 @@ struct table_index {
     enum index_kind kind;
     struct view name; /* empty for the primary one */
     uint64_t id;      /* names its buckets, and is never used again. A local index has its number here */
-    struct key_attribute keys[2];
+    struct key_attribute keys[KEYS_MAX]; /* those of the partition key, and then those of the sort key */
     uint32_t key_count;
+    uint32_t partition_key_count;
     enum projection_type projection;
     struct attribute included; /* a list of names */
     uint64_t added_in;         /* the version that added it to an existing table, or 0 */
@@ -76,6 +80,10 @@ static inline bool index_is_live_global(const struct table_index *index) {
     return index->kind == INDEX_GLOBAL && index->deleted_in == 0;
 }
 
+static inline bool index_has_multi_attribute_key(const struct table_index *index) {
+    return index->partition_key_count > 1 || index->key_count > 2;
+}
+
 static inline bool index_is_building(const struct table *table, const struct table_index *index) {
     return index->added_in > table->finished_version;
 }
@@ -84,6 +92,8 @@ static inline bool table_is_changing(const struct table *table) {
     return table->is_deleting || table->finished_version < table->version || table->retired_ids.size > 0;
 }
 
+/* The first place of the attribute in `keys`, or `key_count` if it is not there. */
+uint32_t index_key_place(const struct table_index *index, struct view name);
 /* Also finds one that is being deleted. Returns NULL if there is none. */
 struct table_index *table_find_index(const struct table *table, struct view name);
 

@@ -63,8 +63,9 @@ static void submit_program(struct view line) {
     static const struct core_client client = {.complete = on_result};
     const enum table_program program = (enum table_program)(PROGRAM_ACTIONS + (line.data[0] - '0') % PROGRAMS);
     const struct key_attribute key = {.name = VIEW("p"), .type = ATTRIBUTE_STRING};
-    struct table_index indexes[] = {{.kind = INDEX_PRIMARY, .keys = {key}, .key_count = 1},
-                                    {.kind = INDEX_GLOBAL, .id = 1, .keys = {key}, .key_count = 1, .added_in = 1}};
+    struct table_index indexes[] = {
+        {.kind = INDEX_PRIMARY, .keys = {key}, .key_count = 1, .partition_key_count = 1},
+        {.kind = INDEX_GLOBAL, .id = 1, .keys = {key}, .key_count = 1, .partition_key_count = 1, .added_in = 1}};
     const struct table table = {.bucket_count = 1,
                                 .version = 1,
                                 .rebuilt_in = 1,

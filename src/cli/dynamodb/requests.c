@@ -143,10 +143,13 @@ static void add_index(struct table *table, enum index_kind kind, const struct js
     }
     struct table_index *index = &table->indexes[table->index_count++];
     *index = (struct table_index){.kind = kind, .name = member_text(json, "IndexName")};
-    for (const struct json_value *key = member_first(json, "KeySchema"); key != NULL && index->key_count < 2;
+    for (const struct json_value *key = member_first(json, "KeySchema"); key != NULL && index->key_count < KEYS_MAX;
          key = key->next) {
         const struct view name = member_text(key, "AttributeName");
         index->keys[index->key_count++] = (struct key_attribute){.name = name, .type = defined_type(description, name)};
+        if (view_equal(member_text(key, "KeyType"), VIEW("HASH")) && index->key_count <= KEY_PARTS_MAX) {
+            index->partition_key_count++;
+        }
     }
 }
 

@@ -97,7 +97,7 @@ void write_key_schema(struct json *output, const struct table_index *index) {
     for (uint32_t i = 0; i < index->key_count; i++) {
         json_begin(output, JSON_NO_NAME, '{');
         json_text(output, VIEW("AttributeName"), index->keys[i].name);
-        json_text(output, VIEW("KeyType"), i == 0 ? VIEW("HASH") : VIEW("RANGE"));
+        json_text(output, VIEW("KeyType"), i < index->partition_key_count ? VIEW("HASH") : VIEW("RANGE"));
         json_end(output, '}');
     }
     json_end(output, ']');

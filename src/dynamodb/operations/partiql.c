@@ -67,7 +67,7 @@ static const struct expression *find_comparison(const struct statement *statemen
 /* Missing unless the clause names one item. */
 static struct attribute key_in_where(const struct statement *statement, const struct table_index *index,
                                      struct arena *arena) {
-    struct named_attribute key[2];
+    struct named_attribute key[KEYS_MAX];
     for (uint32_t i = 0; i < index->key_count; i++) {
         const struct expression *equality = find_comparison(statement, &index->keys[i], true, arena);
         if (equality == NULL) {
@@ -171,7 +171,8 @@ static bool may_read(const struct select *select, struct attribute partition_key
 static bool read_ranges(struct select *select) {
     struct arena *arena = select->call->arena;
     const struct table_index *index = select->read.index;
-    const struct attribute keys = partition_keys_of(select->statement, &index->keys[0], arena);
+    const struct attribute keys =
+        index->partition_key_count == 1 ? partition_keys_of(select->statement, &index->keys[0], arena) : NO_ATTRIBUTE;
     if (!may_read(select, keys) || !check_order(select, keys)) {
         return false;
     }
@@ -189,7 +190,7 @@ static bool read_ranges(struct select *select) {
         (void)attribute_next_element(&reader, keys.type, &values[select->read.is_backwards ? count - 1 - i : i]);
     }
     for (size_t i = 0; i < count && !attribute_exists(select->page.last); i++) {
-        range_set_key(&select->read, values[i], sort_condition, arena);
+        range_set_key(&select->read, &values[i], 1, sort_condition, arena);
         if (!read_range(select)) {
             return false;
         }

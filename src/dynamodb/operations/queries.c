@@ -146,47 +146,66 @@ static struct view comparison_problem(struct api_call *call, struct expression *
 static struct view values_problem(const struct expression *comparison, const struct table_index *index, uint32_t place,
                                   struct arena *arena) {
     struct view problem = VIEW("");
-    for (uint32_t i = 1; comparison != NULL && i < comparison->count && problem.size == 0; i++) {
+    for (uint32_t i = 1; i < comparison->count && problem.size == 0; i++) {
         const struct attribute value = comparison->operands[i]->value;
         problem = value.type != index->keys[place].type
                       ? VIEW(INVALID_PARAMETER "Condition parameter type does not match schema type")
-                      : key_value_problem(&index->keys[place], place == 0, value, arena);
+                      : key_value_problem(&index->keys[place], place < index->partition_key_count, value, arena);
     }
     return problem;
+}
+
+/* The `count` conditions must be on the first key attributes, and cover the partition key. Only the last one may be
+ * other than an equality, and only if it is on the sort key. */
+static struct view key_conditions_problem(const struct table_index *index, const struct expression *const *of_key,
+                                          uint32_t count, struct arena *arena) {
+    if (count > 2 && !index_has_multi_attribute_key(index)) {
+        return VIEW("Conditions can be of length 1 or 2 only");
+    }
+    bool is_supported = count <= index->key_count;
+    for (uint32_t place = 0; place < index->key_count && (place < count || place < index->partition_key_count);
+         place++) {
+        if (of_key[place] == NULL) {
+            return FORMAT(arena, "Query condition missed key schema element: %", index->keys[place].name);
+        }
+        const bool may_be_range = place + 1 == count && place >= index->partition_key_count;
+        is_supported = is_supported && (may_be_range || of_key[place]->kind == EXPRESSION_EQUAL);
+    }
+    return is_supported ? VIEW("") : VIEW("Query key condition not supported");
 }
 
 static bool set_key_range(struct query *query) {
     struct api_call *call = query->call;
     const struct table_index *index = query->read.index;
     struct expression *parts = expression_new(EXPRESSION_SERIES, NULL, NULL, call->arena);
-    const struct expression *of_key[2] = {NULL, NULL};
-    ENSURE(index->key_count <= 2);
+    const struct expression *of_key[KEYS_MAX] = {0};
     conjuncts_add(parts, query->expressions.of[CLAUSE_KEY_CONDITION], call->arena);
     for (uint32_t i = 0; i < parts->count && api_check(call, comparison_problem(call, parts->operands[i])); i++) {
-        for (uint32_t place = 0; place < index->key_count; place++) {
-            if (view_equal(key_comparison_subject(parts->operands[i]), index->keys[place].name)) {
-                (void)api_check(call, of_key[place] != NULL
-                                          ? VIEW("KeyConditionExpressions must only contain one condition per key")
-                                          : VIEW(""));
-                of_key[place] = parts->operands[i];
-            }
+        const uint32_t place = index_key_place(index, key_comparison_subject(parts->operands[i]));
+        if (place < index->key_count) {
+            (void)api_check(call, of_key[place] != NULL
+                                      ? VIEW("KeyConditionExpressions must only contain one condition per key")
+                                      : VIEW(""));
+            of_key[place] = parts->operands[i];
         }
     }
-    if (parts->count > 2) {
-        return api_check(call, VIEW("Conditions can be of length 1 or 2 only"));
-    }
-    if (of_key[0] == NULL || (parts->count == 2 && index->key_count == 2 && of_key[1] == NULL)) {
-        return api_check(call, FORMAT(call->arena, "Query condition missed key schema element: %",
-                                      index->keys[of_key[0] == NULL ? 0 : 1].name));
-    }
-    if (of_key[0]->kind != EXPRESSION_EQUAL || parts->count > index->key_count) {
-        return api_check(call, VIEW("Query key condition not supported"));
-    }
-    if (!api_check(call, values_problem(of_key[0], index, 0, call->arena)) ||
-        !api_check(call, values_problem(of_key[1], index, 1, call->arena))) {
+    if (!api_check(call, key_conditions_problem(index, of_key, parts->count, call->arena))) {
         return false;
     }
-    range_set_key(&query->read, of_key[0]->operands[1]->value, of_key[1], call->arena);
+    struct attribute values[KEYS_MAX] = {0};
+    uint32_t value_count = 0;
+    const struct expression *sort_condition = NULL;
+    for (uint32_t place = 0; place < KEYS_MAX && of_key[place] != NULL; place++) {
+        if (!api_check(call, values_problem(of_key[place], index, place, call->arena))) {
+            return false;
+        }
+        if (of_key[place]->kind == EXPRESSION_EQUAL) {
+            values[value_count++] = of_key[place]->operands[1]->value;
+        } else {
+            sort_condition = of_key[place];
+        }
+    }
+    range_set_key(&query->read, values, value_count, sort_condition, call->arena);
     return true;
 }
 

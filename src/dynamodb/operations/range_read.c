@@ -36,12 +36,15 @@ void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segme
 }
 
 /* The names of a secondary index go on after the sort key, so each bound is a prefix. */
-void range_set_key(struct range_read *read, struct attribute partition_key, const struct expression *sort_condition,
-                   struct arena *arena) {
-    const uint32_t hash = partition_key_hash(partition_key);
-    const struct view prefix = row_prefix_add(row_prefix_of_hash(read->index, hash, arena), partition_key, true, arena);
+void range_set_key(struct range_read *read, const struct attribute *values, uint32_t count,
+                   const struct expression *sort_condition, struct arena *arena) {
+    const uint32_t hash = partition_key_hash(read->index, values);
+    struct view prefix = row_prefix_of_hash(read->index, hash, arena);
+    for (uint32_t i = 0; i < count; i++) {
+        prefix = row_prefix_add(prefix, values[i], true, arena);
+    }
     read->first_bucket = read->last_bucket = bucket_of_hash(read->table, hash);
-    read->footprint = partition_key_footprint(partition_key);
+    read->footprint = partition_key_footprint(values[0]);
     read->first = prefix;
     read->end = row_prefix_end(prefix, arena);
     if (sort_condition == NULL) {

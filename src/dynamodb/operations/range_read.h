@@ -35,9 +35,10 @@ bool range_choose_index(struct api_call *call, const struct table *table, struct
                         struct range_read *read);
 /* The range becomes one of `segments` equal shares of the index. */
 void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena);
-/* `sort_condition` compares the sort key, its first operand, with values of the key's type. It may be NULL. */
-void range_set_key(struct range_read *read, struct attribute partition_key, const struct expression *sort_condition,
-                   struct arena *arena);
+/* The range becomes the rows whose first `count` key attributes have the values, which must cover the partition key.
+ * `sort_condition` compares the next key attribute, its first operand, with values of that type. It may be NULL. */
+void range_set_key(struct range_read *read, const struct attribute *values, uint32_t count,
+                   const struct expression *sort_condition, struct arena *arena);
 /* Narrows the range to what follows the item with that key. Returns false if the key is outside the range. */
 bool range_start_after(struct range_read *read, struct attribute key, struct arena *arena);
 

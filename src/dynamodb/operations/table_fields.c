@@ -45,7 +45,8 @@ struct definitions read_definitions(struct fields fields, enum presence presence
 }
 
 struct definitions definitions_of_table(const struct table *table, struct arena *arena) {
-    struct definitions definitions = {ARENA_ARRAY(arena, struct key_attribute, 2 * (size_t)table->index_count), 0};
+    struct definitions definitions = {ARENA_ARRAY(arena, struct key_attribute, KEYS_MAX * (size_t)table->index_count),
+                                      0};
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         for (uint32_t i = 0; i < index->key_count; i++) {
             if (find_definition(definitions, index->keys[i].name) == NULL) {
@@ -64,30 +65,54 @@ static struct view names_of(struct definitions definitions, struct arena *arena)
     return arena_adopt(arena, &names);
 }
 
+/* Checks the place of the attribute that has just been added to the index's keys. */
+static struct view key_element_problem(const struct table_index *index, bool is_partition_key) {
+    const uint32_t place = index->key_count - 1;
+    if (place == 0 && !is_partition_key) {
+        return VIEW("Invalid KeySchema: The first KeySchemaElement is not a HASH key type");
+    }
+    if (place > 0 && is_partition_key && index->kind != INDEX_GLOBAL) {
+        return VIEW("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type");
+    }
+    if (is_partition_key && index->partition_key_count < index->key_count) {
+        return VIEW("Invalid KeySchema: All HASH key attributes must come before the RANGE key attributes");
+    }
+    if (index->partition_key_count > KEY_PARTS_MAX || index->key_count - index->partition_key_count > KEY_PARTS_MAX) {
+        return VIEW("Invalid KeySchema: An index can have at most 4 HASH and 4 RANGE key attributes");
+    }
+    if (index_key_place(index, index->keys[place].name) == place) {
+        return VIEW("");
+    }
+    return index_has_multi_attribute_key(index)
+               ? VIEW("Invalid KeySchema: Two KeySchemaElements have the same name")
+               : VIEW("Both the Hash Key and the Range Key element in the KeySchema have the same name");
+}
+
 void read_key_schema(struct fields fields, struct definitions definitions, struct table_index *index) {
     static const char *const roles[] = {"HASH", "RANGE", NULL};
     struct api_call *call = fields.call;
+    const uint32_t keys_max = index->kind == INDEX_GLOBAL ? KEYS_MAX : 2;
     struct field_list list =
-        field_list(fields, "KeySchema", REQUIRED, BETWEEN(1, 2), JSON_IS_OBJECT, "KeySchemaElement");
+        field_list(fields, "KeySchema", REQUIRED, BETWEEN(1, keys_max), JSON_IS_OBJECT, "KeySchemaElement");
     struct fields element;
     bool are_defined = true;
     if (index->kind == INDEX_PRIMARY && list.count > definitions.count) {
         (void)api_check(call, VIEW("Invalid KeySchema: Some index key attribute have no definition"));
     }
-    for (; index->key_count < 2 && field_list_next(&list, &element); index->key_count++) {
-        struct key_attribute *key = &index->keys[index->key_count];
+    while (index->key_count < keys_max && field_list_next(&list, &element)) {
+        struct key_attribute *key = &index->keys[index->key_count++];
         key->name = field_string(element, "AttributeName", REQUIRED, BETWEEN(1, KEY_NAME_BYTES_MAX));
-        if (field_choice(element, "KeyType", REQUIRED, roles) != (int)index->key_count) {
-            (void)api_check(call, index->key_count == 0
-                                      ? VIEW("Invalid KeySchema: The first KeySchemaElement is not a HASH key type")
-                                      : VIEW("Invalid KeySchema: The second KeySchemaElement is not a RANGE key type"));
-        }
+        const bool is_partition_key = field_choice(element, "KeyType", REQUIRED, roles) == 0;
+        index->partition_key_count += is_partition_key ? 1 : 0;
+        (void)api_check(call, key_element_problem(index, is_partition_key));
         const struct key_attribute *definition = find_definition(definitions, key->name);
         key->type = definition != NULL ? definition->type : ATTRIBUTE_MISSING;
         are_defined = are_defined && definition != NULL;
     }
-    if (index->key_count == 2 && view_equal(index->keys[0].name, index->keys[1].name)) {
-        (void)api_check(call, VIEW("Both the Hash Key and the Range Key element in the KeySchema have the same name"));
+    if (index_has_multi_attribute_key(index) &&
+        !core_all_support(call->task.scheduler->core, PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS)) {
+        (void)api_check(call, VIEW("A key of an index can have several attributes only once every member runs a "
+                                   "release after 0.4.0; finish the upgrade first"));
     }
     if (!are_defined) {
         (void)api_check(call,

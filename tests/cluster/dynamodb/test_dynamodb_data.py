@@ -99,8 +99,8 @@ def create_orders(node):
     items.append({**EVERY_TYPE, "line": {"S": "1"}, "late": {"N": "1"}})
     put(node, "orders", items)
     call(node, "UpdateTimeToLive", TableName="orders", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
-    call(node, "UpdateTable", TableName="orders", AttributeDefinitions=strings("late"),
-         GlobalSecondaryIndexUpdates=[{"Create": index("by-late", "late")}])
+    call(node, "UpdateTable", TableName="orders", AttributeDefinitions=strings("late", "shop", "day"),
+         GlobalSecondaryIndexUpdates=[{"Create": index("by-late") | {"KeySchema": keys("shop") + keys("late", "day")}}])
     wait_until(lambda: describe(node, "orders")["TableStatus"] == "ACTIVE", "the index is built")
     return in_order(items)
 

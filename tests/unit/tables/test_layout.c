@@ -45,9 +45,12 @@ static void check_two_items(struct rng *rng, struct arena *arena) {
     const struct key_attribute p = {.name = VIEW("p"), .type = types[rng_below(rng, 2)]};
     const struct key_attribute s = {.name = VIEW("s"), .type = types[rng_below(rng, 2)]};
     const struct key_attribute i = {.name = VIEW("i"), .type = types[rng_below(rng, 2)]};
-    struct table_index indexes[] = {
-        {.kind = INDEX_PRIMARY, .keys = {p, s}, .key_count = 2},
-        {.kind = rng_below(rng, 2) == 0 ? INDEX_LOCAL : INDEX_GLOBAL, .id = 1, .keys = {p, i}, .key_count = 2}};
+    struct table_index indexes[] = {{.kind = INDEX_PRIMARY, .keys = {p, s}, .key_count = 2, .partition_key_count = 1},
+                                    {.kind = rng_below(rng, 2) == 0 ? INDEX_LOCAL : INDEX_GLOBAL,
+                                     .id = 1,
+                                     .keys = {p, i},
+                                     .key_count = 2,
+                                     .partition_key_count = 1}};
     const struct table table = {.indexes = indexes, .index_count = 2, .bucket_count = 1};
     const struct attribute partition = draw_key(rng, p.type, arena);
     struct attribute keys[2][2]; /* by index, and then by item */
@@ -64,7 +67,8 @@ static void check_two_items(struct rng *rng, struct arena *arena) {
         const int order = order_of(keys[index][0].bytes, keys[index][1].bytes);
         assert_int_equal(order_of(first, second), order != 0 ? order : order_of(keys[0][0].bytes, keys[0][1].bytes));
 
-        const struct view hash = row_prefix_of_hash(&indexes[index], partition_key_hash(partition), arena);
+        const struct view hash =
+            row_prefix_of_hash(&indexes[index], partition_key_hash(&indexes[index], &partition), arena);
         const struct view start = row_prefix_add(hash, partition, true, arena);
         const struct view equal = row_prefix_add(start, keys[index][1], true, arena);
         const struct view longer = row_prefix_add(start, keys[index][1], false, arena);
