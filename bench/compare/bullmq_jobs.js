@@ -1,16 +1,16 @@
-/* Times BullMQ with its default settings: adds empty jobs in one call, and lets one worker do them.
- * Usage: node bullmq_jobs.js PACKAGE_FOLDER PORT QUEUE JOBS */
+/* Times BullMQ with its default settings: adds empty jobs in one call, and lets one worker for each port do them.
+ * Usage: node bullmq_jobs.js PACKAGE_FOLDER QUEUE JOBS PORT... */
 "use strict";
 
-const [folder, port, name, count] = process.argv.slice(2);
+const [folder, name, count, ...ports] = process.argv.slice(2);
 const { Queue, Worker } = require(folder);
 
-const connection = { host: "127.0.0.1", port: Number(port) };
+const connections = ports.map((port) => ({ host: "127.0.0.1", port: Number(port) }));
 const jobs = Number(count);
 
 /** @returns {Promise<number>} */
 async function addMs() {
-    const queue = new Queue(name, { connection });
+    const queue = new Queue(name, { connection: connections[0] });
     await queue.waitUntilReady();
     const began = performance.now();
     await queue.addBulk(Array.from({ length: jobs }, (_, number) => ({ name: "job", data: { number } })));
@@ -22,14 +22,16 @@ async function addMs() {
 /** @returns {Promise<number>} */
 async function workMs() {
     const began = performance.now();
-    const worker = new Worker(name, async () => {}, { connection });
+    const workers = connections.map((connection) => new Worker(name, async () => {}, { connection }));
     let completed = 0;
     await new Promise((resolve, reject) => {
-        worker.on("error", reject);
-        worker.on("completed", () => ++completed === jobs && resolve(undefined));
+        for (const worker of workers) {
+            worker.on("error", reject);
+            worker.on("completed", () => ++completed === jobs && resolve(undefined));
+        }
     });
     const elapsed = performance.now() - began;
-    await worker.close();
+    await Promise.all(workers.map((worker) => worker.close()));
     return elapsed;
 }
 

@@ -134,9 +134,12 @@ def install_bullmq() -> Path:
     return Path(output.splitlines()[-1]) / "node_modules" / "bullmq"
 
 
+def run_bullmq(worker_ports: list[int], package: Path, jobs: int) -> dict[str, float]:
+    arguments = [HERE / "bullmq_jobs.js", package, f"queue-{next(measurements)}", jobs, *worker_ports]
+    return dict(json.loads(subprocess.check_output(["node", *map(str, arguments)], timeout=TIMEOUT_S)))
+
+
 def bullmq_ms(system: Any, package: Path, jobs: int) -> dict[str, float]:
-    number = next(measurements)
-    arguments = [HERE / "bullmq_jobs.js", package, system.ports[number % len(system.ports)], f"queue-{number}", jobs]
-    times = json.loads(subprocess.check_output(["node", *map(str, arguments)], timeout=TIMEOUT_S))
+    times = run_bullmq([system.ports[next(measurements) % len(system.ports)]], package, jobs)
     return {f"BullMQ: `addBulk` of {jobs:,} jobs": times["addMs"],
             f"BullMQ: one worker does {jobs:,} jobs": times["workMs"]}
