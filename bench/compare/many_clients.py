@@ -13,7 +13,9 @@ from one_connection import run_bullmq
 JOBS = 1000
 WORKERS = 8
 CLIENTS = 64
-NEIGHBOURS = 4  # the clients of each kind, when single writes run beside transactions
+# When single writes run beside wide transactions:
+PUT_CLIENTS = 4
+TRANSACTION_CLIENTS = 16
 WIDE_ITEMS = 25
 TABLES = ("orders", "other")
 
@@ -57,8 +59,8 @@ def transaction_rate(ports: list[int], clients: int, items: int, seconds: float)
 
 def put_rate_beside_transactions(ports: list[int], table: str, seconds: float) -> float:
     with ProcessPoolExecutor(1) as other:
-        transactions = other.submit(transaction_rate, ports, NEIGHBOURS, WIDE_ITEMS, seconds)
-        rate = request_rate(ports, NEIGHBOURS, (("PutItem", put(table)) for _ in itertools.count()), seconds)
+        transactions = other.submit(transaction_rate, ports, TRANSACTION_CLIENTS, WIDE_ITEMS, seconds)
+        rate = request_rate(ports, PUT_CLIENTS, (("PutItem", put(table)) for _ in itertools.count()), seconds)
         transactions.result()
     return rate
 

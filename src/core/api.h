@@ -147,6 +147,8 @@ void execution_expect(struct execution *execution, const struct view *keys, size
  * rehearsal on unlocked copies, which only finds its keys. The program is then run again. */
 void execution_allow_rehearsal(struct execution *execution);
 bool execution_is_rehearsal(const struct execution *execution);
+/* For statistics, when the program has finished. Returns false if an earlier run in its group has been counted. */
+bool execution_count_once(struct execution *execution);
 /* Locks the watched keys, and returns false if one has changed. */
 bool execution_watches_hold(struct execution *execution);
 /* Marks a point at which clients that are blocked on its keys would be served, if the program were not one transaction.

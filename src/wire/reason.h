@@ -22,6 +22,7 @@ enum reason {
     REASON_HAS_BLOCKED = 13,    /* of a lock that was granted: clients are blocked on its key */
     REASON_NOT_LEADER = 14,     /* the replica does not lead the partition, and another one may */
     REASON_MIXED_KEYS = 15,     /* a transaction has linearizable keys and others */
+    REASON_UNKNOWN_SCRIPT = 16, /* a SCRIPT_BY_HASH must be sent again with its text */
     REASON_COUNT,
 };
 

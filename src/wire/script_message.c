@@ -121,7 +121,7 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
         message.rights = read_sized(&reader);
     }
     *ret_message = message;
-    const bool is_of_redis = message.kind <= SCRIPT_PIPELINE;
+    const bool is_of_redis = message.kind <= SCRIPT_BY_HASH;
     bool is_known =
         message.database < DATABASE_COUNT && (!is_of_redis || message.protocol == 2 || message.protocol == 3);
     return reader_finished(&reader) && is_known && message.reporting <= SCRIPT_REPORTS_COMMANDS;

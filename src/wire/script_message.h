@@ -29,9 +29,12 @@ enum script_kind {
     SCRIPT_COMMAND,  /* one that changes a key by what others hold */
     SCRIPT_FUNCTION, /* FCALL: the text is the name of the function */
     SCRIPT_PIPELINE, /* the reply is a series of theirs; it is refused if one of them meets a limit */
+    SCRIPT_BY_HASH,  /* EVALSHA: the text is the hash, followed by the script if the coordinator has asked for it */
 };
 
-enum { PROGRAM_NUMBERS = 16 };
+enum { PROGRAM_NUMBERS = 16, PROTOCOL_WITH_SCRIPT_HASHES = 12 };
+
+#define NO_SCRIPT_ERROR "NOSCRIPT No matching script. Please use EVAL."
 
 /* What the client's node wants in the script's report (wire/script_report.h). */
 enum script_reporting {

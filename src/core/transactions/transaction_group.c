@@ -70,6 +70,17 @@ bool group_has_slow_member(const struct shard *shard, const struct operation *op
            ran_ns > 2 * brief_run_ns(shard) && !MUTANT(GROUP_KEEPS_SLOW_MEMBER);
 }
 
+bool execution_count_once(struct execution *execution) {
+    const struct transaction_group *group = execution->run.job.operation->transaction.group;
+    if (group == NULL) {
+        return true;
+    }
+    struct group_member *member = group->member_count > 1 ? group->running : group_first(group);
+    const bool is_first = !member->has_finished_run;
+    member->has_finished_run = true;
+    return is_first;
+}
+
 static size_t effect_bytes(const struct execution *execution) {
     return execution->run.logged_bytes + buffer_size(&execution->published);
 }

@@ -9,6 +9,7 @@
 
 #include "base/blobs.h"
 #include "base/list.h"
+#include "shared/alarm.h"
 #include "shared/origin.h"
 
 /* Transactions can form a group if these are equal. */
@@ -23,6 +24,7 @@ struct group_member {
     struct list_node link;
     struct blob keys; /* pointers to the queue's entries */
     uint32_t key_count;
+    bool has_finished_run; /* its program has run to its end, and not as a rehearsal */
     /* The rest is set only for a transaction that has had to wait. */
     struct operation operation;
     struct blob bytes; /* of the operation; empty once it has been answered */
@@ -41,7 +43,9 @@ struct transaction_group {
     size_t key_count;
     size_t bytes;
     bool is_throttled; /* all members are */
-    struct instant overdue_at;
+    struct instant began;
+    uint64_t rival_wait_ns;       /* for locks that other transactions had */
+    struct alarm pause;           /* after its end */
     struct group_member *running; /* its program has begun and not succeeded; or NULL */
 };
 

@@ -128,7 +128,7 @@ struct transaction {
     bool is_resting;      /* until its alarm */
     bool must_rest;       /* RESTARTING: before it locks again */
     bool is_advancing;    /* further up the stack */
-    bool waits_alone;     /* for `busy`, while it holds no lock */
+    bool waits_alone;     /* for one key, while it holds no lock */
     struct transaction_chance chance;
     struct transaction_key *busy; /* another transaction has locked it */
     struct blob reply;

@@ -18,6 +18,7 @@ enum {
     KEYS_PER_DEADLINE = 8192, /* a group holds others back for one deadline, and another for so many keys */
     FAILED_GROUPS_MAX = 3,
     SCAN_PERIOD_MS = 50,
+    PAUSE_MS_MAX = 10,
 };
 
 /* Keys with equal hashes count as one, which at worst delays a transaction. */
@@ -135,8 +136,7 @@ static size_t weight_of(const struct transaction_group *group) {
 static void begin_group(struct shard *shard, struct transaction_group *group, struct operation operation,
                         struct origin origin) {
     struct transaction_queue *queue = shard->transaction_queue;
-    const uint64_t deadlines = 1 + group->key_count / KEYS_PER_DEADLINE;
-    group->overdue_at = instant_after_ms(shard_now(shard), deadlines * shard->options.deadline_ms);
+    group->began = shard_now(shard);
     queue->running_weight += weight_of(group);
     list_push_back(&queue->groups, &group->link);
     for (const struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
@@ -161,18 +161,6 @@ static void stop_holding_back(struct shard *shard, struct transaction_group *gro
     }
 }
 
-/* A transaction that runs alone answers its own origin. A group of several ends in end_shared(). */
-void transaction_queue_leave(struct shard *shard, struct operation *operation) {
-    struct transaction_group *group = operation->transaction.group;
-    if (group != NULL && group->member_count == 1) {
-        operation->transaction.group = NULL;
-        stop_holding_back(shard, group);
-        pool_give(&shard->transaction_queue->member_pool, group_first(group));
-        pool_give(&shard->transaction_queue->group_pool, group);
-        start_waiting(shard);
-    }
-}
-
 /* The members go before all that are waiting, which have arrived later. */
 static void wait_again(struct shard *shard, struct list *members) {
     struct transaction_queue *queue = shard->transaction_queue;
@@ -185,6 +173,51 @@ static void wait_again(struct shard *shard, struct list *members) {
     }
     list_append(members, &queue->waiting);
     list_append(&queue->waiting, members);
+}
+
+static void dissolve_group(struct shard *shard, struct alarm *pause) {
+    struct transaction_group *group = CONTAINER_OF(pause, struct transaction_group, pause);
+    struct list unanswered;
+    list_init(&unanswered);
+    stop_holding_back(shard, group);
+    for (struct group_member *member; (member = group_member_of(list_take_first(&group->members))) != NULL;) {
+        if (member->bytes.size > 0) {
+            list_push_back(&unanswered, &member->link);
+        } else {
+            pool_give(&shard->transaction_queue->member_pool, member);
+        }
+    }
+    pool_give(&shard->transaction_queue->group_pool, group);
+    wait_again(shard, &unanswered);
+    start_waiting(shard);
+}
+
+void transaction_queue_note_wait(const struct shard *shard, const struct operation *operation) {
+    struct transaction_group *group = operation->transaction.group;
+    if (group != NULL) {
+        group->rival_wait_ns = shard_now(shard).ns - group->began.ns;
+    }
+}
+
+/* A shard's only client would gain nothing from a pause. */
+static void end_group(struct shard *shard, struct transaction_group *group) {
+    if (group->rival_wait_ns == 0 || (group->member_count == 1 && list_empty(&shard->transaction_queue->waiting))) {
+        dissolve_group(shard, &group->pause);
+        return;
+    }
+    const uint64_t half_ns = group->rival_wait_ns / 2;
+    const uint64_t pause_ns = half_ns < PAUSE_MS_MAX * NS_PER_MS ? half_ns : PAUSE_MS_MAX * NS_PER_MS;
+    group->pause.ring = dissolve_group;
+    timers_schedule(&shard->timers, &group->pause.timer, instant_after_ns(shard_now(shard), pause_ns));
+}
+
+/* A transaction that runs alone answers its own origin. A group of several ends in end_shared(). */
+void transaction_queue_leave(struct shard *shard, struct operation *operation) {
+    struct transaction_group *group = operation->transaction.group;
+    if (group != NULL && group->member_count == 1) {
+        operation->transaction.group = NULL;
+        end_group(shard, group);
+    }
 }
 
 static void count_failure(struct transaction_group *group) {
@@ -209,8 +242,6 @@ static bool is_answered_by(const struct group_member *member, enum outcome outco
 static void end_shared(struct shard *shard, uint64_t token, const struct result *result) {
     struct transaction_group *group = (struct transaction_group *)(uintptr_t)token;
     struct reader replies = reader_of(result->object);
-    struct list unanswered;
-    list_init(&unanswered);
     if (result->outcome != OUTCOME_DONE) {
         count_failure(group);
     }
@@ -220,19 +251,11 @@ static void end_shared(struct shard *shard, uint64_t token, const struct result 
             own.object = result->outcome == OUTCOME_DONE ? read_sized(&replies) : result->object;
             blob_give(&shard->blobs, &member->bytes);
             origin_answer(shard, &member->origin, &own);
-        }
-    }
-    stop_holding_back(shard, group);
-    for (struct group_member *member; (member = group_member_of(list_take_first(&group->members))) != NULL;) {
-        if (member->bytes.size > 0) {
-            list_push_back(&unanswered, &member->link);
         } else {
-            pool_give(&shard->transaction_queue->member_pool, member);
+            group->rival_wait_ns = 0; /* the member runs again without a pause */
         }
     }
-    pool_give(&shard->transaction_queue->group_pool, group);
-    wait_again(shard, &unanswered);
-    start_waiting(shard);
+    end_group(shard, group);
 }
 
 static void start_group(struct shard *shard, struct transaction_group *group) {
@@ -245,6 +268,7 @@ static void start_group(struct shard *shard, struct transaction_group *group) {
         return;
     }
     struct blob bytes = first->bytes;
+    first->bytes = (struct blob){0};
     first->operation.deadline_ms = group_member_left_ms(shard, first);
     begin_group(shard, group, first->operation, first->origin);
     blob_give(&shard->blobs, &bytes);
@@ -329,7 +353,8 @@ static void on_scan_due(struct shard *shard, struct alarm *alarm) {
     for (struct list_node *node = list_first(groups); node != NULL; node = next) {
         struct transaction_group *group = CONTAINER_OF(node, struct transaction_group, link);
         next = list_next(groups, node);
-        if (shard_now(shard).ns >= group->overdue_at.ns) {
+        const uint64_t deadlines = 1 + group->key_count / KEYS_PER_DEADLINE;
+        if (shard_now(shard).ns >= instant_after_ms(group->began, deadlines * shard->options.deadline_ms).ns) {
             stop_holding_back(shard, group);
         }
     }

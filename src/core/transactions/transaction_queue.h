@@ -11,6 +11,9 @@
  *                 ^                                              | and it has had no effect
  *                 +----------------------------------------------+
  *
+ * A group that has waited for another shard's transaction is followed by a short pause. That shard has the keys next,
+ * so little time is lost, and the clients that were just answered can join the next group instead of the one after it.
+ *
  * If one member has made a group fail, that member runs alone, after the others. If the cause is unknown, all do.
  *
  * Invariants:
@@ -49,6 +52,8 @@ void transaction_queue_release(struct shard *shard);
 
 /* Takes an OPERATION_PROGRAM that has been routed to this shard. */
 void transaction_queue_submit(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* The transaction with this operation has got a lock for which it had to queue. */
+void transaction_queue_note_wait(const struct shard *shard, const struct operation *operation);
 /* The transaction with this operation has given up its locks. Others may begin before this returns. */
 void transaction_queue_leave(struct shard *shard, struct operation *operation);
 

@@ -19,6 +19,7 @@
 #include "transactions/runners.h"
 #include "transactions/single_key.h"
 #include "transactions/transaction_commit.h"
+#include "transactions/transaction_queue.h"
 #include "transactions/transaction_run.h"
 #include "transactions/transfer.h"
 #include "version/object_codec.h"
@@ -160,6 +161,7 @@ static void ask_next_keys(struct shard *shard, struct transaction *transaction) 
     uint32_t asked = 0;
     if (transaction->attempt == 1 && must_queue_first(shard, transaction) &&
         first_key(transaction)->state == KEY_FREE) {
+        transaction->waits_alone = true;
         ask(shard, first_key(transaction), true);
         return;
     }
@@ -657,6 +659,9 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         key->absent_since = result->absent_since;
         key->has_blocked = result->reason == REASON_HAS_BLOCKED;
         key->state = KEY_HELD;
+        if (transaction->waits_alone) {
+            transaction_queue_note_wait(shard, &transaction->operation);
+        }
         transaction->waits_alone = false;
         note_holder(key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {

@@ -1,5 +1,6 @@
 #include "front/binding/program.h"
 
+#include "front/lookup.h"
 #include "front/notifications.h"
 #include "front/push_series.h"
 #include "front/scripted.h"
@@ -364,26 +365,47 @@ static void finish_run(struct program_state *state, const struct program_call *c
         (void)execution_refuse(call->execution, REASON_LIMIT, VIEW(LIMIT_ERROR_REPLY));
     }
     const bool has_finished = execution_goes_on(call->execution) && !execution_is_rehearsal(call->execution);
-    if (has_finished && (call->message->kind == SCRIPT_BATCH || call->message->kind == SCRIPT_PIPELINE)) {
+    const bool counts = has_finished && execution_count_once(call->execution);
+    if (counts && (call->message->kind == SCRIPT_BATCH || call->message->kind == SCRIPT_PIPELINE)) {
         front_take_errors(of_clients, state->front);
     } else {
         front_drop_errors(state->front);
     }
-    front_take_counts(of_clients, state->front, has_finished && call->message->kind != SCRIPT_COMMAND);
+    front_take_counts(of_clients, state->front, counts && call->message->kind != SCRIPT_COMMAND);
     if (has_finished) {
         front_report_finish(state->front, call->reply, 0, reply_bytes_max(state));
     }
 }
 
+/* Ends the run if this thread lacks the text. The text is copied, because the cache can change during the run. */
+static const struct script_message *find_script(struct front *of_clients, const struct program_call *call) {
+    struct reader sent = reader_of(call->message->text);
+    const struct view name = read_bytes(&sent, SCRIPT_NAME_BYTES);
+    struct script_message *script = ARENA_ARRAY(call->memory, struct script_message, 1);
+    *script = *call->message;
+    script->kind = SCRIPT_IN_LUA;
+    script->text = read_bytes(&sent, reader_left(&sent));
+    if (script->text.size > 0) {
+        lookup_keep(of_clients, script->text);
+    } else {
+        script->text = arena_copy(call->memory, texts_find(&of_clients->texts, name));
+    }
+    if (script->text.size == 0) {
+        (void)execution_refuse(call->execution, REASON_UNKNOWN_SCRIPT, VIEW(NO_SCRIPT_ERROR));
+    }
+    return script;
+}
+
 static void run_program(void *self, const struct program_call *call) {
     struct program_state *state = self;
-    const struct script_message *message = call->message;
+    const struct script_message *message =
+        call->message->kind == SCRIPT_BY_HASH ? find_script(state->binding->front, call) : call->message;
     struct running running = {state, call->execution, message, message->database};
     ENSURE(state->run.call == NULL);
     state->run = (struct program_run){.call = call};
     front_set_notify_flags(state->front, core_notify_flags(state->binding->core));
     front_report_begin(state->front, message->reporting);
-    if (!execution_watches_hold(call->execution)) {
+    if (!execution_goes_on(call->execution) || !execution_watches_hold(call->execution)) {
         buffer_append_view(call->reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
     } else if (is_lua(message)) {
         (void)run_script(&running, call->reply);
@@ -445,7 +467,7 @@ void redis_program_init(struct binding *binding) {
     pool_init(&binding->program_states, sizeof(struct program_state), 4);
     binding->program = (struct program){
         .numbers = 1U << SCRIPT_IN_LUA | 1U << SCRIPT_BATCH | 1U << SCRIPT_COMMAND | 1U << SCRIPT_FUNCTION |
-                   1U << SCRIPT_PIPELINE,
+                   1U << SCRIPT_PIPELINE | 1U << SCRIPT_BY_HASH,
         .self = binding,
         .run = run_program,
         .new_state = new_state,

@@ -1,6 +1,7 @@
 /* EVAL and its like. A script travels to the first owner in reach of its key, which holds the key, runs it on a copy
  * and writes what became of that (transactions/single_key.h). */
 #include "front/commands/commands.h"
+#include "core/api.h"
 #include "front/latency.h"
 #include "front/lookup.h"
 #include "front/monitors.h"
@@ -24,8 +25,36 @@ static void finish_eval(struct answer *answer) {
     }
 }
 
-static const struct pending_kind eval_kind = {
-    .gather = report_deliver, .finish = finish_eval, .is_alone = true, .outlives_session = true};
+static struct view encode_script(struct front *front, const struct script_message *message) {
+    buffer_clear(&front->encoding);
+    script_message_encode(&front->encoding, message);
+    return buffer_view(&front->encoding);
+}
+
+/* The pending command's `extra` is the operation that has carried only the hash. */
+static bool resend_with_text(struct answer *answer, struct operation *ret_operation) {
+    struct reader sent = reader_of(blob_view(&answer->pending->extra));
+    struct script_message message;
+    struct buffer text = {0};
+    if (answer->result->reason != REASON_UNKNOWN_SCRIPT || answer->part > 0 ||
+        !operation_decode(&sent, ret_operation) ||
+        !script_message_decode(ret_operation->value, answer->arena, &message)) {
+        return false;
+    }
+    write_bytes(&text, message.text);
+    write_bytes(&text, texts_find(&answer->front->texts, message.text));
+    message.text = buffer_view(&text);
+    ret_operation->key = arena_copy(answer->arena, ret_operation->key);
+    ret_operation->value = encode_script(answer->front, &message);
+    buffer_release(&text);
+    return true;
+}
+
+static const struct pending_kind eval_kind = {.gather = report_deliver,
+                                              .next = resend_with_text,
+                                              .finish = finish_eval,
+                                              .is_alone = true,
+                                              .outlives_session = true};
 
 /* Names as the client said them. */
 static struct view *plain_keys(const struct call *call, size_t count) {
@@ -127,10 +156,18 @@ size_t script_text_bytes(const struct call *call) {
     return text_of(call).size;
 }
 
+/* A coordinator may have to ask for the text, so the hash pays only if the text is most of a long request. */
+static bool may_send_hash(const struct call *call, struct view text, const struct transaction_plan *plan) {
+    enum { TEXT_BYTES_MIN = 512 };
+    const struct shard *core = call->front->port.core;
+    return text.size >= TEXT_BYTES_MIN && calls_by_name(call) && plan->route == TRANSACTION_FORWARDED &&
+           plan->operation.value.size <= 2 * text.size && core != NULL &&
+           core_all_support(core, PROTOCOL_WITH_SCRIPT_HASHES);
+}
+
 /* A script without keys runs where those of the empty key do. */
 static void eval(struct call *call, struct view text, bool is_read_only) {
     struct script_message message;
-    struct buffer *encoded = &call->front->encoding;
     if (!read_script(call, text, is_read_only, &message) || call_must_wait_alone(call)) {
         return;
     }
@@ -144,11 +181,17 @@ static void eval(struct call *call, struct view text, bool is_read_only) {
     message.keys = plain_keys(call, message.key_count);
     message.reporting = report_wanted(call->front);
     monitors_show_early(call);
-    buffer_clear(encoded);
-    script_message_encode(encoded, &message);
-    request.payload = buffer_view(encoded);
-    const struct transaction_plan plan = transaction_plan(&request);
-    call_submit(call, &eval_kind, 0, &plan.operation);
+    request.payload = encode_script(call->front, &message);
+    struct transaction_plan plan = transaction_plan(&request);
+    struct buffer sent = {0};
+    if (may_send_hash(call, text, &plan)) {
+        message.kind = SCRIPT_BY_HASH;
+        message.text = call->arguments[1];
+        plan.operation.value = encode_script(call->front, &message);
+        operation_encode(&sent, &plan.operation);
+    }
+    call_submit_with(call, &eval_kind, buffer_view(&sent), &plan.operation);
+    buffer_release(&sent);
 }
 
 static bool text_fits(struct call *call, struct view text) {
@@ -173,7 +216,7 @@ static void eval_name(struct call *call, bool is_read_only) {
         return;
     }
     if (text.data == NULL) {
-        call_error(call, VIEW("NOSCRIPT No matching script. Please use EVAL."));
+        call_error(call, VIEW(NO_SCRIPT_ERROR));
     } else {
         eval(call, text, is_read_only);
     }
@@ -214,7 +257,7 @@ void script_add_to_batch(struct call *call, struct buffer *batch) {
     struct buffer *reply = call->reply;
     call->reply = &told;
     if (text.data == NULL && calls_by_name(call)) {
-        call_error(call, VIEW("NOSCRIPT No matching script. Please use EVAL."));
+        call_error(call, VIEW(NO_SCRIPT_ERROR));
     } else if (text_fits(call, text) && read_script(call, text, is_read_only, &message)) {
         struct buffer encoded;
         char name[SCRIPT_NAME_BYTES];
