@@ -103,9 +103,10 @@ struct config {
     uint32_t dynamodb_port;                    /* of that address */
     struct secret dynamodb_secret;
     bool has_dynamodb_secret;
-    char unix_socket[CONFIG_SOCKET_PATH_SIZE]; /* empty: none */
-    char path[CONFIG_PATH_SIZE];               /* of the file; empty after config_parse() */
-    char data[CONFIG_PATH_SIZE];               /* may be empty when storage is memory */
+    char dynamodb_cors_origins[CONFIG_PATH_SIZE]; /* separated by commas */
+    char unix_socket[CONFIG_SOCKET_PATH_SIZE];    /* empty: none */
+    char path[CONFIG_PATH_SIZE];                  /* of the file; empty after config_parse() */
+    char data[CONFIG_PATH_SIZE];                  /* may be empty when storage is memory */
     enum config_storage storage;
     uint32_t shards;     /* 0 after config_parse() when it isn't said; config_load() puts the processors in its place */
     uint32_t partitions; /* with seeds, partitions and replicas may be unsaid, and then nothing that depends on them */

@@ -44,6 +44,7 @@ struct dynamodb_options dynamodb_options_of(struct loop *loop) {
         .driver = {.self = loop,
                    .wake = driver_wake,
                    .is_own_host = driver_is_own_host,
+                   .cors_origins = view_of_string(config->dynamodb_cors_origins),
                    .cryptography = config->has_dynamodb_secret ? &hashing_cryptography : NULL,
                    .secret = config->dynamodb_secret}};
 }

@@ -92,9 +92,11 @@ static uint64_t serve(struct view bytes, size_t piece_bytes, bool defers) {
     struct run run = {.defers = defers};
     struct moment moment = {.wall.ms = UINT64_C(1440938160000)}; /* 20150830T123600Z */
     struct transport transport;
-    transport_init(&transport,
-                   &(struct transport_options){.driver = {.wake = wake, .cryptography = &cryptography},
-                                               .service = {.service = (struct service *)&run, .call = take_call}});
+    transport_init(
+        &transport,
+        &(struct transport_options){
+            .driver = {.wake = wake, .cryptography = &cryptography, .cors_origins = VIEW("http://a,http://b")},
+            .service = {.service = (struct service *)&run, .call = take_call}});
     transport_set_users(&transport, VIEW("user default on nopass ~* &* +@all\n"
                                          "user shop on accesskey:GRAMAAAAAAAAAAAAAAAA ~dynamodb:a* -@all +@write\n"));
     struct http_session *session = http_session_open(&transport, &(struct http_client){.address = "client"});

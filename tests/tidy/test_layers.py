@@ -101,6 +101,7 @@ EXTRA_HEADERS = {
     "dynamodb/json_value.c": {"yajl/yajl_parse.h"},
     "dynamodb/reply.c": {"zlib.h"},
     "dynamodb/session.c": {"llhttp.h"},
+    "dynamodb/gzip.c": {"zlib.h"},
     "ring/snapshot.h": {"stdatomic.h"},
     "types/geo.c": {"stdio.h"},
     "script": {"lua.h", "lauxlib.h"},
@@ -142,6 +143,7 @@ EXTRA_SYMBOLS = {
     "store/patch.c": {"memmem"},
     "dynamodb/json_value.c": {f"yajl_{name}" for name in ("alloc", "config", "parse", "complete_parse", "free")},
     "dynamodb/reply.c": {"crc32_z"},
+    "dynamodb/gzip.c": {"inflateInit2_", "inflate", "inflateReset", "inflateEnd"},  # from memory to memory
     # llhttp parses the bytes that it is given, in its caller's memory.
     "dynamodb/session.c": {f"llhttp_{name}" for name in ("init", "reset", "execute", "should_keep_alive",
                                                          "get_error_pos", "get_error_reason", "method_name")},

@@ -60,6 +60,24 @@ size_t head_count(const struct request_head *head, struct view name) {
     return count;
 }
 
+struct request_target head_target(const struct request_head *head) {
+    struct request_target target = {.query = buffer_view(&head->target)};
+    struct view rest = text_take_until(&target.query, '?');
+    if (!view_starts_with(rest, VIEW("/"))) {
+        (void)text_take_until(&rest, '/'); /* the scheme, and its two slashes */
+        (void)text_take_until(&rest, '/');
+        target.authority = view_slice(rest, 0, view_find(rest, '/'));
+        rest = view_slice(rest, target.authority.size, rest.size - target.authority.size);
+    }
+    target.path = rest.size > 0 ? rest : VIEW("/");
+    return target;
+}
+
+struct view head_host(const struct request_head *head) {
+    const struct view authority = head_target(head).authority;
+    return authority.size > 0 ? authority : head_value(head, VIEW("host"));
+}
+
 struct view text_take_until(struct view *rest, uint8_t separator) {
     const struct view taken = view_slice(*rest, 0, view_find(*rest, separator));
     const size_t used = taken.size < rest->size ? taken.size + 1 : taken.size;

@@ -26,8 +26,13 @@ static const struct {
                      "The request did not arrive in time; nothing was done. Send it again."},
     [REJECT_METHOD] = {404, CORAL "UnknownOperationException",
                        "This is a DynamoDB endpoint. Send operations with POST, or use GET / as a health check."},
+    [REJECT_WEB_ORIGIN] = {403, CORAL "AccessDeniedException",
+                           "CORS: this node does not allow requests from that web page. Add the page's origin to the "
+                           "setting dynamodb-cors-origins."},
+    [REJECT_BAD_GZIP] = {400, CORAL "SerializationException",
+                         "The request has Content-Encoding: gzip, but its body is not valid gzip."},
     [REJECT_ENCODING] = {415, CORAL "SerializationException",
-                         "Compressed requests are not supported. Turn off request compression in the client."},
+                         "This Content-Encoding is not supported. Use gzip, or turn off request compression."},
     [REJECT_NO_MEMORY] = {503, "com.amazon.coral.availability#ThrottlingException",
                           "Other requests and unread replies use too much of memory-limit; nothing was done. Retry "
                           "shortly."},
@@ -56,6 +61,8 @@ static const char *reason_of(int status) {
         return "OK";
     case 400:
         return "Bad Request";
+    case 403:
+        return "Forbidden";
     case 404:
         return "Not Found";
     case 408:
@@ -90,6 +97,18 @@ static void write_request_id(struct buffer *output, const uint64_t id[2]) {
     }
 }
 
+static void write_cors_headers(struct buffer *output, const struct reply_options *options) {
+    buffer_append_view(output, VIEW("\r\nVary: Origin\r\nAccess-Control-Allow-Origin: "));
+    buffer_append_view(output, options->allowed_origin);
+    if (options->is_preflight) {
+        buffer_append_view(output, VIEW("\r\nAccess-Control-Allow-Methods: POST\r\nAccess-Control-Max-Age: 600"
+                                        "\r\nAccess-Control-Allow-Headers: "));
+        buffer_append_view(output, options->allowed_headers);
+    } else {
+        buffer_append_view(output, VIEW("\r\nAccess-Control-Expose-Headers: Date, x-amzn-RequestId, x-amz-crc32"));
+    }
+}
+
 void http_reply_write(struct buffer *output, const struct reply_options *options, int status, struct view body) {
     write_number(output, VIEW("HTTP/1.1 "), (uint64_t)status);
     buffer_append_byte(output, ' ');
@@ -105,6 +124,9 @@ void http_reply_write(struct buffer *output, const struct reply_options *options
     buffer_append_view(output, VIEW("\r\nx-amzn-RequestId: "));
     write_request_id(output, options->request_id);
     write_number(output, VIEW("\r\nx-amz-crc32: "), crc32_z(0, body.data, body.size));
+    if (options->allowed_origin.size > 0) {
+        write_cors_headers(output, options);
+    }
     buffer_append_view(output, VIEW("\r\n\r\n"));
     if (!options->omits_body) {
         buffer_append_view(output, body);

@@ -15,6 +15,8 @@ enum rejection {
     REJECT_LARGE_BODY,
     REJECT_SLOW,
     REJECT_METHOD,
+    REJECT_WEB_ORIGIN,
+    REJECT_BAD_GZIP,
     REJECT_ENCODING,
     REJECT_NO_MEMORY,
     /* authentication, from here to the end */
@@ -31,9 +33,12 @@ enum rejection {
 struct reply_options {
     uint64_t request_id[2];
     uint64_t time_s;
-    bool closes;        /* the connection ends after this reply */
-    bool omits_body;    /* the request's method was HEAD */
-    bool is_plain_text; /* instead of JSON */
+    bool closes;                 /* the connection ends after this reply */
+    bool omits_body;             /* the request's method was HEAD */
+    bool is_plain_text;          /* instead of JSON */
+    struct view allowed_origin;  /* CORS: the web page that may read the reply, or empty */
+    struct view allowed_headers; /* CORS: those that a preflight request has asked for */
+    bool is_preflight;
 };
 
 void http_reply_write(struct buffer *output, const struct reply_options *options, int status, struct view body);

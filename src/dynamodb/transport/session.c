@@ -1,6 +1,7 @@
 #include "dynamodb/transport/session.h"
 
 #include "base/heap.h"
+#include "dynamodb/transport/gzip.h"
 #include "users/dynamodb_rules.h"
 
 #include <llhttp.h>
@@ -16,6 +17,8 @@ enum phase {
     PHASE_ENDED,
     PHASE_ABORTED, /* ended, and the output is not worth waiting for */
 };
+
+enum body_encoding { BODY_PLAIN, BODY_GZIP, BODY_UNSUPPORTED };
 
 struct http_session {
     struct transport *transport;
@@ -37,6 +40,7 @@ struct http_session {
     size_t head_bytes; /* as they were sent */
     struct buffer body;
     size_t body_bytes; /* also those that were skipped */
+    enum body_encoding encoding;
     struct identity identity;
     struct api_call *call;
 
@@ -76,12 +80,24 @@ static void drop_body(struct http_session *session) {
 
 /* ---- replies ---- */
 
+/* The request's Origin header if that is listed, and otherwise empty. */
+static struct view allowed_origin(const struct http_session *session) {
+    for (struct view rest = session->transport->options.driver.cors_origins; rest.size > 0;) {
+        const struct view origin = head_value(&session->head, VIEW("origin"));
+        if (view_equal_ignoring_case(origin, text_take_until(&rest, ','))) {
+            return origin;
+        }
+    }
+    return VIEW("");
+}
+
 static struct reply_options next_reply(struct http_session *session) {
     struct transport *transport = session->transport;
     session->is_last = session->is_last || session->is_draining;
     return (struct reply_options){.request_id = {transport->options.seed, ++transport->replies},
                                   .time_s = session->moment.wall.ms / 1000,
                                   .closes = session->is_last,
+                                  .allowed_origin = allowed_origin(session),
                                   .omits_body = view_equal(session->head.method, VIEW("HEAD"))};
 }
 
@@ -121,6 +137,19 @@ static void answer_health_check(struct http_session *session) {
     skip_request(session);
 }
 
+/* Every operation needs an Authorization header, which a browser sends to another origin only after this consent. */
+static void answer_preflight(struct http_session *session) {
+    if (allowed_origin(session).size == 0) {
+        reject(session, REJECT_WEB_ORIGIN, VIEW(""));
+        return;
+    }
+    struct reply_options options = next_reply(session);
+    options.is_preflight = true;
+    options.allowed_headers = head_value(&session->head, VIEW("access-control-request-headers"));
+    http_reply_write(&session->output, &options, 200, VIEW(""));
+    skip_request(session);
+}
+
 /* ---- calls of the service ---- */
 
 static bool caller_may(void *self, const struct dynamodb_right *right) {
@@ -146,7 +175,7 @@ static void call_service(struct http_session *session) {
     const struct transport_service *service = &session->transport->options.service;
     const struct api_request request = {.target = head_value(&session->head, VIEW("x-amz-target")),
                                         .body = buffer_view(&session->body),
-                                        .host = head_value(&session->head, VIEW("host")),
+                                        .host = head_host(&session->head),
                                         .region = session->identity.signed_as.region,
                                         .user = buffer_view(&session->identity.user_name),
                                         .address = buffer_view(&session->address)};
@@ -162,8 +191,12 @@ static void call_service(struct http_session *session) {
 static void finish_request(struct http_session *session) {
     struct transport *transport = session->transport;
     if (session->phase == PHASE_BODY) {
-        const enum rejection rejection =
+        enum rejection rejection =
             authenticate_end(&transport->authenticator, &session->identity, &session->head, &transport->scratch);
+        /* The signature covers the compressed bytes, so a forged request is never inflated. */
+        if (rejection == REJECT_NOTHING && session->encoding == BODY_GZIP) {
+            rejection = gzip_inflate_body(transport, &session->body);
+        }
         if (rejection == REJECT_NOTHING) {
             call_service(session);
             return;
@@ -193,9 +226,24 @@ static bool is_unambiguous(const struct http_session *session) {
 }
 
 static bool is_health_check(const struct http_session *session) {
-    struct view target = buffer_view(&session->head.target);
     return (session->parser.method == HTTP_GET || session->parser.method == HTTP_HEAD) &&
-           view_equal(text_take_until(&target, '?'), VIEW("/"));
+           view_equal(head_target(&session->head).path, VIEW("/"));
+}
+
+static enum body_encoding encoding_of(const struct request_head *head) {
+    enum body_encoding encoding = BODY_PLAIN;
+    for (size_t i = 0; i < head_field_count(head); i++) {
+        struct head_field field = head_field(head, i);
+        while (view_equal(field.name, VIEW("content-encoding")) && field.value.size > 0) {
+            const struct view name = text_trimmed(text_take_until(&field.value, ','));
+            const bool is_gzip =
+                view_equal_ignoring_case(name, VIEW("gzip")) || view_equal_ignoring_case(name, VIEW("x-gzip"));
+            if (name.size > 0 && !view_equal_ignoring_case(name, VIEW("identity"))) {
+                encoding = is_gzip && encoding == BODY_PLAIN ? BODY_GZIP : BODY_UNSUPPORTED;
+            }
+        }
+    }
+    return encoding;
 }
 
 static enum rejection check_origin(const struct http_session *session) {
@@ -206,7 +254,7 @@ static enum rejection check_origin(const struct http_session *session) {
     if (session->origin == HTTP_FROM_STRANGER) {
         return REJECT_STRANGER;
     }
-    const struct view host = head_value(&session->head, VIEW("host"));
+    const struct view host = head_host(&session->head);
     return driver->is_own_host == NULL || driver->is_own_host(driver->self, host) ? REJECT_NOTHING : REJECT_HOST;
 }
 
@@ -215,7 +263,8 @@ static enum rejection check_request(struct http_session *session, size_t declare
     if (session->parser.method != HTTP_POST) {
         return REJECT_METHOD;
     }
-    if (!is_absent_or(&session->head, VIEW("content-encoding"), VIEW("identity"))) {
+    session->encoding = encoding_of(&session->head);
+    if (session->encoding == BODY_UNSUPPORTED) {
         return REJECT_ENCODING;
     }
     enum rejection rejection = authenticate_head(&transport->authenticator, &session->identity, &session->head,
@@ -316,6 +365,8 @@ static int on_headers_complete(llhttp_t *parser) {
         reject_and_end(session, REJECT_LARGE_BODY, VIEW(""));
     } else if (is_health_check(session)) {
         answer_health_check(session);
+    } else if (parser->method == HTTP_OPTIONS && head_count(&session->head, VIEW("origin")) > 0) {
+        answer_preflight(session);
     } else {
         admit_request(session, (size_t)declared_bytes);
     }

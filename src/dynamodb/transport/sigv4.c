@@ -136,6 +136,26 @@ static void write_line(struct buffer *text, struct view line) {
     buffer_append_byte(text, '\n');
 }
 
+/* Removes empty segments, "." and "..", and keeps a final slash. */
+static void normalize_path(struct view path, struct buffer *normal) {
+    for (struct view rest = path; rest.size > 0;) {
+        const struct view segment = text_take_until(&rest, '/');
+        if (view_equal(segment, VIEW(".."))) {
+            size_t size = buffer_size(normal);
+            while (size > 0 && buffer_view(normal).data[size - 1] != '/') {
+                size--;
+            }
+            buffer_truncate(normal, size > 0 ? size - 1 : 0);
+        } else if (segment.size > 0 && !view_equal(segment, VIEW("."))) {
+            buffer_append_byte(normal, '/');
+            buffer_append_view(normal, segment);
+        }
+    }
+    if (buffer_size(normal) == 0 || path.data[path.size - 1] == '/') {
+        buffer_append_byte(normal, '/');
+    }
+}
+
 /* Every service but S3 encodes the path a second time. */
 static void write_path(struct buffer *text, struct view path) {
     static const char digits[] = "0123456789ABCDEF";
@@ -222,12 +242,12 @@ static bool write_headers(struct buffer *text, const struct request_head *head, 
     return true;
 }
 
-static bool write_canonical_request(const struct sigv4_check *check, const uint8_t body_hash[SHA256_BYTES]) {
+static bool write_canonical_request(const struct sigv4_check *check, struct request_target target,
+                                    const uint8_t body_hash[SHA256_BYTES]) {
     struct buffer *text = check->scratch;
-    struct view query = buffer_view(&check->head->target);
     write_line(text, check->head->method);
-    write_path(text, text_take_until(&query, '?'));
-    if (!write_query(text, query) || !write_headers(text, check->head, check->signed_as->signed_headers)) {
+    write_path(text, target.path);
+    if (!write_query(text, target.query) || !write_headers(text, check->head, check->signed_as->signed_headers)) {
         return false;
     }
     write_line(text, check->signed_as->signed_headers);
@@ -235,14 +255,15 @@ static bool write_canonical_request(const struct sigv4_check *check, const uint8
     return true;
 }
 
-bool sigv4_matches(const struct cryptography *cryptography, const struct sigv4_check *check) {
+static bool matches_target(const struct cryptography *cryptography, const struct sigv4_check *check,
+                           struct request_target target, const uint8_t body_hash[SHA256_BYTES]) {
     struct buffer *text = check->scratch;
     uint8_t hash[SHA256_BYTES];
     uint8_t given[SHA256_BYTES];
     uint8_t expected[SHA256_BYTES];
-    cryptography->sha256_finish(check->hash, hash);
     buffer_clear(text);
-    if (!hexadecimal_read(check->signed_as->signature, given, sizeof(given)) || !write_canonical_request(check, hash)) {
+    if (!hexadecimal_read(check->signed_as->signature, given, sizeof(given)) ||
+        !write_canonical_request(check, target, body_hash)) {
         return false;
     }
     cryptography->sha256_add(check->hash, buffer_view(text));
@@ -255,4 +276,20 @@ bool sigv4_matches(const struct cryptography *cryptography, const struct sigv4_c
     hexadecimal_write(hash, sizeof(hash), text);
     cryptography->hmac(view_of(check->key, SHA256_BYTES), buffer_view(text), expected);
     return cryptography->equal(given, expected);
+}
+
+/* The specification signs the normalized path, but some signers take the path as it is. No operation depends on it. */
+bool sigv4_matches(const struct cryptography *cryptography, const struct sigv4_check *check) {
+    struct request_target target = head_target(check->head);
+    uint8_t body_hash[SHA256_BYTES];
+    cryptography->sha256_finish(check->hash, body_hash);
+    if (matches_target(cryptography, check, target, body_hash)) {
+        return true;
+    }
+    struct buffer normal = {0};
+    normalize_path(target.path, &normal);
+    target.path = buffer_view(&normal);
+    const bool matches = matches_target(cryptography, check, target, body_hash);
+    buffer_release(&normal);
+    return matches;
 }

@@ -15,6 +15,7 @@ struct transport_driver {
     bool (*is_own_host)(void *self, struct view host);
     const struct cryptography *cryptography; /* NULL if the node has no `dynamodb-secret` */
     struct secret secret;
+    struct view cors_origins; /* of the web pages that may send requests, separated by commas */
 };
 
 /* service_call() and service_abandon(), or a test's. */

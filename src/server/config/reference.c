@@ -171,6 +171,11 @@ static const struct description network[] = {
              "uses the client port plus 2000."},
     {"listen-dynamodb",
      .text = "Serves the DynamoDB API on a different address. Use either this setting or `dynamodb-port`."},
+    {"dynamodb-cors-origins", .syntax = "dynamodb-cors-origins ORIGIN[,ORIGIN...]",
+     .text = "Lets web pages from these origins, such as `http://localhost:3000`, call the DynamoDB API from a browser "
+             "(CORS). A page needs the same access key as any other client. There is no wildcard, because any site "
+             "that you visit could then write to a cluster whose `default` user has no password. A browser remembers "
+             "the permission for ten minutes."},
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
              "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "

@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/utf8.h"
+#include "dynamodb/transport/head.h"
 #include "front/sentinel.h"
 #include "server/config/environment.h"
 #include "server/config/quantities.h"
@@ -240,6 +241,34 @@ static bool read_master_names(struct parser *parser, const struct setting *setti
     return read_text(parser, setting, word);
 }
 
+/* Whether a browser could send this as its Origin header. */
+static bool is_web_origin(struct view origin) {
+    struct view rest = origin;
+    const struct view scheme = text_take_until(&rest, ':');
+    const struct view default_port = view_equal_ignoring_case(scheme, VIEW("https")) ? VIEW(":443") : VIEW(":80");
+    const struct view forbidden = VIEW("/?#@*");
+    bool is_valid =
+        scheme.size > 0 && rest.size > 2 && view_starts_with(rest, VIEW("//")) && view_find(origin, ' ') == origin.size;
+    for (size_t i = 2; is_valid && i < rest.size; i++) {
+        is_valid = rest.data[i] <= '~' && view_find(forbidden, rest.data[i]) == forbidden.size &&
+                   !view_equal(view_slice(rest, i, rest.size - i), default_port);
+    }
+    return is_valid;
+}
+
+static bool read_web_origins(struct parser *parser, const struct setting *setting, struct view word) {
+    for (struct view rest = word; rest.size > 0;) {
+        const struct view origin = text_take_until(&rest, ',');
+        if (!is_web_origin(origin)) {
+            return parser_fail(parser,
+                               "%s must list origins such as http://localhost:3000, without a path, a wildcard or "
+                               "a default port, not '%.*s'",
+                               setting->name, SHOWN(origin));
+        }
+    }
+    return read_text(parser, setting, word);
+}
+
 static bool read_home(struct parser *parser, const struct setting *setting, struct view word) {
     (void)setting;
     return parse_region_option(parser, &parser->defaults, REGION_OPTION_HOME, word);
@@ -328,6 +357,8 @@ static const struct setting settings[] = {
     {"listen-http", .read = read_address, .show = show_text, .place = {PLACE(config.listen_http)}},
     {"dynamodb-port", NUMBER(config.dynamodb_port, 0, UINT16_MAX, 0)},
     {"listen-dynamodb", .read = read_address, .show = show_text, .place = {PLACE(config.listen_dynamodb)}},
+    {"dynamodb-cors-origins", .read = read_web_origins, .show = show_text,
+     .place = {PLACE(config.dynamodb_cors_origins)}},
     {"dynamodb-secret", SECRET(config.dynamodb_secret)},
     {"unix-socket", PATH(config.unix_socket)},
     {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 0)},

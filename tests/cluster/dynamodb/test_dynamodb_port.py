@@ -2,6 +2,7 @@
 exist, so UnknownOperationException means that a request has reached the service."""
 
 import datetime
+import gzip
 import http.client
 import json
 import pathlib
@@ -24,6 +25,7 @@ from security.test_tls import one_node
 SERVED = "UnknownOperationException"
 ANY_KEY = ("any", "any")
 TARGET = "DynamoDB_20120810.NoSuchOperation"
+GZIP = {"Content-Encoding": "gzip"}
 
 
 def signed_headers(port, key=ANY_KEY, body=b"{}", service="dynamodb", minutes=0, path="/"):
@@ -102,7 +104,10 @@ def test_http():
         with socket.create_connection(address, WAIT_SECONDS) as client:
             client.sendall(raw_request(node.dynamodb_port, b" " * (6 << 20), length=20 << 20))
             wait_until(lambda: probe() == b"HTTP/1.1 503", "the memory is taken")
+            assert call(connection, body=gzip.compress(b" " * (20 << 20), 1), sent_headers=GZIP)[0] == "ThrottlingException"
         wait_until(lambda: probe() == b"HTTP/1.1 100", "the memory is free")
+        for mebibytes, expected in ((20, SERVED), (1000, "RequestEntityTooLargeException")):
+            assert call(connection, body=gzip.compress(b" " * (1 << 20)) * mebibytes, sent_headers=GZIP)[0] == expected
 
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(f"http://127.0.0.1:{node.http_port}/metrics", timeout=WAIT_SECONDS) as metrics:
@@ -142,6 +147,46 @@ def test_access_keys():
                 assert call(connection, key)[0] == expected
             assert [admin.command("GRAMME.ACCESSKEY", "DELETE", key[0]) for _ in range(2)] == [1, 0]
             assert call(connection, key)[0] == "UnrecognizedClientException"
+
+
+def test_targets_gzip_and_web_pages():
+    settings = {"replicas": 1, "storage": "memory", "dynamodb-cors-origins": "https://Shop.example,http://localhost:3000"}
+    with Cluster(1, dynamodb=True, settings=settings) as cluster:
+        node = cluster.nodes[0]
+        key = [word.decode() for word in node.ask("GRAMME.ACCESSKEY", "CREATE", "default")]
+        connection = connect(node.dynamodb_port)
+
+        def send(method, target, body, headers):
+            connection.request(method, target, body, headers)
+            response = connection.getresponse()
+            return response.headers, response.read().decode()
+
+        for path in ("", "//", "/a//b/", "/a/./b/../c", "/../a/..", "/a/.?b=//", "/a%2F/..."):
+            for prefix in ("", f"http://127.0.0.1:{connection.port}"):
+                headers = signed_headers(connection.port, key, path=path)
+                assert SERVED in send("POST", prefix + path, b"{}", headers)[1], prefix + path
+                assert "InvalidSignature" in send("POST", prefix + "/other", b"{}", headers)[1]
+        with mock.patch("botocore.auth.normalize_url_path", lambda path: path):
+            assert call(connection, key, path="/a//")[0] == SERVED
+
+        packed = gzip.compress(b"{" + b" " * 50000) + gzip.compress(b"}")
+        assert call(connection, key, packed, sent_headers=GZIP)[0] == SERVED
+        listing = {**signed_headers(connection.port), "X-Amz-Target": "DynamoDB_20120810.ListTables"}
+        for name in ("GZIP", "identity, x-gzip"):
+            assert "TableNames" in send("POST", "/", iter([packed[:9], packed[9:]]), {**listing, "Content-Encoding": name})[1]
+        for damaged in (packed[:-1], packed + b"\n", packed[:-8] + bytes(8), zlib.compress(b"{}")):
+            assert "not valid gzip" in call(connection, key, damaged, sent_headers=GZIP)[1]
+
+        asks = {"Access-Control-Request-Method": "POST", "Access-Control-Request-Headers": "authorization,x-amz-target"}
+        for origin in ("https://shop.example", "http://localhost:3000"):
+            headers, _ = send("OPTIONS", "/", None, {**asks, "Origin": origin})
+            assert headers["Access-Control-Allow-Origin"] == origin
+            assert headers["Access-Control-Allow-Headers"] == "authorization,x-amz-target"
+            for request in (listing, {}):  # a page can read errors too
+                assert send("POST", "/", b"{}", {**request, "Origin": origin})[0]["Access-Control-Allow-Origin"] == origin
+        for origin in ("http://shop.example", "http://localhost:30000", "http://localhost", "null", ""):
+            headers, text = send("OPTIONS", "/", None, {**asks, "Origin": origin})
+            assert "Access-Control-Allow-Origin" not in headers and "CORS" in text
 
 
 def test_tls():

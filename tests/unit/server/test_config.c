@@ -201,6 +201,15 @@ static void test_range(void **state) {
            "gramme.conf:5: slowlog-log-slower-than must be a number of microseconds, or -1, not '-2'");
     refuse(HEAD "moved-port-offset 60001\n" TAIL,
            "gramme.conf:5: moved-port-offset must be a number from 0 to 60000, not '60001'");
+    refuse(HEAD "dynamodb-cors-origins http://[::1]:8080,*\n" TAIL,
+           "gramme.conf:5: dynamodb-cors-origins must list origins such as http://localhost:3000, without a path, a "
+           "wildcard or a default port, not '*'");
+    refuse(HEAD "dynamodb-cors-origins http://[::1]:8080,http://a/\n" TAIL,
+           "gramme.conf:5: dynamodb-cors-origins must list origins such as http://localhost:3000, without a path, a "
+           "wildcard or a default port, not 'http://a/'");
+    refuse(HEAD "dynamodb-cors-origins http://[::1]:8080,https://a:443\n" TAIL,
+           "gramme.conf:5: dynamodb-cors-origins must list origins such as http://localhost:3000, without a path, a "
+           "wildcard or a default port, not 'https://a:443'");
     refuse(HEAD "sentinel-names jobs,,cache\n" TAIL,
            "gramme.conf:5: sentinel-names must be names of 1 to 128 bytes, separated by commas and without spaces");
     refuse(HEAD "answers-for all\n" TAIL, "gramme.conf:5: answers-for must be node or cluster, not 'all'");
