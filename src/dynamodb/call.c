@@ -145,12 +145,27 @@ struct view arn_table_name(struct view arn, struct view *ret_rest) {
     return view_slice(rest, 0, slash);
 }
 
+struct view call_name_table(struct api_call *call, struct view name) {
+    enum { NAMED_TABLES_MAX = 100 }; /* no valid request has more */
+    const size_t count = call->named_table_count;
+    bool is_new = name.size > 0 && count < NAMED_TABLES_MAX;
+    for (size_t i = 0; is_new && i < count; i++) {
+        is_new = !view_equal(call->named_tables[i].name, name);
+    }
+    if (is_new) {
+        call->named_tables = arena_grow(call->arena, call->named_tables, count, sizeof(*call->named_tables));
+        call->named_tables[call->named_table_count++] = (struct named_table){.name = name};
+    }
+    return name;
+}
+
 bool call_has_right(const struct api_call *call, struct dynamodb_right right) {
     right.operation = view_of_string(call->operation->name);
     return call->caller.may != NULL && call->caller.may(call->caller.self, &right);
 }
 
 bool call_require_right(struct api_call *call, struct dynamodb_right right) {
+    (void)call_name_table(call, right.table);
     if (call_has_right(call, right)) {
         return true;
     }

@@ -79,6 +79,9 @@ struct api_call {
     bool distrusts_cache;
     bool *has_replied; /* while service_call() runs */
     struct call_attempt attempt;
+    struct instant began;
+    struct named_table *named_tables;
+    size_t named_table_count;
 };
 
 /* ---- errors; the functions that fail a call return false ---- */
@@ -95,6 +98,8 @@ int call_write_error(struct api_call *call);
 
 /* ---- tables ---- */
 
+/* Records for the metrics that the request names this table. Returns the name. */
+struct view call_name_table(struct api_call *call, struct view name);
 bool call_may(struct api_call *call, enum api_access access, struct view table);
 /* For one action within the call. These two fill in the right's operation, and the second fails the call. */
 bool call_has_right(const struct api_call *call, struct dynamodb_right right);

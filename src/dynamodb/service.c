@@ -8,9 +8,9 @@ struct service {
     struct tables tables;
     table_change_logger *log_change;
     uint64_t requests;
-    uint64_t client_errors;
-    uint64_t throttled;
-    uint64_t server_errors;
+    uint64_t ends[CALL_ENDS];
+    call_observer *observe;
+    void *observer;
 };
 
 /* The most frequent ones come first. */
@@ -134,18 +134,52 @@ static void run_call(struct task *task) {
     }
 }
 
+static enum call_end end_of(const struct call_attempt *attempt) {
+    const enum api_error error = attempt->error;
+    if (error == API_CONDITION_FAILED || (error == API_CANCELLED && !attempt->has_invalid_action)) {
+        return CALL_CONDITION_FAILED;
+    }
+    if (error >= API_THROTTLED) {
+        return error == API_THROTTLED ? CALL_THROTTLED : CALL_SERVER_ERROR;
+    }
+    return error == API_NO_ERROR ? CALL_SUCCEEDED : CALL_CLIENT_ERROR;
+}
+
+static bool knows_table(struct api_call *call, struct view name) {
+    for (size_t i = 0; i < call->attempt.table_count; i++) {
+        if (view_equal(call->attempt.tables[i].table->name, name)) {
+            return true;
+        }
+    }
+    return catalogue_cached(&call->tables->catalogue, &call->task, name) != NULL;
+}
+
+static void report_call(struct api_call *call) {
+    struct service *service = call->service;
+    for (size_t i = 0; i < call->named_table_count; i++) {
+        call->named_tables[i].is_known = knows_table(call, call->named_tables[i].name);
+    }
+    const struct call_report report = {.request = &call->request,
+                                       .operation = call->operation != NULL ? call->operation->name : "(unknown)",
+                                       .tables = call->named_tables,
+                                       .table_count = call->named_table_count,
+                                       .end = end_of(&call->attempt),
+                                       .took_us = (task_moment(&call->task).now.ns - call->began.ns) / NS_PER_US};
+    service->ends[report.end]++;
+    if (service->observe != NULL) {
+        service->observe(service->observer, &report);
+    }
+}
+
 static void finish_call(struct task *task) {
     struct api_call *call = CONTAINER_OF(task, struct api_call, task);
-    struct service *service = call->service;
     if (call->arena == NULL) { /* it has not run */
         (void)api_fail(call, API_THROTTLED,
                        VIEW("Other requests use too much of memory-limit; nothing was done. Retry shortly"));
     }
     const enum api_error error = call->attempt.error;
     const int status = error == API_NO_ERROR ? 200 : call_write_error(call);
-    service->throttled += error == API_THROTTLED ? 1 : 0;
-    service->client_errors += error != API_NO_ERROR && error < API_THROTTLED ? 1 : 0;
-    service->server_errors += error > API_THROTTLED ? 1 : 0;
+    report_call(call);
     if (call->has_replied != NULL) {
         *call->has_replied = true;
     }
@@ -177,6 +211,8 @@ struct api_call *service_call(struct service *service, const struct api_request 
                               .tables = &service->tables,
                               .log_change = service->log_change,
                               .caller = *caller,
+                              .request.source = request->source,
+                              .began = core_moment(service->tables.scheduler.core).now,
                               .operation = find_operation(request->target),
                               .has_replied = &has_replied};
     call->request.body = keep(&bytes, request->body);
@@ -211,12 +247,18 @@ void service_free(struct service *service) {
     heap_give(service);
 }
 
+void service_observe(struct service *service, call_observer *observe, void *self) {
+    service->observe = observe;
+    service->observer = self;
+}
+
 void service_list_metrics(const struct service *service, const struct figure_list *list) {
     const struct table_counts *counts = &service->tables.counts;
     figure_count(list, VIEW("gramme_dynamodb_requests"), service->requests);
-    figure_count(list, VIEW("gramme_dynamodb_client_errors"), service->client_errors);
-    figure_count(list, VIEW("gramme_dynamodb_throttled"), service->throttled);
-    figure_count(list, VIEW("gramme_dynamodb_server_errors"), service->server_errors);
+    figure_count(list, VIEW("gramme_dynamodb_client_errors"),
+                 service->ends[CALL_CLIENT_ERROR] + service->ends[CALL_CONDITION_FAILED]);
+    figure_count(list, VIEW("gramme_dynamodb_throttled"), service->ends[CALL_THROTTLED]);
+    figure_count(list, VIEW("gramme_dynamodb_server_errors"), service->ends[CALL_SERVER_ERROR]);
     figure_count(list, VIEW("gramme_dynamodb_index_updates"), counts->delivered);
     figure_level(list, VIEW("gramme_dynamodb_index_backlog"), counts->backlog);
     figure_count(list, VIEW("gramme_dynamodb_expired_items"), counts->expired);

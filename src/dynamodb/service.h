@@ -15,7 +15,10 @@ struct shard;
 
 enum { REQUEST_BYTES_MAX = 24 * 1024 * 1024 }; /* a batch of 16 MiB, if all of it is binary and so in base64 */
 
+enum request_source { SOURCE_HTTP, SOURCE_REDIS, SOURCE_STATUS_PAGE };
+
 struct api_request {
+    enum request_source source;
     struct view target; /* the header X-Amz-Target, such as DynamoDB_20120810.PutItem */
     struct view body;
     struct view host;   /* the header Host */
@@ -36,6 +39,31 @@ struct table_change_report {
 };
 
 typedef void table_change_logger(const struct table_change_report *report);
+
+enum call_end {
+    CALL_SUCCEEDED,
+    CALL_CONDITION_FAILED,
+    CALL_CLIENT_ERROR,
+    CALL_THROTTLED,
+    CALL_SERVER_ERROR,
+    CALL_ENDS
+};
+
+struct named_table {
+    struct view name;
+    bool is_known; /* the shard has its definition; otherwise the name may be anything that a client has made up */
+};
+
+struct call_report {
+    const struct api_request *request;
+    const char *operation; /* a constant */
+    const struct named_table *tables;
+    size_t table_count;
+    enum call_end end;
+    uint64_t took_us;
+};
+
+typedef void call_observer(void *self, const struct call_report *report);
 
 struct api_caller {
     void *self;
@@ -59,6 +87,8 @@ void service_abandon(struct api_call *call);
  */
 void service_write_error(struct buffer *json, struct view type, struct view message);
 
+/* The observer gets a borrowed report of each call, just before the reply. */
+void service_observe(struct service *service, call_observer *observe, void *self);
 void service_list_metrics(const struct service *service, const struct figure_list *list);
 
 #endif

@@ -105,6 +105,7 @@ struct gateway_request {
     struct view user;
     struct view rules; /* of the user */
     struct view address;
+    bool is_uncounted; /* the status page has sent it */
 };
 
 /* GRAMME.DYNAMODB hands its requests to the shard's other front end. */

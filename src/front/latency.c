@@ -58,14 +58,13 @@ static size_t kept_bytes(size_t argument_bytes) {
     return argument_bytes < SLOW_ARGUMENT_BYTES_MAX ? argument_bytes : SLOW_ARGUMENT_BYTES_MAX;
 }
 
-/* Encodes the running command for latency_read_typed(), shortened as Redis shortens it. */
-static struct blob keep_typed(struct front *front) {
-    const struct latency *latency = &front->latency;
+/* Encodes a command for latency_read_typed(), shortened as Redis shortens it. */
+static struct blob keep_typed(struct front *front, const struct view *words, size_t total) {
     uint8_t typed[VARINT_BYTES_MOST + SLOW_ARGUMENTS_MAX * (VARINT_BYTES_MOST + SLOW_ARGUMENT_BYTES_MAX)];
-    size_t count = latency->typed_count <= SLOW_ARGUMENTS_MAX ? latency->typed_count : SLOW_ARGUMENTS_MAX - 1;
-    uint8_t *to = varint_store(typed, latency->typed_count);
+    size_t count = total <= SLOW_ARGUMENTS_MAX ? total : SLOW_ARGUMENTS_MAX - 1;
+    uint8_t *to = varint_store(typed, total);
     for (size_t i = 0; i < count; i++) {
-        struct view argument = latency->typed[i];
+        struct view argument = words[i];
         size_t kept = kept_bytes(argument.size);
         to = varint_store(to, argument.size);
         if (kept > 0) {
@@ -89,7 +88,11 @@ bool latency_read_typed(struct reader *typed, size_t *ret_bytes, struct view *re
     return !typed->failed;
 }
 
-static void add_slow(struct front *front, const struct session *session, struct wall_time wall, uint64_t took_us,
+static struct slow_client client_of(const struct session *session) {
+    return (struct slow_client){.address = blob_view(&session->address), .name = blob_view(&session->name)};
+}
+
+static void add_slow(struct front *front, struct slow_client client, struct wall_time wall, uint64_t took_us,
                      struct view typed, struct view phases) {
     struct latency *latency = &front->latency;
     struct buffer *text = &latency->text;
@@ -98,8 +101,8 @@ static void add_slow(struct front *front, const struct session *session, struct 
     write_u64(text, wall.ms / 1000);
     write_u64(text, took_us);
     write_sized(text, typed);
-    write_sized(text, blob_view(&session->address));
-    write_sized(text, blob_view(&session->name));
+    write_sized(text, client.address);
+    write_sized(text, client.name);
     write_sized(text, phases);
     struct slow_entry *entry = pool_take(&latency->slow_pool);
     entry->text = blob_copy(&front->blobs, buffer_view(text));
@@ -198,7 +201,7 @@ void latency_forget_times(struct front *front) {
     }
 }
 
-static uint32_t bucket_of(uint64_t us) {
+uint32_t latency_bucket(uint64_t us) {
     uint32_t bucket = us <= 1 ? 0 : (uint32_t)(64 - __builtin_clzll(us - 1));
     return bucket < LATENCY_BUCKETS ? bucket : LATENCY_BUCKETS - 1;
 }
@@ -343,12 +346,20 @@ static void count(struct front *front, const struct command *command, uint64_t t
     times->calls++;
     times->total_us += took_us;
     times->failed += has_failed ? 1 : 0;
-    times->buckets[bucket_of(took_us)]++;
+    times->buckets[latency_bucket(took_us)]++;
 }
 
-static bool is_slow(const struct latency *latency, const struct command *command, uint64_t took_us) {
-    return (command->flags & COMMAND_SKIP_SLOWLOG) == 0 && latency->slow_us >= 0 &&
-           took_us >= (uint64_t)latency->slow_us && latency->slow_most > 0;
+static bool is_slow(const struct latency *latency, uint64_t took_us) {
+    return latency->slow_us >= 0 && took_us >= (uint64_t)latency->slow_us && latency->slow_most > 0;
+}
+
+void latency_log_if_slow(struct front *front, struct slow_client client, struct wall_time wall, uint64_t took_us,
+                         const struct view *words, size_t count) {
+    if (is_slow(&front->latency, took_us)) {
+        struct blob typed = keep_typed(front, words, count);
+        add_slow(front, client, wall, took_us, blob_view(&typed), (struct view){0});
+        blob_give(&front->blobs, &typed);
+    }
 }
 
 void latency_begin(struct front *front, const struct view *arguments, size_t count) {
@@ -365,7 +376,7 @@ void latency_end(const struct call *call, bool did_run) {
     struct latency *latency = &front->latency;
     bool has_failed = front->statistics.errors != latency->errors_before;
     if (latency->begun != NULL && latency->slow_us >= 0 && latency->begun->typed.data == NULL) {
-        latency->begun->typed = keep_typed(front);
+        latency->begun->typed = keep_typed(front, latency->typed, latency->typed_count);
     }
     latency->begun = NULL;
     if (call->command == NULL || latency->has_begun || call->session->is_uncounted) {
@@ -376,10 +387,8 @@ void latency_end(const struct call *call, bool did_run) {
         return;
     }
     count(front, call->command, 0, has_failed);
-    if (is_slow(latency, call->command, 0)) {
-        struct blob typed = keep_typed(front);
-        add_slow(front, call->session, call->turn->wall, 0, blob_view(&typed), (struct view){0});
-        blob_give(&front->blobs, &typed);
+    if (latency->slow_us == 0 && (call->command->flags & COMMAND_SKIP_SLOWLOG) == 0) {
+        latency_log_if_slow(front, client_of(call->session), call->turn->wall, 0, latency->typed, latency->typed_count);
     }
 }
 
@@ -397,13 +406,13 @@ void latency_measure(struct answer *answer, bool has_failed) {
     }
     uint64_t took_us = (front->now.ns - pending->begun.ns) / NS_PER_US;
     count(front, pending->command, took_us, has_failed);
-    if (is_slow(latency, pending->command, took_us)) {
+    if (is_slow(latency, took_us) && (pending->command->flags & COMMAND_SKIP_SLOWLOG) == 0) {
         if (latency->begun == pending) {
-            pending->typed = keep_typed(front);
+            pending->typed = keep_typed(front, latency->typed, latency->typed_count);
         }
         bool is_done = answer->result != NULL &&
                        (answer->result->outcome == OUTCOME_DONE || answer->result->outcome == OUTCOME_UNCHANGED);
-        add_slow(front, pending->session, answer->wall, took_us, blob_view(&pending->typed),
+        add_slow(front, client_of(pending->session), answer->wall, took_us, blob_view(&pending->typed),
                  is_done ? answer->result->detail : (struct view){0});
     }
     if (latency->threshold_ms > 0 && took_us / 1000 >= latency->threshold_ms) {

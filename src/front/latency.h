@@ -122,6 +122,16 @@ void latency_measure(struct answer *answer, bool has_failed);
 /* Every error reply, "WORD and so on". */
 void latency_error(struct front *front, struct view text);
 
+struct slow_client {
+    struct view address;
+    struct view name;
+};
+
+/* Offers the slow log a request of another front end. */
+void latency_log_if_slow(struct front *front, struct slow_client client, struct wall_time wall, uint64_t took_us,
+                         const struct view *words, size_t count);
+uint32_t latency_bucket(uint64_t us);
+
 /* Entries as threads tell them to each other, the oldest first: sized { u64 id, u64 second, u64 us, sized typed
  * (latency_read_typed()), sized address, sized client name, sized phases }. */
 void latency_tell_slow(const struct front *front, struct buffer *text);

@@ -10,6 +10,26 @@ static void list_dynamodb_metrics(const void *self, const struct figure_list *li
     transport_list_metrics(&assembly->transport, list);
 }
 
+static void observe_call(void *self, const struct call_report *report) {
+    struct assembly *assembly = self;
+    const struct api_request *request = report->request;
+    const struct moment moment = core_moment(assembly->core);
+    if (request->source != SOURCE_STATUS_PAGE) {
+        table_metrics_count(&assembly->table_metrics, report, moment.now);
+    }
+    if (request->source != SOURCE_HTTP) {
+        return; /* GRAMME.DYNAMODB enters the slow log like any other Redis command */
+    }
+    struct view words[SLOW_ARGUMENTS_MAX] = {view_of_string(report->operation)};
+    size_t count = 1;
+    for (; count <= report->table_count && count < SLOW_ARGUMENTS_MAX - 1; count++) {
+        words[count] = report->tables[count - 1].name;
+    }
+    words[count++] = request->body;
+    const struct slow_client client = {.address = request->address, .name = request->user};
+    latency_log_if_slow(assembly->redis.front, client, moment.wall, report->took_us, words, count);
+}
+
 static void on_table(void *self, enum table_id id, uint64_t version, struct view contents) {
     (void)version;
     if (id == TABLE_USERS) {
@@ -25,6 +45,8 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
         .service = {.service = assembly->dynamodb, .call = service_call, .abandon = service_abandon},
         .memory = core_facts(assembly->core).memory,
         .seed = options->serves ? core_random(assembly->core) : 0};
+    table_metrics_init(&assembly->table_metrics);
+    service_observe(assembly->dynamodb, observe_call, assembly);
     transport_init(&assembly->transport, &transport);
     if (options->serves) {
         core_add_listener(assembly->core, &(struct core_listener){.self = &assembly->transport, .on_table = on_table});
@@ -45,6 +67,7 @@ void assembly_release(struct assembly *assembly) {
     shard_stop(assembly->core);
     transport_release(&assembly->transport);
     service_free(assembly->dynamodb);
+    table_metrics_release(&assembly->table_metrics);
     binding_release(&assembly->redis);
     shard_free(assembly->core);
 }

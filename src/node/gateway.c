@@ -64,8 +64,11 @@ void gateway_call(void *self, const struct gateway_request *request, uint64_t to
     struct buffer target = {0};
     buffer_append_view(&target, VIEW("DynamoDB_20120810."));
     buffer_append_view(&target, request->operation);
-    const struct api_request forwarded = {
-        .target = buffer_view(&target), .body = request->json, .user = request->user, .address = request->address};
+    const struct api_request forwarded = {.source = request->is_uncounted ? SOURCE_STATUS_PAGE : SOURCE_REDIS,
+                                          .target = buffer_view(&target),
+                                          .body = request->json,
+                                          .user = request->user,
+                                          .address = request->address};
     (void)service_call(gateway->service, &forwarded, &(struct api_caller){.self = call, .may = may, .reply = reply});
     buffer_release(&target);
 }

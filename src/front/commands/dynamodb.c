@@ -27,6 +27,7 @@ void run_gramme_dynamodb(struct call *call) {
     pending->submitted = 1;
     const struct gateway_request request = {.operation = call->arguments[1],
                                             .json = call->arguments[2],
+                                            .is_uncounted = call->session->is_uncounted,
                                             .user = session_user_name(call->session),
                                             .rules = buffer_view(&call->session->user->rules),
                                             .address = blob_view(&call->session->address)};

@@ -59,46 +59,42 @@ static void write_process(const struct node *node, struct buffer *text) {
 
 /* ---- commands and errors ---- */
 
-static void write_bucket(struct buffer *text, struct view command, struct view bound, uint64_t count) {
-    exposition_sample(text, &(struct exposition_sample){
-                                .name = VIEW("gramme_command_duration_seconds"),
-                                .suffix = VIEW("_bucket"),
-                                .labels = {{VIEW("command"), command}, {VIEW("le"), bound}},
-                                .value = count,
-                            });
-}
-
-static void write_duration(struct buffer *text, const struct figures_command *command) {
-    const struct exposition_label label = {VIEW("command"), command->name};
-    struct buffer bound;
-    uint64_t below = 0;
-    buffer_init(&bound);
+/* `series` has the name, and at most three labels. */
+static void write_duration(struct buffer *text, struct exposition_sample series, const struct figures_command *times) {
+    struct exposition_label *bound = &series.labels[3];
+    struct buffer seconds = {0};
+    series.suffix = VIEW("_bucket");
     for (uint32_t bucket = 0; bucket <= BUCKET_LAST; bucket++) {
-        below += command->buckets[bucket];
+        series.value += times->buckets[bucket];
         if (bucket >= BUCKET_FIRST) {
-            buffer_clear(&bound);
-            exposition_number(&bound, UINT64_C(1) << bucket, MICROSECONDS);
-            write_bucket(text, command->name, buffer_view(&bound), below);
+            buffer_clear(&seconds);
+            exposition_number(&seconds, UINT64_C(1) << bucket, MICROSECONDS);
+            *bound = (struct exposition_label){VIEW("le"), buffer_view(&seconds)};
+            exposition_sample(text, &series);
         }
     }
-    buffer_release(&bound);
-    write_bucket(text, command->name, VIEW("+Inf"), command->calls);
-    exposition_sample(text, &(struct exposition_sample){.name = VIEW("gramme_command_duration_seconds"),
-                                                        .suffix = VIEW("_sum"),
-                                                        .labels = {label},
-                                                        .value = command->total_us,
-                                                        .decimals = MICROSECONDS});
-    exposition_sample(text, &(struct exposition_sample){.name = VIEW("gramme_command_duration_seconds"),
-                                                        .suffix = VIEW("_count"),
-                                                        .labels = {label},
-                                                        .value = command->calls});
+    buffer_release(&seconds);
+    bound->value = VIEW("+Inf");
+    series.value = times->calls;
+    exposition_sample(text, &series);
+
+    bound->name = VIEW("");
+    struct exposition_sample sum = series;
+    sum.suffix = VIEW("_sum");
+    sum.value = times->total_us;
+    sum.decimals = MICROSECONDS;
+    exposition_sample(text, &sum);
+    series.suffix = VIEW("_count");
+    exposition_sample(text, &series);
 }
 
 static void write_commands(struct buffer *text, const struct figures *figures) {
     family(text, "gramme_command_duration_seconds", EXPOSITION_HISTOGRAM,
            "Command latency, from the last byte of the command to the first byte of its reply");
     for (uint32_t i = 0; i < figures->command_count; i++) {
-        write_duration(text, &figures->commands[i]);
+        const struct exposition_sample series = {.name = VIEW("gramme_command_duration_seconds"),
+                                                 .labels = {{VIEW("command"), figures->commands[i].name}}};
+        write_duration(text, series, &figures->commands[i]);
     }
     family(text, "gramme_command_failures_total", EXPOSITION_COUNTER, "Commands that were answered with an error");
     for (uint32_t i = 0; i < figures->command_count; i++) {
@@ -113,6 +109,35 @@ static void write_commands(struct buffer *text, const struct figures *figures) {
     family(text, "gramme_errors_total", EXPOSITION_COUNTER, "Error replies, by error code");
     for (uint32_t i = 0; i < figures->error_count; i++) {
         sample(text, "gramme_errors_total", "error", figures->errors[i].name, figures->errors[i].count);
+    }
+}
+
+static struct exposition_sample table_sample(const char *name, const struct table_series *series) {
+    return (struct exposition_sample){
+        .name = view_of_string(name),
+        .labels = {{VIEW("table"), series->table}, {VIEW("operation"), view_of_string(series->operation)}}};
+}
+
+static void write_tables(struct buffer *text, const struct table_metrics *tables) {
+    static const char duration[] = "gramme_dynamodb_request_duration_seconds";
+    static const char errors[] = "gramme_dynamodb_request_errors_total";
+    static const char *const kinds[CALL_ENDS] = {[CALL_CONDITION_FAILED] = "condition",
+                                                 [CALL_CLIENT_ERROR] = "client",
+                                                 [CALL_THROTTLED] = "throttled",
+                                                 [CALL_SERVER_ERROR] = "server"};
+    family(text, duration, EXPOSITION_HISTOGRAM,
+           "Latency of DynamoDB requests; a request counts for each of its tables");
+    for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
+        write_duration(text, table_sample(duration, series), &series->times);
+    }
+    family(text, errors, EXPOSITION_COUNTER, "DynamoDB requests that were answered with an error");
+    for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
+        struct exposition_sample failed = table_sample(errors, series);
+        for (size_t end = CALL_SUCCEEDED + 1; end < CALL_ENDS; end++) {
+            failed.labels[2] = (struct exposition_label){VIEW("kind"), view_of_string(kinds[end])};
+            failed.value = series->ends[end];
+            exposition_sample(text, &failed);
+        }
     }
 }
 
@@ -251,6 +276,7 @@ void metrics_write(const struct node *node, const struct overview *overview, str
     information_list(node, &list);
     figures_list_shards(&overview->figures, &list);
     write_commands(text, &overview->figures);
+    write_tables(text, &overview->tables);
     write_keys(text, &overview->figures);
     write_members(text, overview);
     write_troubles(node, text);

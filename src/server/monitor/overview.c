@@ -3,6 +3,7 @@
 void overview_init(struct overview *overview, uint32_t shard_count) {
     memset(overview, 0, sizeof(*overview));
     overview->shard_count = shard_count;
+    table_metrics_init(&overview->tables);
     for (uint32_t index = 0; index < shard_count; index++) {
         buffer_init(&overview->texts[index]);
     }
@@ -12,6 +13,7 @@ void overview_release(struct overview *overview) {
     for (uint32_t index = 0; index < overview->shard_count; index++) {
         buffer_release(&overview->texts[index]);
     }
+    table_metrics_release(&overview->tables);
     if (overview->ring != NULL) {
         ring_free(overview->ring);
     }
@@ -22,7 +24,7 @@ void overview_take(struct overview *overview, struct watch *watch) {
     overview->silent = overview->shard_count - watch_answered(watch);
     for (uint32_t index = 0; index < overview->shard_count; index++) {
         struct buffer *text = &overview->texts[index];
-        watch_take(watch, index, text, &overview->ring);
+        watch_take(watch, index, text, &overview->ring, &overview->tables);
         if (buffer_size(text) > 0) {
             bool is_read = snapshot_read(buffer_view(text), &overview->of[index]);
             ENSURE(is_read); /* it never left this process */

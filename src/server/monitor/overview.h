@@ -4,6 +4,7 @@
 
 #include "core/snapshot.h"
 #include "front/figures.h"
+#include "node/table_series.h"
 #include "server/monitor/watch.h"
 
 /* All views are of the texts. */
@@ -13,6 +14,7 @@ struct overview {
     uint32_t shard_count;
     uint32_t silent; /* shards that told nothing new when they were asked last */
     struct figures figures;
+    struct table_metrics tables;
     struct ring *ring; /* NULL: nothing is known yet */
 };
 

@@ -88,19 +88,35 @@ static void write_uninformed(struct json *json, const struct overview *overview)
     json_end(json, ']');
 }
 
+static void write_calls(struct json *json, const struct figures_command *times, uint64_t failed) {
+    json_number(json, VIEW("calls"), times->calls);
+    json_number(json, VIEW("failed"), failed);
+    json_begin(json, VIEW("buckets"), '[');
+    for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
+        json_number(json, JSON_NO_NAME, times->buckets[bucket]);
+    }
+    json_end(json, ']');
+}
+
+static void write_table_requests(struct json *json, const struct table_metrics *tables) {
+    json_begin(json, VIEW("table_requests"), '[');
+    for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
+        json_begin(json, JSON_NO_NAME, '{');
+        json_text(json, VIEW("table"), series->table);
+        json_text(json, VIEW("operation"), view_of_string(series->operation));
+        write_calls(json, &series->times, series->times.calls - series->ends[CALL_SUCCEEDED]);
+        json_end(json, '}');
+    }
+    json_end(json, ']');
+}
+
 static void write_commands(struct json *json, const struct figures *figures) {
     json_begin(json, VIEW("commands"), '[');
     for (uint32_t i = 0; i < figures->command_count; i++) {
         const struct figures_command *command = &figures->commands[i];
         json_begin(json, JSON_NO_NAME, '{');
         json_text(json, VIEW("name"), command->name);
-        json_number(json, VIEW("calls"), command->calls);
-        json_number(json, VIEW("failed"), command->failed + command->rejected);
-        json_begin(json, VIEW("buckets"), '[');
-        for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
-            json_number(json, JSON_NO_NAME, command->buckets[bucket]);
-        }
-        json_end(json, ']');
+        write_calls(json, command, command->failed + command->rejected);
         json_end(json, '}');
     }
     json_end(json, ']');
@@ -238,6 +254,7 @@ void state_write(const struct node *node, const struct overview *overview, enum 
         write_hints(&json, overview);
         write_uninformed(&json, overview);
         write_commands(&json, &overview->figures);
+        write_table_requests(&json, &overview->tables);
         write_keyspaces(&json, overview);
         write_troubles(&json);
         if (slow_detail != SLOW_HIDDEN) {

@@ -12,6 +12,7 @@ struct seat {
     pthread_mutex_t mutex; /* of what follows, up to the counts */
     struct buffer text;    /* not taken yet, or empty */
     struct ring *ring;
+    struct table_metrics tables;
     struct buffer next; /* the loop's */
     _Atomic uint64_t answered;
 };
@@ -33,6 +34,7 @@ struct watch *watch_new(uint32_t shard_count) {
         pthread_mutex_init(&watch->seats[index].mutex, NULL);
         buffer_init(&watch->seats[index].text);
         buffer_init(&watch->seats[index].next);
+        table_metrics_init(&watch->seats[index].tables);
     }
     return watch;
 }
@@ -45,6 +47,7 @@ void watch_free(struct watch *watch) {
         struct seat *seat = &watch->seats[index];
         buffer_release(&seat->text);
         buffer_release(&seat->next);
+        table_metrics_release(&seat->tables);
         if (seat->ring != NULL) {
             ring_free(seat->ring);
         }
@@ -79,9 +82,11 @@ uint32_t watch_answered(const struct watch *watch) {
     return count;
 }
 
-void watch_take(struct watch *watch, uint32_t shard, struct buffer *text, struct ring **ring) {
+void watch_take(struct watch *watch, uint32_t shard, struct buffer *text, struct ring **ring,
+                struct table_metrics *tables) {
     struct seat *seat = &watch->seats[shard];
     pthread_mutex_lock(&seat->mutex);
+    table_metrics_move(tables, &seat->tables);
     if (buffer_size(&seat->text) > 0) {
         buffer_swap(&seat->text, text);
         buffer_clear(&seat->text);
@@ -108,6 +113,7 @@ void watch_answer(struct loop *loop) {
     struct ring *ring = loop->index == 0 ? ring_retain(shard_ring(loop->shard)) : NULL;
     pthread_mutex_lock(&seat->mutex);
     buffer_swap(&seat->text, &seat->next);
+    table_metrics_move(&seat->tables, &loop->assembly.table_metrics);
     struct ring *older = seat->ring;
     seat->ring = ring;
     pthread_mutex_unlock(&seat->mutex);

@@ -9,6 +9,7 @@
 
 struct loop;
 struct node;
+struct table_metrics;
 struct watch;
 
 struct watch *watch_new(uint32_t shard_count);
@@ -21,8 +22,9 @@ bool watch_ask(struct watch *watch, struct node *node);
 /* So many have answered what was asked last. */
 uint32_t watch_answered(const struct watch *watch);
 /* What the shard told last replaces the text, which stays as it is when there is nothing newer. Of the first, the ring
- * too: to be freed, like the one that it replaces. */
-void watch_take(struct watch *watch, uint32_t shard, struct buffer *text, struct ring **ring);
+ * too: to be freed, like the one that it replaces. The shard's new DynamoDB counts are added to `tables`. */
+void watch_take(struct watch *watch, uint32_t shard, struct buffer *text, struct ring **ring,
+                struct table_metrics *tables);
 
 /* On the loop's thread, whenever it was woken. */
 void watch_answer(struct loop *loop);

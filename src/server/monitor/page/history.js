@@ -91,6 +91,8 @@ export class History {
         this.intervals = [];
         /** @type {Poll | null} */
         this.last = null;
+        /** @type {string[]} the commands that the node has last reported */
+        this.names = [];
     }
 
     /**
@@ -101,6 +103,7 @@ export class History {
     add(state, now, isServing = true) {
         const {last} = this;
         this.last = {at: now, state, isServing};
+        this.names = state?.commands.map(({name}) => name) ?? this.names;
         if (last === null || now <= last.at) {
             return;
         }

@@ -19,9 +19,11 @@ const PATIENCE_MS = 8000; // a machine that is busy may need long, and is not de
 const STALL_MS = 3000; // the charts show an answer that takes longer as an outage
 const PIECES = 60; // of the charts
 const COMMANDS_SHOWN = 12;
+const TABLE_REQUESTS_SHOWN = 30;
 const SLOW_SHOWN = 8;
 
 const history = new History();
+const tableHistory = new History(); // its commands are named 'TABLE OPERATION'
 const tables = new TableList();
 /** @type {{state: State | null, ring: Ring | null, heard: number, answers: boolean, chosen: string | null,
  *          most: Map<string, number[]>}} */
@@ -349,16 +351,27 @@ function showLeaders({keyspaces, figures}) {
     ].filter(Boolean).join(' '));
 }
 
-/** @param {State} state */
-function showCommands(state) {
-    const commands = state.commands.map(({name}) => ({name, span: history.span(name, HISTORY_MS)}))
+/**
+ * Fills a table and its caption with the most frequent commands of a history.
+ * @param {string} id
+ * @param {History} source
+ * @param {{what: string, limit: number, label: (name: string) => string[]}} options
+ */
+function showCalls(id, source, {what, limit, label}) {
+    const rows = source.names.map((name) => ({name, span: source.span(name, HISTORY_MS)}))
         .filter(({span}) => span.calls + span.failed > 0)
-        .sort((a, b) => b.span.calls - a.span.calls || a.name.localeCompare(b.name)).slice(0, COMMANDS_SHOWN);
-    fillRows('commands', commands.map(({name, span}) => [name.toUpperCase().replace('|', ' '),
+        .sort((a, b) => b.span.calls - a.span.calls || a.name.localeCompare(b.name));
+    fillRows(id, rows.slice(0, limit).map(({name, span}) => [...label(name),
         number(span.calls / (span.seconds || 1)), ...[0.5, 0.99, 0.999].map((part) => time(span.percentile(part))),
         span.failed === 0 ? '–' : number(span.failed)]));
-    const span = `in the last ${duration(Math.max(2000, history.length()))}`;
-    setText(at('commands-span'), commands.length > 0 ? `Commands run ${span}` : `None ${span}`);
+    const remark = rows.length === 0 ? ': none' : rows.length > limit ? `: the ${limit} most frequent` : '';
+    setText(at(`${id}-span`), `${what} in the last ${duration(Math.max(2000, source.length()))}${remark}`);
+}
+
+/** @param {State} state */
+function showCommands(state) {
+    showCalls('commands', history,
+        {what: 'Commands run', limit: COMMANDS_SHOWN, label: (name) => [name.toUpperCase().replace('|', ' ')]});
     const errors = Object.entries(state.errors).sort(([, a], [, b]) => b - a).map(([name, count]) => `${name} ${number(count)}`);
     setText(at('errors'), errors.length === 0 ? '' : `Error replies since the node started: ${list(errors)}.`);
 }
@@ -405,6 +418,8 @@ function showTables({keyspaces, figures}) {
     at('tables-list').hidden = tables.rows.length === 0;
     fillRows('table-rows', tables.rows.map(({name, status, items, indexes}) =>
         [name, status, items === null ? '' : number(items), indexes.join(', ') || 'none']));
+    showCalls('table-requests', tableHistory,
+        {what: 'Requests to this node', limit: TABLE_REQUESTS_SHOWN, label: (name) => name.split(' ')});
     setText(at('tables-words'), tables.remark);
     setText(at('index-backlog'),
         `Changes on this node that wait for a global index: ${number(figures.gramme_dynamodb_index_backlog)}.`);
@@ -464,6 +479,8 @@ async function poll() {
             history.add(null, Date.now());
         } else {
             history.add(state, Date.now(), outageOf(state.cluster) === null && Date.now() - began < STALL_MS);
+            const commands = (state.table_requests ?? []).map((row) => ({...row, name: `${row.table} ${row.operation}`}));
+            tableHistory.add({...state, commands}, Date.now());
             known.ring = known.ring?.ring === state.ring ? known.ring : await ask('/ring.json');
         }
     } catch (error) {
