@@ -219,7 +219,7 @@ struct sorted {
     uint64_t offset;
 };
 
-static uint64_t prefix_of(struct view key) {
+uint64_t generation_key_prefix(struct view key) {
     uint8_t bytes[PREFIX_BYTES] = {0};
     uint64_t prefix;
     memcpy(bytes, key.data, key.size < PREFIX_BYTES ? key.size : PREFIX_BYTES);
@@ -285,7 +285,7 @@ uint32_t generation_sort(const struct generation *generation, enum leaf_family f
         if (slot != 0) {
             struct leaf_entry entry = generation_entry(generation, slot & offset_mask);
             if (entry.family == family) {
-                both[count++] = (struct sorted){prefix_of(entry.key), slot & offset_mask};
+                both[count++] = (struct sorted){generation_key_prefix(entry.key), slot & offset_mask};
             }
         }
     }

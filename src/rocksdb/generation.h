@@ -60,6 +60,8 @@ void generation_expect(const struct generation *generation, enum leaf_family fam
 void generation_each(const struct generation *generation, enum leaf_family family, struct view from, struct view to,
                      void (*visit)(void *self, const struct leaf_entry *entry), void *self);
 
+/* The first eight bytes of a key, as a number that sorts like them. */
+uint64_t generation_key_prefix(struct view key);
 /* The entries of a family, sorted by key: `ret_offsets` has room for key_count. Returns how many. Nobody adds
  * meanwhile. */
 uint32_t generation_sort(const struct generation *generation, enum leaf_family family, struct pace *pace,

@@ -4,6 +4,7 @@
 #include "rocksdb/internal.h"
 
 struct found {
+    uint64_t prefix; /* decides most comparisons without a look at the key */
     struct leaf_entry entry;
     const struct journal_volume *volume; /* the newest counts */
 };
@@ -15,7 +16,7 @@ struct collection {
 
 static void collect(void *self, const struct leaf_entry *entry) {
     struct collection *collection = self;
-    struct found found = {*entry, collection->volume};
+    struct found found = {generation_key_prefix(entry->key), *entry, collection->volume};
     buffer_append(&collection->found, &found, sizeof(found));
 }
 
@@ -27,6 +28,9 @@ struct heap {
 
 /* Of two entries for one key, the newer comes first. */
 static bool precedes(const struct found *a, const struct found *b) {
+    if (a->prefix != b->prefix) {
+        return a->prefix < b->prefix;
+    }
     int order = view_compare(a->entry.key, b->entry.key);
     return order != 0 ? order < 0 : a->volume->number > b->volume->number;
 }

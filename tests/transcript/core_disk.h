@@ -6,7 +6,7 @@
 #include "base/buffer.h"
 #include "shared/storage.h"
 
-enum { DISK_RECORDS = 1024, DISK_WRITES = 4096, DISK_LOANS = 1024, DISK_SCANS = 8 };
+enum { DISK_RECORDS = 1024, DISK_WRITES = 4096, DISK_LOANS = 1024, DISK_SCANS = 64 };
 
 struct disk_record {
     struct buffer key;

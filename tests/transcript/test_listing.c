@@ -94,6 +94,21 @@ static void a_slow_disk_is_not_waited_for(void **state) {
     rig_free(rig);
 }
 
+static void small_partitions_are_scanned_together(void **state) {
+    (void)state;
+    struct rig *rig = with_known_trees((struct rig_options){0});
+    rig->holds_scans = true;
+    client(rig, "KEYS *");
+    for (uint32_t width = 1; width <= LISTING_ROUND_SCANS_MAX; width *= 2) {
+        assert_int_equal(rig->disk.scan_count, width);
+        for (uint32_t i = 0; i < width; i++) {
+            scan_answers(rig, false, width < LISTING_ROUND_SCANS_MAX);
+        }
+    }
+    assert_int_equal(rig->disk.scan_count, 1); /* the last round has met larger partitions */
+    rig_free(rig);
+}
+
 static void what_is_deleted_or_expired_is_not_listed(void **state) {
     (void)state;
     struct rig *rig = with_known_trees((struct rig_options){0});
@@ -201,10 +216,15 @@ static void flushed_keys_are_not_read(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_count_follows_every_write),   cmocka_unit_test(what_no_tree_tells_is_counted),
-        cmocka_unit_test(a_slow_disk_is_not_waited_for), cmocka_unit_test(what_is_deleted_or_expired_is_not_listed),
-        cmocka_unit_test(flushed_keys_are_not_read),     cmocka_unit_test(one_node_shows_a_key),
-        cmocka_unit_test(who_may_lack_data_says_so),     cmocka_unit_test(a_key_at_which_a_scan_was_cut_is_told_once),
+        cmocka_unit_test(a_count_follows_every_write),
+        cmocka_unit_test(what_no_tree_tells_is_counted),
+        cmocka_unit_test(a_slow_disk_is_not_waited_for),
+        cmocka_unit_test(small_partitions_are_scanned_together),
+        cmocka_unit_test(what_is_deleted_or_expired_is_not_listed),
+        cmocka_unit_test(flushed_keys_are_not_read),
+        cmocka_unit_test(one_node_shows_a_key),
+        cmocka_unit_test(who_may_lack_data_says_so),
+        cmocka_unit_test(a_key_at_which_a_scan_was_cut_is_told_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,13 +19,24 @@
 
 _Static_assert(1 << LISTING_SHARD_BITS >= LIMIT_SHARDS, "a cursor names any shard");
 
+struct scan_round {
+    struct partition partitions[LISTING_ROUND_SCANS_MAX];
+    uint32_t scans;
+    uint32_t awaited;
+    bool is_void;
+    size_t record_bytes;
+    uint64_t count;
+    uint64_t skipped;
+    size_t keys_from; /* where its entries begin in the request's buffer */
+};
+
 struct listing_request {
     struct list_node link;
     struct alarm late;
     uint64_t id;
     struct origin origin;
     enum listing_question question;
-    bool is_answered; /* late; storage still owes a scan */
+    bool is_answered; /* storage may still owe scans */
     bool has_scanned;
     uint32_t partition;
     uint64_t place;
@@ -34,7 +45,9 @@ struct listing_request {
     struct blob pattern; /* of stored keys; empty for all */
     uint64_t skipped;    /* an estimate of the keys that the pattern has rejected */
     uint32_t most;
-    uint32_t scans_left;
+    uint32_t rounds_left;
+    uint32_t width; /* the most scans that the next round may have */
+    struct scan_round round;
     struct buffer keys; /* of a share: its entries */
     uint8_t database;
     /* Of a share: */
@@ -114,8 +127,12 @@ static uint64_t lower_bits(const struct shard *shard) {
 /* ---- answers ---- */
 
 static void forget(struct shard *shard, struct listing_request *request) {
-    list_remove(&request->link);
     timers_cancel(&shard->timers, &request->late.timer);
+    request->is_answered = true;
+    if (request->round.awaited > 0) {
+        return;
+    }
+    list_remove(&request->link);
     buffer_release(&request->keys);
     blob_give(&shard->blobs, &request->pattern);
     blob_give(&shard->blobs, &request->asked);
@@ -260,7 +277,7 @@ static bool is_enough(const struct listing_request *request) {
     if (request->is_share && request->question == LISTING_COUNT && request->place != 0) {
         return false;
     }
-    return request->scans_left == 0 || buffer_size(&request->keys) >= LISTING_BYTES_MOST ||
+    return request->rounds_left == 0 || buffer_size(&request->keys) >= LISTING_BYTES_MOST ||
            (request->question != LISTING_COUNT && keys_examined(request) >= request->most);
 }
 
@@ -276,17 +293,37 @@ static uint32_t records_per_scan(const struct listing_request *request) {
                                                        : LISTING_SCAN_RECORDS_MOST;
 }
 
-static void scan(struct shard *shard, struct listing_request *request, struct partition partition) {
+static bool add_scan(struct shard *shard, struct listing_request *request, struct partition partition) {
+    struct scan_round *round = &request->round;
     if (request->is_share && !is_whole(shard, partition)) { /* the replica may catch up before the disk answers */
         bitmap_add(request->unsure.data, partition.value - request->first);
     }
-    /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
-    request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
-    request->scans_left -= request->scans_left > 0 ? 1 : 0;
     const struct scan_range range = {STORAGE_OBJECTS,           partition,         request->place, request->last_place,
                                      records_per_scan(request), LISTING_SCAN_BYTES};
-    if (!scan_begin_matching(shard, &range, blob_view(&request->pattern), on_scanned, request->id)) {
+    if (!scan_begin_matching(shard, &range, blob_view(&request->pattern), on_scanned,
+                             request->id * LISTING_ROUND_SCANS_MAX + round->scans)) {
+        return false;
+    }
+    round->partitions[round->scans++] = partition;
+    round->awaited++;
+    return true;
+}
+
+static void begin_round(struct shard *shard, struct listing_request *request, struct partition partition) {
+    /* Up to the next place that a cursor can name: that is hardly ever more than nothing. */
+    request->last_place = is_enough(request) ? request->place | lower_bits(shard) : UINT64_MAX;
+    request->rounds_left -= request->rounds_left > 0 ? 1 : 0;
+    request->round = (struct scan_round){.keys_from = buffer_size(&request->keys)};
+    if (!add_scan(shard, request, partition)) {
         refuse(shard, request, STORE_FAILED_DETAIL);
+        return;
+    }
+    while (request->round.scans < request->width && ++partition.value < ring_partition_count(shard->ring)) {
+        if (is_shown(shard, request, partition) &&
+            (!is_whole(shard, partition) ||
+             (!tell_by_tree(shard, request, partition) && !add_scan(shard, request, partition)))) {
+            return; /* walk() deals with this partition after the round */
+        }
     }
 }
 
@@ -310,7 +347,7 @@ static void walk(struct shard *shard, struct listing_request *request) {
             forget(shard, request);
             return;
         }
-        scan(shard, request, partition);
+        begin_round(shard, request, partition);
         return;
     }
     answer_end(shard, request);
@@ -347,7 +384,7 @@ static void take_for_share(struct shard *shard, struct listing_request *request,
                            const struct object *object) {
     const struct share_key told = listing_describe(shard, key, object);
     share_write_key(&request->keys, &told);
-    request->count += told.is_shown ? 1 : 0;
+    request->round.count += told.is_shown ? 1 : 0;
 }
 
 static void take_shown(struct shard *shard, struct listing_request *request, struct view key,
@@ -355,11 +392,12 @@ static void take_shown(struct shard *shard, struct listing_request *request, str
     const struct value *shown = shown_value(shard, key, object);
     if (shown != NULL) {
         listing_write_key(&request->keys, value_kind(shown), key);
-        request->count++;
+        request->round.count++;
     }
 }
 
-static void take(struct shard *shard, struct listing_request *request, const struct storage_scanned *scanned) {
+static void take(struct shard *shard, struct listing_request *request, struct partition partition,
+                 const struct storage_scanned *scanned) {
     struct record record;
     struct object object;
     struct object left;
@@ -369,7 +407,7 @@ static void take(struct shard *shard, struct listing_request *request, const str
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||
         !object_decode(record.object_bytes, &shard->scratch, &object)) {
         if (request->is_share) {
-            bitmap_add(request->unsure.data, request->partition - request->first);
+            bitmap_add(request->unsure.data, partition.value - request->first);
         }
         return;
     }
@@ -377,7 +415,7 @@ static void take(struct shard *shard, struct listing_request *request, const str
         return;
     }
     if (request->question == LISTING_COUNT) {
-        request->count += object_is_key(&left) ? 1 : 0;
+        request->round.count += object_is_key(&left) ? 1 : 0;
     } else if (request->is_share) {
         take_for_share(shard, request, scanned->key, &left);
     } else {
@@ -410,20 +448,47 @@ static void take_part(struct shard *shard, struct listing_request *request, stru
 
 /* Keys are spread evenly over the places of their partition. Without a tree, the page is taken to be full. */
 static uint64_t estimate_skipped(const struct shard *shard, const struct listing_request *request,
-                                 const struct scan_page *page) {
+                                 struct partition partition, const struct scan_page *page) {
     enum { FRACTION_BITS = 24 };
     const uint64_t last = page->is_end ? request->last_place : page->next_hash - 1;
     uint64_t keys;
-    if (!trees_count_keys(shard, (struct partition){(uint16_t)request->partition}, request->database, &keys)) {
+    if (!trees_count_keys(shard, partition, request->database, &keys)) {
         return page->is_end ? 0 : (uint64_t)records_per_scan(request) * STORAGE_SKIPS_PER_RECORD;
     }
     keys = keys * (((last - request->place) >> (64 - FRACTION_BITS)) + 1) >> FRACTION_BITS;
     return keys > page->count ? keys - page->count : 0;
 }
 
+/* Whether a round of twice as many scans will probably stay within the limits of one scan and of the answer. */
+static bool may_widen(const struct listing_request *request) {
+    const struct scan_round *round = &request->round;
+    const uint64_t examined = round->count + round->skipped / STORAGE_SKIPS_PER_RECORD;
+    return request->question == LISTING_KEYS && request->place == 0 && 2 * round->record_bytes <= LISTING_SCAN_BYTES &&
+           keys_examined(request) + 2 * (examined + 1) <= request->most;
+}
+
+/* `page` is that of the scan that has ended last. */
+static void accept_round(struct shard *shard, struct listing_request *request, const struct scan_page *page) {
+    const struct scan_round *round = &request->round;
+    const bool is_partition_end = page->is_end && request->last_place == UINT64_MAX;
+    const uint32_t doubled = 2 * round->scans < LISTING_ROUND_SCANS_MAX ? 2 * round->scans : LISTING_ROUND_SCANS_MAX;
+    request->count += round->count;
+    request->skipped += round->skipped;
+    request->width = is_partition_end && may_widen(request) ? doubled : 1;
+    for (uint32_t i = 0; i < round->scans; i++) {
+        take_part(shard, request, round->partitions[i], is_partition_end);
+    }
+    request->has_scanned = true;
+    request->partition = round->partitions[round->scans - 1].value + (is_partition_end ? 1U : 0U);
+    request->place = is_partition_end ? 0 : page->is_end ? request->last_place + 1 : page->next_hash;
+}
+
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
-    struct listing_request *request = find(shard, page->id);
+    struct listing_request *request = find(shard, page->id / LISTING_ROUND_SCANS_MAX);
     ENSURE(request != NULL);
+    struct scan_round *round = &request->round;
+    const struct partition partition = round->partitions[page->id % LISTING_ROUND_SCANS_MAX];
+    round->awaited--;
     if (request->is_answered) {
         forget(shard, request);
         return;
@@ -432,22 +497,25 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
         refuse(shard, request, "IOERR this node cannot read its keys");
         return;
     }
-    /* It may have ceased to show them while the disk was asked; then another does. */
-    struct partition partition = {(uint16_t)request->partition};
-    bool is_partition_end = page->is_end && request->last_place == UINT64_MAX;
-    if (is_shown(shard, request, partition)) {
-        for (uint32_t index = 0; index < page->count; index++) {
-            take(shard, request, &page->records[index]);
-        }
-        take_part(shard, request, partition, is_partition_end);
+    /* This node may have stopped showing the partition during the scan. */
+    round->is_void = round->is_void || !is_shown(shard, request, partition) || (round->scans > 1 && !page->is_end);
+    for (uint32_t i = 0; i < page->count && !round->is_void; i++) {
+        take(shard, request, partition, &page->records[i]);
+        round->record_bytes += page->records[i].key.size + page->records[i].record.size;
     }
-    if (request->is_share && request->question == LISTING_COUNT && is_partition_end) {
+    round->skipped += request->pattern.size > 0 ? estimate_skipped(shard, request, partition, page) : 0;
+    if (round->awaited > 0) {
+        return;
+    }
+    if (round->is_void) {
+        buffer_truncate(&request->keys, round->keys_from);
+        request->width = 1;
+    } else {
+        accept_round(shard, request, page);
+    }
+    if (request->is_share && request->question == LISTING_COUNT && (round->is_void || request->place == 0)) {
         request->count = 0;
     }
-    request->skipped += request->pattern.size > 0 ? estimate_skipped(shard, request, page) : 0;
-    request->has_scanned = true;
-    request->partition += is_partition_end ? 1 : 0;
-    request->place = is_partition_end ? 0 : page->is_end ? request->last_place + 1 : page->next_hash;
     walk(shard, request);
 }
 
@@ -469,6 +537,7 @@ static void on_late(struct shard *shard, struct alarm *alarm) {
         return;
     }
     if (request->has_scanned) {
+        buffer_truncate(&request->keys, request->round.keys_from);
         answer_here(shard, request);
         return;
     }
@@ -482,7 +551,7 @@ static void on_late(struct shard *shard, struct alarm *alarm) {
 static struct listing_request *request_new(struct shard *shard, const struct origin *origin) {
     struct listing_request *request = pool_take(&shard->listing->request_pool);
     *request = (struct listing_request){
-        .late.ring = on_late, .id = ++shard->listing->next_id, .origin = *origin, .scans_left = LISTING_SCANS_MOST};
+        .late.ring = on_late, .id = ++shard->listing->next_id, .origin = *origin, .rounds_left = LISTING_ROUNDS_MAX};
     buffer_init(&request->keys);
     list_push_back(&shard->listing->requests, &request->link);
     arm(shard, request);

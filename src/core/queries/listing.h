@@ -11,9 +11,10 @@
  * was so slow that an answer ended within a partition. It has 53 bits, since clients in JavaScript make a number of
  * it.
  *
- *      ask --> next partition that is shown --> storage's scan --> its keys --> enough, or late, or the shard's end -->
- * answer ^                                |
- *                 +--------------------------------+
+ * Handing a scan to the storage costs more than reading a small partition. A request therefore works in *rounds*, whose
+ * scans are in flight together. The first round has one scan, and the number doubles for as long as they find little.
+ * A round of several scans counts only if each has read its whole partition. Otherwise its keys are dropped, and the
+ * request goes on from the same place with a single scan.
  *
  * Counts need no scan where the hash tree of the partition is known and no flush is being swept.
  *
@@ -36,7 +37,8 @@ struct shard;
 enum {
     LISTING_CURSOR_BITS = 53,
     LISTING_SHARD_BITS = 6,
-    LISTING_SCANS_MOST = 512, /* storage's, for one answer */
+    LISTING_ROUNDS_MAX = 512, /* for one answer */
+    LISTING_ROUND_SCANS_MAX = 32,
     LISTING_SCAN_RECORDS = 64,
     LISTING_SCAN_RECORDS_MOST = 1024, /* in one scan, if the client asks for that many */
     LISTING_SCAN_BYTES = 256 * 1024,
