@@ -16,17 +16,12 @@
 #include "coordinator/attached_copy.h"
 #include "wire/tagged.h"
 
-enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, LINE_MOST = 8 };
+enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
 
 struct relay {
     struct map_node node;
     struct list_node active;
-    struct map_node write;  /* in router.writes while it leads the writes of its key */
-    struct list waiting;    /* relays of later writes of the key */
-    struct list_node waits; /* in another's list, or among the ready */
-    bool leads;
-    bool is_crowded; /* it leads, and who wants the key now need not wait for it */
-    bool counts;     /* towards what may be under way: who only waits for a push keeps nobody busy */
+    bool counts; /* towards what may be under way: who only waits for a push keeps nobody busy */
     struct alarm alarm;
     struct origin origin;
     uint64_t id;
@@ -54,9 +49,7 @@ static alarm_handler on_alarm;
 void router_init(struct shard *shard) {
     struct router *router = shard->router;
     map_init(&router->relays, 256);
-    map_init(&router->writes, 64);
     list_init(&router->active);
-    list_init(&router->ready);
     pool_init(&router->relay_pool, sizeof(struct relay), 128);
     write_lines_init(shard);
 }
@@ -68,7 +61,6 @@ void router_release(struct shard *shard) {
     }
     write_lines_release(shard);
     map_release(&shard->router->relays);
-    map_release(&shard->router->writes);
     pool_release(&shard->router->relay_pool);
 }
 
@@ -84,7 +76,6 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->ring = ring_retain(shard->ring);
     relay->alarm.ring = on_alarm;
     relay->counts = !operation_is(operation, TRAIT_SLEEPS);
-    list_init(&relay->waiting);
     relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
     relay->bytes = operation_keep(shard, operation, &relay->operation);
     if (relay->counts) {
@@ -131,62 +122,13 @@ static void relay_free(struct shard *shard, struct relay *relay) {
 
 static void relay_try(struct shard *shard, struct relay *relay);
 
-/* The next write of the key that this relay led takes its place, and the others stay behind it. */
-static void relay_pass_on(struct shard *shard, struct relay *relay) {
-    struct router *router = shard->router;
-    map_remove(&router->writes, &relay->write);
-    struct list_node *node = list_take_first(&relay->waiting);
-    if (node == NULL) {
-        return;
-    }
-    struct relay *next = CONTAINER_OF(node, struct relay, waits);
-    list_append(&next->waiting, &relay->waiting);
-    next->leads = true;
-    map_insert(&router->writes, &next->write, relay->write.hash);
-    list_push_back(&router->ready, node);
-}
-
-/* One after the other, since one that ends at once makes the next ready: thousands may wait for a hot key. */
-static void router_send_ready(struct shard *shard) {
-    struct router *router = shard->router;
-    struct list_node *node;
-    if (router->is_sending) {
-        return;
-    }
-    router->is_sending = true;
-    while ((node = list_take_first(&router->ready)) != NULL) {
-        relay_try(shard, CONTAINER_OF(node, struct relay, waits));
-    }
-    router->is_sending = false;
-}
-
-/* It waits alone: the writes of others on its key go on by another owner. */
-static void relay_step_aside(struct shard *shard, struct relay *relay) {
-    if (relay->leads) {
-        relay_pass_on(shard, relay);
-        relay->leads = false;
-        router_send_ready(shard);
-    }
-}
-
-static void relay_leave(struct shard *shard, struct relay *relay) {
-    if (list_node_linked(&relay->waits)) {
-        list_remove(&relay->waits);
-    }
-    if (relay->leads) {
-        relay_pass_on(shard, relay);
-    }
-    relay_free(shard, relay);
-}
-
 static void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
     struct origin origin = relay->origin;
     bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result);
-    relay_leave(shard, relay);
+    relay_free(shard, relay);
     if (!is_dropped) {
         origin_answer(shard, &origin, result);
     }
-    router_send_ready(shard);
 }
 
 static struct relay *relay_find(const struct shard *shard, uint64_t id) {
@@ -297,8 +239,7 @@ static void relay_end_here(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     operation.deadline_ms = coordinator_deadline_ms(shard, relay);
     coordinator_begin(shard, &operation, &origin, relay->partition);
-    relay_leave(shard, relay);
-    router_send_ready(shard);
+    relay_free(shard, relay);
 }
 
 static bool relay_may_end_as_fallback(const struct shard *shard, const struct relay *relay) {
@@ -352,7 +293,7 @@ static void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     bool is_retry = relay->tries > 0;
     if (relay->tried == 0) {
-        (void)relay_takes_later_ring(shard, relay); /* it may have waited in line */
+        (void)relay_takes_later_ring(shard, relay); /* it may have waited for a leader */
     }
     while (relay_has_tries_left(relay) && relay_left_ms(shard, relay) > relay->distance_ms) {
         int place = router_choose_owner(shard, relay->ring, &operation, relay->partition, relay->tried);
@@ -452,45 +393,6 @@ static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
 
 /* ---- forwarding ---- */
 
-static struct relay *write_under_way(const struct shard *shard, struct view key) {
-    for (struct map_node *node = map_first(&shard->router->writes, hash64(key, 0)); node != NULL;
-         node = map_next(node)) {
-        struct relay *relay = CONTAINER_OF(node, struct relay, write);
-        if (view_equal(relay->operation.key, key)) {
-            return relay;
-        }
-    }
-    return NULL;
-}
-
-/* So many writes of the key stand in line behind the first, or did so a moment ago. */
-static bool is_crowded(const struct relay *leader) {
-    uint32_t count = 0;
-    for (const struct list_node *node = list_first(&leader->waiting); node != NULL && count < LINE_MOST;
-         node = list_next(&leader->waiting, node)) {
-        count++;
-    }
-    return leader->is_crowded || count == LINE_MOST;
-}
-
-/* Sends all writes that wait in line, and then this one. The last to go leads, so the crowd lasts for as long as others
- * come while it is under way. */
-static void relay_join_crowd(struct shard *shard, struct relay *leader, struct relay *relay) {
-    struct router *router = shard->router;
-    list_append(&router->ready, &leader->waiting);
-    leader->leads = false;
-    map_remove(&router->writes, &leader->write);
-    relay->leads = true;
-    relay->is_crowded = true;
-    map_insert(&router->writes, &relay->write, leader->write.hash);
-    list_push_back(&router->ready, &relay->waits);
-    router_send_ready(shard);
-}
-
-/* Forwards the writes of one key one after the other, so that only the first is in doubt if the coordinator dies. If
- * many wait for the same key they all go at once, and the coordinator batches them.
- * What is to hold the key stands in line there, where all can see who waits for whom.
- * A step of a move skips the line, because the push at its head may be waiting for that move (held_replies.h). */
 void relay_to_replica(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, struct ring *ring) {
     if (operation_is_repeatable_write(operation)) {
@@ -505,23 +407,6 @@ void relay_to_replica(struct shard *shard, const struct operation *operation, co
     }
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
     shard->router->forwarded++;
-    if (!operation_is_write(operation) || operation->kind == OPERATION_MERGE || operation->kind == OPERATION_LOCK ||
-        (operation->flags & OPERATION_FOR_MOVE) != 0 || relay->distance_ms > 0) {
-        relay_try(shard, relay);
-        return;
-    }
-    struct relay *leader = write_under_way(shard, operation->key);
-    if (leader != NULL && is_crowded(leader)) {
-        relay_join_crowd(shard, leader, relay);
-        return;
-    }
-    if (leader != NULL) {
-        list_push_back(&leader->waiting, &relay->waits);
-        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
-        return;
-    }
-    relay->leads = true;
-    map_insert(&shard->router->writes, &relay->write, hash64(operation->key, 0));
     relay_try(shard, relay);
 }
 
@@ -644,7 +529,6 @@ static void relay_renew(struct shard *shard, struct relay *relay, uint64_t extra
     }
 }
 
-/* The writes that wait in line here have not been sent, so they can wait longer too, unless another node sent them. */
 void router_on_still_working(struct shard *shard, const struct source *source, struct view body) {
     uint64_t id;
     uint32_t extra_ms;
@@ -654,12 +538,6 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     }
     relay_renew(shard, relay, extra_ms);
     router_ask_for_time(shard, &relay->origin, extra_ms);
-    for (struct list_node *node = list_first(&relay->waiting); node != NULL; node = list_next(&relay->waiting, node)) {
-        struct relay *waiting = CONTAINER_OF(node, struct relay, waits);
-        if (waiting->operation.stamp_ms == 0) {
-            relay_renew(shard, waiting, 0);
-        }
-    }
 }
 
 /* A write that cannot be tried elsewhere, at a member that has fallen silent: it may be done yet, until its deadline.
@@ -690,9 +568,7 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     }
     for (size_t index = 0; index < count; index++) {
         struct relay *relay = relay_find(shard, ids[index]);
-        if (relay != NULL && may_be_done_yet(shard, relay, member)) {
-            relay_step_aside(shard, relay);
-        } else if (relay != NULL) {
+        if (relay != NULL && !may_be_done_yet(shard, relay, member)) {
             relay_lost(shard, relay, relay_open_try(relay, member));
         }
     }
