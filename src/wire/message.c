@@ -210,7 +210,8 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
     message.informed = informed == 1;
     message.kept = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || informed > 1 ||
-        (status != ANSWER_STORED && status != ANSWER_REFUSED && status != ANSWER_FAILED && status != ANSWER_OTHER)) {
+        (status != ANSWER_STORED && status != ANSWER_SAME && status != ANSWER_REFUSED && status != ANSWER_FAILED &&
+         status != ANSWER_OTHER)) {
         return false;
     }
     message.status = (enum answer_status)status;

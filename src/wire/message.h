@@ -123,10 +123,12 @@ struct message_put {
     struct view object; /* canonical encoding */
 };
 
+enum { PROTOCOL_WITH_EARLY_ANSWERS = 12 };
+
 enum answer_status {
     ANSWER_STORED = 0,  /* PUT: as durable as the keyspace asks */
     ANSWER_OBJECT = 1,  /* READ: `object` */
-    ANSWER_SAME = 2,    /* READ: the digest asked about is the digest here */
+    ANSWER_SAME = 2,    /* the digest asked about is the digest here. A PUT gets a second answer after the fsync */
     ANSWER_ABSENT = 3,  /* READ: `object` is empty, or the key's eviction horizon in eight bytes */
     ANSWER_REFUSED = 4, /* not an owner, a placement mark that is not ours, or from before a fence */
     ANSWER_FAILED = 5,  /* local failure: unreadable, the store stopped, or no room for another hint */

@@ -29,7 +29,7 @@ CROWD_OPERATIONS = 192
 
 def measure(workload, round_trip_ms, fsync_ms, clients=1):
     """Returns the milliseconds and the messages for each operation."""
-    rounds, nodes = (workload.rounds, "Q") if clients == 1 else (CROWD_OPERATIONS // clients, "*")
+    rounds, nodes = (workload.rounds, workload.node) if clients == 1 else (CROWD_OPERATIONS // clients, "*")
     lines = ["nodes A B C with partitions=256 anti-entropy-ms=600000 cache-bytes=50000000", "replicas {t} P Q R"]
     lines += [f"A: {table} -> [200 *]" for table in TABLES if "DYNAMODB" in workload.requests]
     preparation = [f"load 1 1 P: {request}" for request in workload.preparation]

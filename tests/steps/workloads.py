@@ -13,6 +13,7 @@ class Workload:
     requests: str
     preparation: tuple = ()  # requests that run before each measurement
     rounds: int = 24
+    node: str = "Q"  # of a single client
     scales: bool = False  # whether 1, 8 and 64 clients are compared
 
 
@@ -77,6 +78,8 @@ WORKLOADS = {
     "SET": Workload("SET {t}s@ v", scales=True),
     "INCR": Workload("INCR {t}n", scales=True),
     "HSET": Workload("HSET {t}h f@ v", ("HSET {t}h f v",), scales=True),
+    **{f"{request.split()[0]} at its coordinator": Workload(request, (request,), node="P")
+       for request in ("HSET {t}h f@ v", "LPUSH {t}l @", "ZADD {t}z @ m@", "XADD {t}x * f v")},
     "a small MULTI": Workload(multi("INCR n@", "HSET h@ f v"), scales=True),
     "MSET of 2 keys": Workload(mset(2)),
     "MSET of 10 keys": Workload(mset(10)),

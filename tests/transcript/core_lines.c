@@ -222,6 +222,7 @@ static void print_put_answer(struct rig *rig, struct view body) {
                         : answer.status == ANSWER_REFUSED ? "refused"
                         : answer.status == ANSWER_FAILED  ? "failed"
                         : answer.status == ANSWER_OTHER   ? "other"
+                        : answer.status == ANSWER_SAME    ? "same"
                                                           : "?";
     print_format(&rig->log, "%s", words);
     if (answer.kept.size > 0) {

@@ -6,7 +6,7 @@ static void a_change_is_taken_by_who_holds_what_it_changed(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     disk_holds(rig, "k", "b1=x & c1=y");
     peer_changes(rig, 'B', "k", "b1=x & c1=y", "b2=z");
-    says(rig, "disk: write k b2=z & c1=y");
+    says(rig, "disk: write k b2=z & c1=y", "B: same");
     disk_done(rig);
     says(rig, "B: stored");
     rig_free(rig);

@@ -614,6 +614,13 @@ void commit_on_answer(struct shard *shard, struct peer *peer, const struct messa
     if (participant == NULL || !request_awaits_acknowledgements(request) || participant->state != PARTICIPANT_ASKED) {
         return;
     }
+    if (answer->status == ANSWER_SAME) {
+        if (request->state == REQUEST_PROPOSED) {
+            quorum_count_copy(&request->quorum, participant, answer->informed);
+            commit_advance(shard, request);
+        }
+        return;
+    }
     if (answer->status == ANSWER_STORED) {
         progress_peer_moved(shard, peer);
         take_acknowledgement(shard, request, participant, answer);

@@ -6,6 +6,9 @@
  *                             +-- all that got it rejected it --> READING, like any other write
  *                             +-- a replica may have stored it, but cannot be heard --> INDOUBT
  *
+ * A replica that has to fsync answers twice: at once that it had the same copy, and later that the write is durable.
+ * The first answer counts only towards R, and lets this node's fsync overlap with the replica's.
+ *
  * The delta of a collection part is proposed only to the replicas that the write waits for, and to the others only if
  * those are slow or fail. The others normally get it once it is confirmed. A slow replica would otherwise reject it
  * after the request has ended, and would then miss every later proposal too.

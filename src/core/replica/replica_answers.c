@@ -233,6 +233,13 @@ static bool rejects_proposal(struct shard *shard, const struct message_put *put,
     return is_new;
 }
 
+/* The coordinator of an optimistic write starts its own fsync when it hears that the proposal was accepted. */
+static bool answers_before_fsync(const struct shard *shard, const struct source *source,
+                                 const struct message_put *put) {
+    return (put->flags & PUT_CHANGE) != 0 && source->lane != NULL && !source->is_shipment &&
+           source->lane->peer->version >= PROTOCOL_WITH_EARLY_ANSWERS && put_durability(shard, put) == DURABILITY_SYNC;
+}
+
 /* `is_admitted`: there is room for the group that it belongs to. */
 static void put_store(struct shard *shard, const struct source *source, const struct message_put *put,
                       struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
@@ -285,6 +292,8 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if (waiting != NULL && (status != STORAGE_PENDING || MUTANT(ACK_BEFORE_DURABLE))) {
         answer_put(shard, source, put->request, status == STORAGE_ERROR ? ANSWER_FAILED : ANSWER_STORED, informed,
                    kept);
+    } else if (waiting != NULL && answers_before_fsync(shard, source, put)) {
+        answer_put(shard, source, put->request, ANSWER_SAME, informed, (struct view){0});
     }
     if (waiting != NULL && status != STORAGE_PENDING) {
         waiting_write_free(shard, waiting);
