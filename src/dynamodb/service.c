@@ -164,7 +164,7 @@ static void report_call(struct api_call *call) {
                                        .tables = call->named_tables,
                                        .table_count = call->named_table_count,
                                        .end = end_of(&call->attempt),
-                                       .took_us = (task_moment(&call->task).now.ns - call->began.ns) / NS_PER_US};
+                                       .took_us = (core_work_clock(call->task.scheduler->core) - call->began.ns) / NS_PER_US};
     service->ends[report.end]++;
     if (service->observe != NULL) {
         service->observe(service->observer, &report);
@@ -212,7 +212,7 @@ struct api_call *service_call(struct service *service, const struct api_request 
                               .log_change = service->log_change,
                               .caller = *caller,
                               .request.source = request->source,
-                              .began = core_moment(service->tables.scheduler.core).now,
+                              .began.ns = core_work_clock(service->tables.scheduler.core),
                               .operation = find_operation(request->target),
                               .has_replied = &has_replied};
     call->request.body = keep(&bytes, request->body);
