@@ -78,7 +78,7 @@ static void on_reply(void *self, int status, struct view text) {
         const size_t start = view_find(type->text, '#') + 1;
         answer.error = view_slice(type->text, start, type->text.size - start);
     }
-    answer.outcome = status == 200                                                            ? CALL_SUCCEEDED
+    answer.outcome = status == 200                                                            ? CALL_ACCEPTED
                      : status == 500                                                          ? CALL_IN_DOUBT
                      : status == 503 || view_equal(answer.error, VIEW("ThrottlingException")) ? CALL_REFUSED
                                                                                               : CALL_REJECTED;

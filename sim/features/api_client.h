@@ -6,7 +6,7 @@
 #include "sim/features/feature_run.h"
 
 enum api_outcome {
-    CALL_SUCCEEDED,
+    CALL_ACCEPTED,
     CALL_REJECTED, /* with an error that blames the request, such as a failed condition */
     CALL_REFUSED,  /* throttled or unavailable, which promises that it has had no effect */
     CALL_IN_DOUBT,

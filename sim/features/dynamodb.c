@@ -195,10 +195,10 @@ static void take_transfer(struct writer *writer, const struct api_answer *answer
     struct shop *shop = writer->shop;
     const bool is_answered = answer->outcome <= CALL_REJECTED;
     api_client_expect(&writer->client, answer, is_cancelled(writer) ? "TransactionCanceledException" : "");
-    if (answer->outcome == CALL_SUCCEEDED && is_cancelled(writer)) {
+    if (answer->outcome == CALL_ACCEPTED && is_cancelled(writer)) {
         feature_run_fail(shop->run, "dynamodb: a transaction has succeeded although its condition fails");
     }
-    if (answer->outcome == CALL_SUCCEEDED && shop->model.writes[writer->write].outcome != CALL_SUCCEEDED) {
+    if (answer->outcome == CALL_ACCEPTED && shop->model.writes[writer->write].outcome != CALL_ACCEPTED) {
         shop->paid[writer->item] += writer->write;
         shop->paid[writer->payee] += writer->write;
     }
@@ -246,7 +246,7 @@ static void writer_take(struct api_client *client, const struct api_answer *answ
     if (writer->task == TASK_RAISE_COUNTER || writer->task == TASK_PUT) {
         model->writes[writer->write].outcome = answer->outcome;
     }
-    if (answer->outcome != CALL_SUCCEEDED) {
+    if (answer->outcome != CALL_ACCEPTED) {
         return;
     }
     struct table_write *deleted = table_model_write_of(model, json_at(answer->json, "Attributes"));
@@ -391,7 +391,7 @@ static void tenant_take(struct api_client *client, const struct api_answer *answ
         return;
     }
     api_client_expect(client, answer, step == TENANT_CREATES ? "ResourceInUseException" : "");
-    if (answer->outcome == CALL_SUCCEEDED &&
+    if (answer->outcome == CALL_ACCEPTED &&
         json_integer_at(answer->json, "Item.step.N") != (step == TENANT_FINDS_ITEM ? shop->tenant_steps - 1 : 0)) {
         feature_run_fail(shop->run, "dynamodb: a new table has lost its item, or has that of a deleted table");
     }

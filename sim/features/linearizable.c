@@ -46,7 +46,7 @@ struct call_details {
 };
 
 struct round {
-    struct request_source source;
+    struct serial_source source;
     uint32_t client_count;
     uint32_t doubts;
     uint64_t period_ns;   /* all clients send at its multiples, so that their calls race */
@@ -71,7 +71,7 @@ struct client {
 struct checker {
     struct feature_run *run;
     struct ambush ambush;
-    struct request_source source;
+    struct serial_source source;
     struct switcher switcher;
     bool has_switches;
     bool has_faults;

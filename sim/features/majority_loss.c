@@ -90,7 +90,7 @@ static void raise_item(struct api_client *client) {
 
 static void take_item(struct api_client *client, const struct api_answer *answer) {
     api_client_expect(client, answer, "");
-    if (answer->outcome == CALL_SUCCEEDED) {
+    if (answer->outcome == CALL_ACCEPTED) {
         note_value(&CONTAINER_OF(client, struct loss, item_writer)->items,
                    json_integer_at(answer->json, "Attributes.n.N"));
     }

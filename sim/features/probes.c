@@ -99,7 +99,7 @@ static void call_table(struct api_client *client) {
 
 static void take_answer(struct api_client *client, const struct api_answer *answer) {
     struct probe *probe = CONTAINER_OF(client, struct probe, table_client);
-    if (answer->outcome == CALL_SUCCEEDED || view_equal(answer->error, VIEW("ResourceInUseException"))) {
+    if (answer->outcome == CALL_ACCEPTED || view_equal(answer->error, VIEW("ResourceInUseException"))) {
         probe->has_table = true;
         note_success(probe);
     } else {

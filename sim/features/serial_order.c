@@ -40,7 +40,7 @@ struct listener {
 
 struct serial_run {
     struct feature_run *run;
-    struct request_source source;
+    struct serial_source source;
     enum round_phase phase;
     bool is_stopping;
     struct world_event next_phase;
@@ -431,7 +431,7 @@ static void configure(struct feature_run *run, void *state) {
     run->cluster_options.deadline_ms = 1000; /* the default */
     run->cluster_options.ordering = rng_chance(&run->rng, HALF) ? ORDERING_STRICT : run->options->ordering;
     serial->run = run;
-    serial->source = (struct request_source){.rng = &run->rng, .workloads = run->options->serial_workloads};
+    serial->source = (struct serial_source){.rng = &run->rng, .workloads = run->options->serial_workloads};
     /* The checker has no excuses, so the clients send only what the settings promise to keep in order. */
     if (run->cluster_options.ordering != ORDERING_STRICT) {
         serial->source.workloads &= ~(1U << SERIAL_BLOCKING);

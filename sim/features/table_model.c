@@ -63,13 +63,13 @@ const char *table_model_replay(struct table_model *model, const struct json_valu
 const char *table_model_check_writes(const struct table_model *model) {
     for (size_t i = 0; i < model->write_count; i++) {
         const struct table_write *write = &model->writes[i];
-        if (write->records > 0 && write->outcome != CALL_SUCCEEDED && write->outcome != CALL_IN_DOUBT) {
+        if (write->records > 0 && write->outcome != CALL_ACCEPTED && write->outcome != CALL_IN_DOUBT) {
             return "dynamodb: a write that has failed is in the stream";
         }
         if (write->records % write->items != 0) {
             return "dynamodb: only a part of a transaction is in the stream";
         }
-        if ((write->records == 0 && write->outcome == CALL_SUCCEEDED) ||
+        if ((write->records == 0 && write->outcome == CALL_ACCEPTED) ||
             (write->was_deleted && !write->has_removal_record)) {
             return "dynamodb: an acknowledged write is missing from the stream";
         }

@@ -73,11 +73,11 @@ const char *serial_workload_name(int workload) {
 
 /* ---- drawing ---- */
 
-static bool uses(const struct request_source *source, enum serial_workload workload) {
+static bool uses(const struct serial_source *source, enum serial_workload workload) {
     return (source->workloads >> workload & 1) != 0;
 }
 
-void requests_begin_round(struct request_source *source) {
+void requests_begin_round(struct serial_source *source) {
     source->round++;
     source->types = (uint32_t)rng_between(source->rng, 1, (1U << KEY_TYPES) - 1);
     source->types |= uses(source, SERIAL_BLOCKING) ? 1U << KEY_LIST : 0;
@@ -85,7 +85,7 @@ void requests_begin_round(struct request_source *source) {
     source->pushes = 0;
 }
 
-static int32_t new_value(struct request_source *source) {
+static int32_t new_value(struct serial_source *source) {
     source->values = source->values % (INT32_MAX / VALUE_SPACING - 1) + 1;
     return source->values * VALUE_SPACING;
 }
@@ -104,14 +104,14 @@ static enum serial_workload workload_of(const struct command *command) {
     return step_is_read(&(struct step){.kind = command->kind}) ? SERIAL_READS : SERIAL_WRITES;
 }
 
-static const struct command *draw_command(struct request_source *source) {
+static const struct command *draw_command(struct serial_source *source) {
     if (source->has_ttls && rng_below(source->rng, 5) == 0) {
         return &ttl_commands[rng_below(source->rng, sizeof(ttl_commands) / sizeof(ttl_commands[0]))];
     }
     return &commands[rng_below(source->rng, sizeof(commands) / sizeof(commands[0]))];
 }
 
-static void add_command(struct request_source *source, uint32_t workloads, struct serial_request *request,
+static void add_command(struct serial_source *source, uint32_t workloads, struct serial_request *request,
                         struct serial_call *call) {
     const struct command *command;
     do {
@@ -132,12 +132,12 @@ static void add_command(struct request_source *source, uint32_t workloads, struc
     add_step(request, call, command->template, step);
 }
 
-static void add_message(struct request_source *source, struct serial_request *request, struct serial_call *call) {
+static void add_message(struct serial_source *source, struct serial_request *request, struct serial_call *call) {
     add_step(request, call, "PUBLISH " SERIAL_CHANNEL " V",
              (struct step){.kind = STEP_PUBLISH, .value = new_value(source)});
 }
 
-static void draw_group(struct request_source *source, struct serial_request *request, struct serial_call *call) {
+static void draw_group(struct serial_source *source, struct serial_request *request, struct serial_call *call) {
     for (uint64_t left = rng_between(source->rng, 1, CALL_STEPS_MAX); left > 0; left--) {
         if (uses(source, SERIAL_PUBSUB) && rng_below(source->rng, 8) == 0) {
             add_message(source, request, call);
@@ -147,7 +147,7 @@ static void draw_group(struct request_source *source, struct serial_request *req
     }
 }
 
-static void draw_multi_key(struct request_source *source, struct serial_request *request, struct serial_call *call) {
+static void draw_multi_key(struct serial_source *source, struct serial_request *request, struct serial_call *call) {
     const bool writes = rng_chance(source->rng, HALF);
     const uint32_t first = (uint32_t)rng_below(source->rng, STRING_ROWS);
     request->form = writes ? FORM_MSET : FORM_MGET;
@@ -159,13 +159,13 @@ static void draw_multi_key(struct request_source *source, struct serial_request 
 }
 
 /* Half of the calls are plain commands, and the workloads share the others. */
-static enum serial_workload draw_workload(struct request_source *source) {
+static enum serial_workload draw_workload(struct serial_source *source) {
     const uint64_t drawn = rng_below(source->rng, 2 * (uint64_t)SERIAL_WORKLOADS);
     return drawn < SERIAL_WORKLOADS && uses(source, (enum serial_workload)drawn) ? (enum serial_workload)drawn
                                                                                  : SERIAL_WRITES;
 }
 
-void request_draw(struct request_source *source, struct serial_request *ret_request, struct serial_call *ret_call) {
+void request_draw(struct serial_source *source, struct serial_request *ret_request, struct serial_call *ret_call) {
     *ret_request = (struct serial_request){.form = FORM_COMMAND, .replies_left = 1};
     *ret_call = (struct serial_call){.kind = CALL_ATOMIC};
     switch (draw_workload(source)) {
@@ -238,7 +238,7 @@ void request_pop(uint32_t list, struct serial_request *ret_request, struct seria
 
 /* ---- writing ---- */
 
-static void write_key(const struct request_source *source, const struct step *step, uint32_t key, struct buffer *text) {
+static void write_key(const struct serial_source *source, const struct step *step, uint32_t key, struct buffer *text) {
     buffer_append_view(text, source->has_one_slot ? VIEW(SERIAL_PREFIX "{") : VIEW(SERIAL_PREFIX));
     text_append_number(text, source->round);
     buffer_append_view(text, source->has_one_slot ? VIEW("}:") : VIEW(":"));
@@ -247,7 +247,7 @@ static void write_key(const struct request_source *source, const struct step *st
 }
 
 /* Appends the template's words, each with a space after it. */
-static void write_words(const struct request_source *source, const char *template, const struct step *step,
+static void write_words(const struct serial_source *source, const char *template, const struct step *step,
                         struct buffer *text) {
     while (*template != '\0') {
         const struct view word = view_of(template, strcspn(template, " "));
@@ -270,12 +270,12 @@ static void write_words(const struct request_source *source, const char *templat
 }
 
 /* The script declares only its first key, so that it also has to lock keys while it runs. */
-static void write_script_head(const struct request_source *source, const struct step *first, struct buffer *text) {
+static void write_script_head(const struct serial_source *source, const struct step *first, struct buffer *text) {
     buffer_append_view(text, VIEW("EVAL " SCRIPT " "));
     write_words(source, first->kind == STEP_PUBLISH ? "0" : "1 K", first, text);
 }
 
-void request_write(const struct request_source *source, const struct serial_request *request,
+void request_write(const struct serial_source *source, const struct serial_request *request,
                    const struct serial_call *call, char separator, struct buffer *text) {
     if (request->form == FORM_MULTI) {
         buffer_append_view(text, VIEW("MULTI "));
@@ -297,7 +297,7 @@ void request_write(const struct request_source *source, const struct serial_requ
     buffer_append_byte(text, (uint8_t)separator);
 }
 
-void request_describe(const struct request_source *source, const struct serial_request *request,
+void request_describe(const struct serial_source *source, const struct serial_request *request,
                       const struct serial_call *call, struct buffer *text) {
     if (request->form == FORM_SCRIPT) {
         buffer_append_view(text, VIEW("script: "));

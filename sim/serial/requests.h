@@ -38,7 +38,7 @@ struct serial_request {
 };
 
 /* One round has keys of its own, and its values are unique. */
-struct request_source {
+struct serial_source {
     struct rng *rng;
     uint32_t workloads; /* a bit for each */
     uint32_t round;
@@ -49,8 +49,8 @@ struct request_source {
     uint32_t pushes;
 };
 
-void requests_begin_round(struct request_source *source);
-void request_draw(struct request_source *source, struct serial_request *ret_request, struct serial_call *ret_call);
+void requests_begin_round(struct serial_source *source);
+void request_draw(struct serial_source *source, struct serial_request *ret_request, struct serial_call *ret_call);
 /* Whether both are single writes with the same command. */
 bool request_repeats_write(const struct serial_request *request, const struct serial_request *previous);
 /* These reads show a round's final state. Returns false if `index` is beyond the last of them. */
@@ -58,10 +58,10 @@ bool request_final_read(uint32_t index, struct serial_request *ret_request, stru
 void request_pop(uint32_t list, struct serial_request *ret_request, struct serial_call *ret_call);
 
 /* Appends inline commands, each of which ends with the separator. */
-void request_write(const struct request_source *source, const struct serial_request *request,
+void request_write(const struct serial_source *source, const struct serial_request *request,
                    const struct serial_call *call, char separator, struct buffer *text);
 /* Appends the call's commands on one line, and its replies if it was answered. */
-void request_describe(const struct request_source *source, const struct serial_request *request,
+void request_describe(const struct serial_source *source, const struct serial_request *request,
                       const struct serial_call *call, struct buffer *text);
 /* Returns false if Redis could not have sent a reply of that shape. */
 bool request_take_reply(struct serial_request *request, struct serial_call *call, const struct resp_reply *reply);
