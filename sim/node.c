@@ -527,7 +527,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .horizon_lists = buffer_view(&birth->horizon_lists),
         .fence_floor = birth->fence_floor,
         .flush_floor = birth->flush_floor,
-        .may_have_redo_records = !birth->is_new,
+        .redo_records = buffer_view(&birth->redo_records),
         .may_lack_unsynced = birth->doubts_unsynced,
         .unsynced = &birth->unsynced,
         .is_refilling = birth->doubts_all,

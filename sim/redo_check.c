@@ -106,6 +106,7 @@ static bool count_copy(void *self, struct view leaf_key, struct view sealed) {
         memory_leaf_durable(count->leaf, LEAF_HINTS, leaf_key, &sealed)) {
         count->copies++;
         count->label = piece.header.label;
+        return false; /* several shards of a node may have a copy */
     }
     return true;
 }

@@ -202,6 +202,10 @@
     X(OUTLINE_DROPS_CONVERTED, "outline-drops-converted", "an outline removes elements that have moved into a part")   \
     X(TOTAL_OUTLIVES_FLUSH, "total-outlives-flush", "an increment of an element carries its total past a flush")       \
     X(LONG_TASK_IGNORES_CHANGES, "long-task-ignores-changes", "a long task overwrites what was stored while it ran")   \
+    X(ONE_STEP_WITHOUT_QUORUM, "one-step-without-quorum", "a commit in one step waits only for the lock holders")      \
+    X(UNDECIDED_KEY_LEAVES, "undecided-key-leaves", "a key leaves a node before W nodes have its redo record")         \
+    X(KEY_LEAVES_AFTER_START, "key-leaves-after-start", "a restarted node does not withhold its redo records' keys")   \
+    X(RECORD_NOT_INHERITED, "record-not-inherited", "a replica does not ship a commit whose lock holder is lost")      \
     X(REDO_WRITES_EARLY, "redo-writes-early", "a transaction writes its keys before W nodes have its redo record")     \
     X(REPLAY_WRITES_EARLY, "replay-writes-early", "a replay merges deltas before W nodes have the redo record")        \
     X(REDO_ACK_BEFORE_DURABLE, "redo-ack-before-durable", "a keeper acknowledges a redo record before it is durable")  \

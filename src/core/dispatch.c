@@ -10,9 +10,9 @@
 #include "queries/census.h"
 #include "queries/publish.h"
 #include "queries/remote_copies.h"
-#include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "transactions/atomic_batch.h"
+#include "transactions/one_step_receiver.h"
 #include "transactions/participant.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transactions.h"
@@ -36,7 +36,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_READ_NODES] = node_reads_answer,
     [OPERATION_TRANSFER_STEP] = node_reads_answer,
     [OPERATION_SETTLE] = atomic_batch_begin,
-    [OPERATION_REDO] = redo_log_serve,
+    [OPERATION_REDO] = one_step_receive,
     [OPERATION_COMMIT_STEP] = participant_take_step,
     [OPERATION_ASK_LEADER] = participant_take_question,
     [OPERATION_FLUSH] = flush_begin,

@@ -310,7 +310,6 @@ static void requests_init(struct shard *shard) {
     atomic_batches_init(shard);
     transactions_init(shard);
     transaction_queue_init(shard);
-    redo_log_init(shard);
     redos_init(shard);
     participants_init(shard);
 }
@@ -333,6 +332,7 @@ static void stored_data_init(struct shard *shard) {
     horizons_init(shard);
     cache_index_init(shard);
     eviction_init(shard);
+    redo_log_init(shard);
 }
 
 static void catch_up_init(struct shard *shard) {

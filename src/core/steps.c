@@ -117,7 +117,6 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     readiness_update(shard);
     detection_beat(shard);
     entry_node_tick(shard, shard->readiness->state == READINESS_READY);
-    redo_log_tick(shard);
     redos_tick(shard);
     uint64_t watched_epoch = listeners_oldest_epoch(shard, shard->label->now);
     fence_beat(shard, least(least(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));

@@ -404,7 +404,7 @@ static struct front_options front_options_of(const struct node *node, const stru
 /* What the store may lack, and why. */
 static void set_losses(struct shard_options *options, const struct stage *stage) {
     const struct store_birth *birth = &stage->birth;
-    options->may_have_redo_records = !birth->is_new;
+    options->redo_records = buffer_view(&birth->redo_records);
     options->may_lack_unsynced = birth->doubts_unsynced;
     options->unsynced = &birth->unsynced;
     options->is_refilling = birth->doubts_all;

@@ -2,6 +2,7 @@
 
 #include "store/store.h"
 
+#include "store/object_buffer.h"
 #include "store/summary_log.h"
 
 enum {
@@ -402,6 +403,31 @@ static void load_summaries(struct leaf_port *port, struct survey *survey, const 
     buffer_release(&log);
 }
 
+static bool redo_visit(void *self, struct view leaf_key, struct view sealed) {
+    struct survey *survey = self;
+    struct partition partition;
+    uint64_t place;
+    struct view key;
+    struct view piece;
+    if (object_place_read(leaf_key, &partition, &place, &key) && seal_open(sealed, place, &piece)) {
+        write_u16(&survey->birth.redo_records, partition.value % PARTITION_COUNT_MOST);
+        write_sized(&survey->birth.redo_records, piece);
+    } else {
+        leaf_batch_delete(&survey->changes, LEAF_HINTS, leaf_key);
+    }
+    return true;
+}
+
+/* The shards need the redo records before they send any key to another node. */
+static enum leaf_status load_redo_records(struct leaf_port *port, struct survey *survey) {
+    uint8_t from[PLACE_BYTES];
+    uint8_t to[PLACE_BYTES];
+    object_place_write(from, storage_redo_of((struct partition){0}), 0);
+    object_place_write(to, storage_votes_of((struct partition){0}), 0);
+    return port->operations->scan(port, LEAF_HINTS, view_of(from, sizeof(from)), view_of(to, sizeof(to)), redo_visit,
+                                 survey);
+}
+
 /* Everything that the start changes is one batch. */
 static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey, const struct store_opening *opening) {
     struct leaf_batch *changes = &survey->changes;
@@ -473,7 +499,7 @@ static enum leaf_status survey_and_make(struct leaf_port *port, struct survey *s
     if (opening->accepts_older_data && !survey->birth.is_foreign && drop_hints(port) != LEAF_DONE) {
         return LEAF_FAILED;
     }
-    return make_birth(port, survey, opening);
+    return load_redo_records(port, survey) == LEAF_DONE ? make_birth(port, survey, opening) : LEAF_FAILED;
 }
 
 enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_opening *opening,
@@ -524,6 +550,7 @@ void store_birth_release(struct store_birth *birth) {
     buffer_release(&birth->data_loss);
     buffer_release(&birth->horizon_lists);
     buffer_release(&birth->exclusion);
+    buffer_release(&birth->redo_records);
 }
 
 enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {

@@ -104,6 +104,7 @@ struct store_birth {
     struct buffer table_promises[TABLE_COUNT]; /* as `promise`, of those tables; owned */
     struct buffer exclusion;                   /* admin/forced_removal.h; empty: none; owned */
     struct buffer data_loss;                   /* the report of lost data (members/data_loss.h); empty: none; owned */
+    struct buffer redo_records;                /* a u16 partition and a sized piece each (replica/redo_log.h); owned */
     struct summaries summaries;                /* owned */
 };
 /* Whose store it should be, and who opens it. */

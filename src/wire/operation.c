@@ -189,7 +189,7 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_SETTLE:
         return (struct wire_fields){flags, operation->settle.is_decided, 0, at_ms};
     case OPERATION_REDO:
-        return (struct wire_fields){flags, operation->redo.drops, 0, at_ms};
+        return (struct wire_fields){flags, operation->redo.verb, operation->redo.layout, at_ms};
     case OPERATION_ASK_LEADER:
         return (struct wire_fields){flags, operation->ask_leader.partition, 0, at_ms};
     case OPERATION_UPKEEP:
@@ -310,7 +310,8 @@ static void take_keyless_numbers(struct operation *operation, const struct wire_
         operation->settle.is_decided = fields->offset == 1;
         break;
     case OPERATION_REDO:
-        operation->redo.drops = fields->offset == 1;
+        operation->redo.verb = fields->offset;
+        operation->redo.layout = fields->addend;
         break;
     case OPERATION_ASK_LEADER:
         operation->ask_leader.partition = fields->offset;
@@ -423,7 +424,7 @@ bool operation_decode(struct reader *reader, struct operation *ret_operation) {
     fields.flags = (uint32_t)flags;
     operation.kind = take_kind(kind, &fields.flags);
     if (reader->failed || operation.kind == OPERATION_NONE || flags > UINT32_MAX ||
-        (operation.kind == OPERATION_REDO && fields.offset > 1) || !take_flags(&operation, fields.flags) ||
+        (operation.kind == OPERATION_REDO && fields.offset > REDO_DECIDE) || !take_flags(&operation, fields.flags) ||
         ((has & HAS_EVENT) != 0 && operation.event == KEY_EVENT_NONE) || deadline_ms > UINT32_MAX ||
         stamp_ms > UINT32_MAX) {
         return false;

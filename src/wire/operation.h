@@ -31,7 +31,7 @@ enum operation_kind {
     OPERATION_INSTALL,   /* a change in a SETTLE: `value` installs a transfer's tree (wire/transfer_message.h) */
     OPERATION_EXPIRE,    /* sets the expiry time */
     OPERATION_RESTORE,   /* merges `value`, an encoded object of another cluster */
-    OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch (transactions/redo.h) */
+    OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch and perhaps its lock */
     /* Requests to the one node that `target` names. */
     OPERATION_INSPECT,       /* its own record of the key */
     OPERATION_READ_NODES,    /* `value` asks for tree nodes (coordinator/node_reads.h) */
@@ -95,6 +95,14 @@ enum publish_mode {
     PUBLISH_DELIVERED, /* it ends when every subscriber's shard has the messages */
     PUBLISH_SEQUENCED, /* it ends when the messages have their place among all others, and counts only some */
     PUBLISH_COUNTED,   /* it delivers nothing */
+};
+
+enum redo_verb {
+    REDO_STORE,
+    REDO_DROP,
+    /* From PROTOCOL_WITH_ONE_STEP on: */
+    REDO_WRITE,  /* stores the record and merges its deltas; `context` has the locks of its entries */
+    REDO_DECIDE, /* W nodes have the record */
 };
 
 #define OPERATION_AT_END UINT32_MAX
@@ -197,7 +205,8 @@ struct operation {
             uint32_t partition; /* another node may send any number */
         } ask_leader;
         struct {
-            bool drops;
+            uint32_t verb;   /* of enum redo_verb */
+            uint64_t layout; /* REDO_WRITE: the redo_layout() that its sender expects at the target */
         } redo;
         struct {
             uint32_t id; /* wire/table_id.h; another node may send any number */

@@ -101,3 +101,17 @@ bool redo_entry_read(struct reader *entries, struct redo_entry *ret_entry) {
     entries->failed = entries->failed || ret_entry->key.size > LIMIT_KEY_BYTES || ret_entry->delta.size == 0;
     return !entries->failed;
 }
+
+void redo_lock_add(struct buffer *locks, const struct redo_lock *lock) {
+    buffer_append(locks, &lock->holder, sizeof(lock->holder));
+    write_varint(locks, lock->last_dot);
+    write_varint(locks, lock->arrivals);
+}
+
+struct redo_lock redo_lock_read(struct reader *locks) {
+    struct redo_lock lock = {0};
+    read_into(locks, lock.holder.bytes, sizeof(lock.holder.bytes));
+    lock.last_dot = read_varint(locks);
+    lock.arrivals = (uint32_t)read_varint(locks);
+    return lock;
+}

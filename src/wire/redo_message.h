@@ -4,15 +4,20 @@
  *     u8 format (1), id (u64 run, u64 number), varint index, varint count, varint label, u64 latest time,
  *     u8 write quorum, u8 durability, u8 has condition [sized key, u64 actor, varint n], entries
  *
- * An entry is a sized key, the u64 timestamp of its lock, and a sized object. */
+ * An entry is a sized key, the u64 timestamp of its lock, and a sized object.
+ *
+ * The lock of an entry is only sent, and never stored: its holder's id, varint last dot, varint arrivals. */
 #ifndef GRAMME_WIRE_REDO_MESSAGE_H
 #define GRAMME_WIRE_REDO_MESSAGE_H
 
 #include "base/codec.h"
+#include "base/identity.h"
+#include "base/limits.h"
 #include "ring/keyspace.h"
 #include "version/object.h"
 
 enum { REDO_FORMAT = 1, REDO_PIECES_MAX = 1 << 16 };
+enum { PROTOCOL_WITH_ONE_STEP = 12 };
 
 struct redo_id {
     uint64_t run; /* of the process that ran the transaction */
@@ -47,6 +52,18 @@ struct redo_entry {
     struct view delta;            /* an encoded object that any replica can merge */
 };
 
+/* What a key's lock holder needs in order to treat the delta as its own write. */
+struct redo_lock {
+    struct node_id holder;
+    uint64_t last_dot; /* that the transaction has used of the lock's actor */
+    uint32_t arrivals; /* how many blocked clients to wake */
+};
+
+/* Names the assignment of keys to a node's shards. */
+static inline uint64_t redo_layout(uint64_t ring_version, uint32_t shard_count) {
+    return ring_version * LIMIT_SHARDS + shard_count - 1;
+}
+
 static inline uint64_t redo_id_hash(struct redo_id id) {
     return hash64(view_of(&id, sizeof(id)), 0);
 }
@@ -65,5 +82,9 @@ bool redo_piece_decode(struct view bytes, struct redo_piece *ret_piece);
 void redo_entry_add(struct buffer *entries, const struct redo_entry *entry);
 /* Returns false after the last entry, or at a malformed one. */
 bool redo_entry_read(struct reader *entries, struct redo_entry *ret_entry);
+
+void redo_lock_add(struct buffer *locks, const struct redo_lock *lock);
+/* A malformed lock fails the reader. */
+struct redo_lock redo_lock_read(struct reader *locks);
 
 #endif

@@ -1,5 +1,5 @@
-/* Arbitrary bytes as a piece of a redo record, or as its id. A piece that decodes must have at least one entry, and
- * must stay the same when its entries and its header are encoded again. */
+/* Arbitrary bytes as a piece of a redo record, its id, or a lock. A piece that decodes must have at least one entry,
+ * and must stay the same when its entries and its header are encoded again. */
 #include "wire/redo_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -16,6 +16,16 @@ static void encode_again(struct redo_piece piece, struct buffer *bytes) {
     buffer_release(&entries);
 }
 
+static void check_lock(struct view bytes, struct buffer *encoded) {
+    struct reader reader = reader_of(bytes);
+    const struct redo_lock lock = redo_lock_read(&reader);
+    redo_lock_add(encoded, &lock);
+    reader = reader_of(buffer_view(encoded));
+    const struct redo_lock again = redo_lock_read(&reader);
+    ENSURE(reader_finished(&reader) && node_id_equal(again.holder, lock.holder) && again.last_dot == lock.last_dot &&
+           again.arrivals == lock.arrivals);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct buffer once = {0};
     struct buffer twice = {0};
@@ -30,6 +40,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         ENSURE(redo_piece_decode(buffer_view(&once), &piece));
         encode_again(piece, &twice);
         ENSURE(view_equal(buffer_view(&once), buffer_view(&twice)));
+    } else {
+        check_lock(view_of(data, size), &once);
     }
     buffer_release(&once);
     buffer_release(&twice);

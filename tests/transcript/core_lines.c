@@ -154,7 +154,7 @@ static const char *verb_of(const struct operation *operation) {
         return operation_is_read(operation) ? "get" : "inspect";
     }
     if (operation->kind == OPERATION_REDO) {
-        return operation->redo.drops ? "drop-redo" : "store-redo";
+        return (const char *[]){"store-redo", "drop-redo", "write-redo", "decide-redo"}[operation->redo.verb];
     }
     if ((operation->flags & OPERATION_TOMBSTONE) != 0) {
         return plain ? "del" : "putdel";

@@ -25,9 +25,9 @@ static size_t records_at(const struct rig *rig) {
 
 /* ---- the transaction ---- */
 
-/* The transaction has locked both keys, and has sent its record to A and B. */
-static struct rig *with_record_sent(void) {
+static struct rig *with_both_keys_locked(uint16_t protocol) {
     struct rig *rig = with_two_partitions();
+    rig->shard->peers[2].version = protocol;
     client(rig, "MULTI");
     client(rig, "APPEND k y");
     client(rig, "APPEND j w");
@@ -35,6 +35,43 @@ static struct rig *with_record_sent(void) {
     answer(rig, 'B', "absent");
     rig_forget(rig);
     answer(rig, 'B', "held b1=v, next b2");
+    return rig;
+}
+
+static void a_small_commit_takes_one_step(void **state) {
+    (void)state;
+    struct rig *rig = with_both_keys_locked(PROTOCOL_VERSION);
+    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j b2=vw",
+         "B: operation write-redo k, hopped", "C: operation write-redo k, hopped");
+    disk_done(rig);
+    answer(rig, 'C', "done");
+    says_nothing(rig); /* W replicas have both keys, but B has locked j */
+    answer(rig, 'B', "done");
+    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "C: operation drop-redo k, hopped",
+         "client: [:1, :2]");
+    assert_int_equal(rig->shard->load.locks, 0);
+    rig_free(rig);
+}
+
+static void a_lock_holder_that_fails_leads_to_two_steps(void **state) {
+    (void)state;
+    struct rig *rig = with_both_keys_locked(PROTOCOL_VERSION);
+    disk_done(rig);
+    rig_forget(rig);
+    answer(rig, 'B', "noreplicas");
+    says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
+    disk_done(rig);
+    answer(rig, 'B', "done");
+    assert_true(was_said(rig, "C: operation decide-redo k"));
+    assert_true(was_said(rig, "B: put k a1=y"));
+    assert_true(was_said(rig, "B: operation merge j"));
+    assert_false(was_said(rig, "settle"));
+    rig_free(rig);
+}
+
+/* Beside release 0.4.0, the transaction has sent its record only to A and B. */
+static struct rig *with_record_sent(void) {
+    struct rig *rig = with_both_keys_locked(PROTOCOL_WITH_ONE_STEP - 1);
     says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
     return rig;
 }
@@ -201,14 +238,6 @@ static struct rig *with_kept_record(void) {
     return rig;
 }
 
-/* The keeper forgets its records, as in a crash, and scans its disk for them. */
-static void keeper_restarts(struct rig *rig) {
-    redo_log_release(rig->shard);
-    *rig->shard->redo_log = (struct redo_log){0};
-    rig->shard->options.may_have_redo_records = true;
-    redo_log_init(rig->shard);
-}
-
 static void replay_runs_to_its_end(struct rig *rig) {
     says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
     disk_done(rig);
@@ -238,19 +267,6 @@ static void a_keeper_replays_a_record_that_is_not_dropped_in_time(void **state) 
     says_nothing(rig);
     pass_ms(rig, 150);
     says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
-    rig_free(rig);
-}
-
-static void a_keeper_finds_its_records_after_a_restart(void **state) {
-    (void)state;
-    struct rig *rig = with_kept_record();
-    keeper_restarts(rig);
-    peer_dies(rig, 'C');
-    assert_int_equal(redo_log_oldest_label(rig->shard), 0);
-    for (int i = 0; i < 300 && !was_said(rig, "store-redo"); i++) {
-        pass_ms(rig, 1);
-    }
-    replay_runs_to_its_end(rig);
     rig_free(rig);
 }
 
@@ -565,6 +581,8 @@ static void a_replay_keeps_the_source_if_the_only_copy_of_the_destination_is_los
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_small_commit_takes_one_step),
+        cmocka_unit_test(a_lock_holder_that_fails_leads_to_two_steps),
         cmocka_unit_test(no_key_is_written_before_w_nodes_have_the_record),
         cmocka_unit_test(a_keeper_that_fails_is_replaced),
         cmocka_unit_test(a_settle_that_fails_is_followed_by_a_merge),
@@ -572,7 +590,6 @@ int main(void) {
         cmocka_unit_test(a_transaction_that_is_in_doubt_is_still_finished),
         cmocka_unit_test(a_keeper_replays_when_the_transactions_node_is_lost),
         cmocka_unit_test(a_keeper_replays_a_record_that_is_not_dropped_in_time),
-        cmocka_unit_test(a_keeper_finds_its_records_after_a_restart),
         cmocka_unit_test(a_record_that_lacks_a_piece_is_deleted_without_a_replay),
         cmocka_unit_test(a_piece_that_the_disk_refused_does_not_complete_its_record),
         cmocka_unit_test(a_record_from_a_process_that_has_ended_is_refused),

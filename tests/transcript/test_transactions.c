@@ -22,13 +22,9 @@ static void client_executes(struct rig *rig, const char *first, const char *seco
     client(rig, "EXEC");
 }
 
-/* The redo record of a transaction whose first key is k reaches its two keepers. */
-static void record_is_stored(struct rig *rig) {
-    says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
-    disk_done(rig);
-    says_nothing(rig);
-    answer(rig, 'B', "done");
-}
+#define RECORD_IS_SENT "B: operation write-redo k, hopped", "C: operation write-redo k, hopped"
+#define RECORD_IS_DROPPED                                                                                              \
+    "disk: remove redo record", "B: operation drop-redo k, hopped", "C: operation drop-redo k, hopped"
 
 /* ---- EXEC ---- */
 
@@ -78,14 +74,11 @@ static void a_key_that_another_serves_is_held_there(void **state) {
     says(rig, "B: read k", "B: operation hold j, hopped");
     answer(rig, 'B', "absent");
     answer(rig, 'B', "held b1=v, next b2");
-    record_is_stored(rig);
-    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
-         "C: put k a1=y");
+    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j b2=vw", RECORD_IS_SENT);
     disk_done(rig);
-    answer(rig, 'B', "stored");
     says_nothing(rig);
     answer(rig, 'B', "done");
-    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "client: [:1, :2]");
+    says(rig, RECORD_IS_DROPPED, "client: [:1, :2]");
     rig_free(rig);
 }
 
@@ -137,9 +130,7 @@ static void who_is_refused_a_key_lets_go_and_waits_for_it_alone(void **state) {
     answer(rig, 'B', "held b1=v, next b2");
     says(rig, "B: read k");
     answer(rig, 'B', "same");
-    record_is_stored(rig);
-    says(rig, "disk: write k a2=zy", "B: put k a2=zy", "B: operation settle j append w, decided, hopped",
-         "C: put k a2=zy");
+    says(rig, "disk: write redo record", "disk: write k a2=zy", "disk: write j b2=vw", RECORD_IS_SENT);
     rig_free(rig);
 }
 
@@ -244,9 +235,7 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     answer(rig, 'B', "absent");
     rig_forget(rig);
     answer(rig, 'B', "held absent, next b2");
-    record_is_stored(rig);
-    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
-         "C: put k a1=y");
+    says(rig, "disk: write redo record", "disk: write k a1=y", RECORD_IS_SENT);
     rig_free(rig);
 }
 
@@ -428,13 +417,10 @@ static void a_script_that_uses_another_key_is_run_again_with_both(void **state) 
     says(rig, "B: read k", "B: read j"); /* nothing was written */
     answer(rig, 'B', "absent");
     answer(rig, 'B', "absent");
-    record_is_stored(rig);
-    says(rig, "disk: write k a1=y", "disk: write j aa1=w", "B: put k a1=y", "B: put j aa1=w", "C: put k a1=y",
-         "C: put j aa1=w");
+    says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j aa1=w", RECORD_IS_SENT);
     disk_done(rig);
-    answer(rig, 'B', "stored");
-    answer(rig, 'B', "stored");
-    says(rig, "disk: remove redo record", "B: operation drop-redo k, hopped", "client: 11");
+    answer(rig, 'B', "done");
+    says(rig, RECORD_IS_DROPPED, "client: 11");
     rig_free(rig);
 }
 

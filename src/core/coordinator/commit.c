@@ -514,17 +514,17 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
     commit_advance(shard, request);
 }
 
-void commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
+bool commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
                    const struct object *delta) {
     request_keep(shard, &request->write.whole, encode(shard, delta));
     if (!store(shard, request, copy, merged)) {
-        return;
+        return false;
     }
     send_payload(shard, request, &(struct payload){.kind = PAYLOAD_PIECES}, (struct view){0});
     if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
         request->origin.requester->resume(shard, request->origin.token, false);
     }
-    commit_advance(shard, request);
+    return true;
 }
 
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {

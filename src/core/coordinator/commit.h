@@ -42,8 +42,9 @@ bool commit_fits(struct shard *shard, const struct request *request, const struc
  * version was assigned to, or NULL for a series. The request must have passed participants_suffice_to_write(). */
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,
                   const struct effect *effect, const struct write_log *log);
-/* Likewise for a delta that has its version already. `merged` is the copy with that delta. */
-void commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
+/* Likewise for a delta that has its version already. `merged` is the copy with that delta. Returns false if the
+ * request has failed. Otherwise the caller goes on with commit_advance(). */
+bool commit_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged,
                    const struct object *delta);
 /* Ends the round if its outcome is known. */
 void commit_advance(struct shard *shard, struct request *request);

@@ -100,7 +100,8 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
 /* A transaction that is being committed needs no more locks, so waiting for it cannot deadlock. */
 static bool is_older_transaction(const struct request *request, const struct operation *than) {
     return request != NULL && request->operation.kind == OPERATION_LOCK && request->state != REQUEST_AGREEING &&
-           !origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->operation.lock.age <= than->lock.age;
+           !origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && !request->lock.is_merged &&
+           request->operation.lock.age <= than->lock.age;
 }
 
 /* This is wait-die (Rosenkrantz, Stearns and Lewis, 1978): a transaction that holds locks waits only for younger ones.

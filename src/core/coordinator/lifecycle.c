@@ -6,6 +6,7 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
@@ -464,7 +465,12 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     if (arrivals > 0 && wakes_first) {
         waits_wake(shard, request->operation.key, arrivals);
     }
+    const bool has_merged = request->operation.kind == OPERATION_MERGE && request->write.round > 0;
+    const struct hybrid_time locked_at = {has_merged ? request->operation.merge.locked_at : 0};
     struct view key = release(shard, request);
+    if (locked_at.value != 0) {
+        merge_write_unlock(shard, key, locked_at);
+    }
     if (arrivals > 0 && !wakes_first) {
         waits_wake(shard, key, arrivals);
     }
@@ -479,6 +485,9 @@ void request_finish(struct shard *shard, struct request *request, const struct r
 void request_leave(struct shard *shard, struct request *request) {
     ENSURE(request->write.round == 0);
     bool was_large = request->large_bytes > 0;
+    if (request->lock.is_merged && request->write.arrivals > 0) {
+        waits_wake(shard, request->operation.key, request->write.arrivals);
+    }
     (void)release(shard, request);
     if (was_large) {
         start_throttled(shard);

@@ -1,45 +1,92 @@
 #include "coordinator/merge_write.h"
 
+#include "coordinator/bundle.h"
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/locks.h"
 #include "coordinator/participants.h"
+#include "coordinator/versioning.h"
+#include "regions/shipping.h"
+#include "replica/catch_ups.h"
 #include "replica/collections.h"
 #include "replica/horizons.h"
 #include "replica/label.h"
 
+enum merge_pace { MERGE_AT_ONCE, MERGE_MAY_USE_TASK };
+
+struct delta_merge {
+    struct copy copy;
+    struct collection_merge result;
+};
+
 /* Returns FOUND, PENDING or an error. */
-static enum storage_status merge_with_copy(struct shard *shard, const struct request *request,
-                                           const struct object *delta, struct copy *ret_copy,
-                                           struct object *ret_merged) {
-    struct view key = request->operation.key;
-    enum storage_status status = replica_load(shard, request->partition, key, ret_copy);
+static enum storage_status merge_with_copy(struct shard *shard, struct partition partition, struct view key,
+                                           const struct object *delta, enum merge_pace pace,
+                                           struct delta_merge *ret_merge) {
+    struct copy *copy = &ret_merge->copy;
+    struct collection_merge *result = &ret_merge->result;
+    *result = (struct collection_merge){0};
+    enum storage_status status = replica_load(shard, partition, key, copy);
     if (status != STORAGE_FOUND && status != STORAGE_ABSENT) {
         return status;
     }
-    if (!collections_are_involved(&ret_copy->object, delta)) {
-        (void)replica_merged(shard, key, ret_copy, delta, ret_merged);
+    if (!collections_are_involved(&copy->object, delta)) {
+        (void)replica_merged(shard, key, copy, delta, &result->object);
         return STORAGE_FOUND;
     }
-    struct collection_merge merge = {0};
-    if (request_is_linearizable(request)) {
-        status = collections_merge_any_size(shard, request->partition, key, ret_copy, delta, &merge);
+    if (pace == MERGE_MAY_USE_TASK) {
+        status = collections_merge_any_size(shard, partition, key, copy, delta, result);
     }
-    if (!request_is_linearizable(request) || (status == STORAGE_FOUND && merge.progress != MERGE_COMPLETE)) {
-        status = collections_merge_completely(shard, request->partition, key, ret_copy, delta, &merge);
+    if (pace == MERGE_AT_ONCE || (status == STORAGE_FOUND && result->progress != MERGE_COMPLETE)) {
+        status = collections_merge_completely(shard, partition, key, copy, delta, result);
     }
-    *ret_merged = merge.object;
     return status;
 }
 
 /* A lock that has joined an atomic batch is left to that batch, which may be waiting for another key. */
-static void unlock(struct shard *shard, struct view key, struct hybrid_time locked_at) {
+static struct request *find_lock(const struct shard *shard, struct view key, struct hybrid_time locked_at) {
     struct request *holder = key_lock_holder(shard, key);
-    if (holder != NULL && holder->state == REQUEST_LOCKED && !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
-        holder->write.version.stamp.time.value == locked_at.value) {
+    const bool is_that_lock = holder != NULL && holder->state == REQUEST_LOCKED &&
+                              !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
+                              holder->write.version.stamp.time.value == locked_at.value;
+    return is_that_lock ? holder : NULL;
+}
+
+void merge_write_unlock(struct shard *shard, struct view key, struct hybrid_time locked_at) {
+    struct request *holder = find_lock(shard, key, locked_at);
+    if (holder != NULL) {
         request_leave(shard, holder);
     }
 }
+
+/* Makes the delta the lock's own write. Returns false if the key's record has changed under the lock, whose actor must
+ * then be retired. */
+static bool continue_actor(const struct request *holder, const struct redo_lock *lock, struct copy *copy) {
+    const struct request_version *version = &holder->write.version;
+    copy->writer = request_sole_client(holder);
+    if (!local_actor_equal(&copy->record.local, &version->before)) {
+        return false;
+    }
+    copy->record.local = (struct local_actor){version->after.run, version->after.actor, lock->last_dot};
+    return true;
+}
+
+/* Blocked clients are woken when the lock ends, before the requests in its queue. */
+static void note_merged(struct request *holder, bool keeps_actor, uint32_t arrivals) {
+    if (!holder->lock.is_merged) {
+        holder->lock.is_merged = true;
+        holder->lock.may_be_in_record = !keeps_actor;
+        holder->write.arrivals = arrivals;
+    }
+}
+
+static bool decode_delta(struct shard *shard, struct view bytes, struct object *ret_delta) {
+    return object_decode(bytes, &shard->scratch, ret_delta) && !object_is_absent(ret_delta) &&
+           object_is_whole(ret_delta);
+}
+
+/* ---- writing to W nodes ---- */
 
 /* The request that has proposed an intent has used its actor, but has stored nothing. */
 static void take_over_from_holder(const struct shard *shard, const struct request *request, struct copy *copy) {
@@ -50,38 +97,55 @@ static void take_over_from_holder(const struct shard *shard, const struct reques
     }
 }
 
-/* A copy that has the delta already is written and sent all the same, since it may be the only one. */
-static void write_delta(struct shard *shard, struct request *request, const struct object *delta) {
-    struct copy copy;
-    struct object merged;
-    enum storage_status status = merge_with_copy(shard, request, delta, &copy, &merged);
+/* A copy that has the delta already is written and sent all the same, since it may be the only one. `lock`
+ * is NULL in a replay. */
+static void write_delta(struct shard *shard, struct request *request, const struct object *delta,
+                        const struct redo_lock *lock) {
+    struct delta_merge merge;
+    const struct object *merged = &merge.result.object;
+    enum storage_status status =
+        merge_with_copy(shard, request->partition, request->operation.key, delta,
+                        request_is_linearizable(request) ? MERGE_MAY_USE_TASK : MERGE_AT_ONCE, &merge);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
         return;
     }
-    if (status != STORAGE_FOUND || !context_fits(&merged.context)) {
+    if (status != STORAGE_FOUND || !context_fits(&merged->context)) {
         request_fail(shard, request);
         return;
     }
     if (request_is_linearizable(request)) {
-        take_over_from_holder(shard, request, &copy);
-        replica_trace_stored(shard, request->operation.key, &merged, false);
-        commit_merged(shard, request, &copy, &merged, delta);
+        take_over_from_holder(shard, request, &merge.copy);
+        replica_trace_stored(shard, request->operation.key, merged, false);
+        if (commit_merged(shard, request, &merge.copy, merged, delta)) {
+            commit_advance(shard, request);
+        }
         return;
     }
     const struct view key = arena_copy(&shard->scratch, request->operation.key);
     const struct hybrid_time locked_at = {request->operation.merge.locked_at};
     request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
-    replica_trace_stored(shard, key, &merged, false);
-    request->write.arrivals = UINT32_MAX;
-    commit_merged(shard, request, &copy, &merged, delta);
-    unlock(shard, key, locked_at);
+    replica_trace_stored(shard, key, merged, false);
+    struct request *holder = find_lock(shard, key, locked_at);
+    const bool keeps_actor =
+        holder != NULL && lock != NULL && !locks_is_broken(shard, holder) && continue_actor(holder, lock, &merge.copy);
+    const uint32_t arrivals = lock != NULL ? lock->arrivals : UINT32_MAX;
+    request->write.arrivals = holder != NULL ? 0 : arrivals;
+    if (!commit_merged(shard, request, &merge.copy, merged, delta)) {
+        return;
+    }
+    if (holder != NULL) {
+        note_merged(holder, keeps_actor, arrivals);
+    }
+    commit_advance(shard, request);
+    if (lock == NULL) {
+        merge_write_unlock(shard, key, locked_at);
+    }
 }
 
-/* A redo record is written before its keys are pinned, so a replay must pin what the policy protects. */
-static struct lifetime lifetime_of_replay(const struct shard *shard, const struct request *request,
-                                          const struct object *delta) {
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, request->operation.key);
+/* A redo record is written before its keys are pinned, so its merge must pin what the policy protects. */
+static struct lifetime lifetime_of_delta(const struct shard *shard, struct view key, const struct object *delta) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
     struct lifetime lifetime = lifetime_after(keyspace, delta, (struct hybrid_time){0});
     lifetime.born.value = keyspace_is_cache(keyspace) || object_is_placeholder(delta) ? lifetime.born.value : 0;
     return lifetime;
@@ -90,12 +154,13 @@ static struct lifetime lifetime_of_replay(const struct shard *shard, const struc
 void merge_write_begin(struct shard *shard, struct request *request) {
     struct reader reader = reader_of(request->operation.context);
     const uint64_t label = read_u64(&reader);
+    const bool has_lock = reader_left(&reader) > 0;
+    const struct redo_lock lock = has_lock ? redo_lock_read(&reader) : (struct redo_lock){0};
     const bool is_hint = request_writes_hint(shard, request);
     struct object sent;
     struct object delta;
     request->state = REQUEST_APPLYING;
-    if (!reader_finished(&reader) || !object_decode(request->operation.value, &shard->scratch, &sent) ||
-        object_is_absent(&sent) || !object_is_whole(&sent)) {
+    if (!reader_finished(&reader) || !decode_delta(shard, request->operation.value, &sent)) {
         request_refuse(shard, request, VIEW("ERR internal error: the redo record is malformed"));
     } else if (label_refuses(shard, label, false) && !request_is_linearizable(request)) {
         /* The transaction ended before an epoch that has passed. */
@@ -106,16 +171,94 @@ void merge_write_begin(struct shard *shard, struct request *request) {
         if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
             request->origin.requester->resume(shard, request->origin.token, false);
         } else {
-            unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
+            merge_write_unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
         }
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
                (request_is_linearizable(request) ? is_hint : !participants_suffice_to_write(shard, request))) {
         request_fail(shard, request);
     } else {
-        delta.lifetime = lifetime_of_replay(shard, request, &delta);
+        delta.lifetime = lifetime_of_delta(shard, request->operation.key, &delta);
         delta.mark = is_hint ? label : LABEL_FIRST;
         clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
-        write_delta(shard, request, &delta);
+        write_delta(shard, request, &delta, has_lock ? &lock : NULL);
     }
+}
+
+/* ---- writing to this replica alone ---- */
+
+/* `request` is the key's lock. The key stays locked, because the commit could still be lost with this disk. */
+static enum storage_status store_at_holder(struct shard *shard, struct request *request, const struct redo_lock *lock,
+                                           struct delta_merge *merge, const struct object *delta) {
+    const struct view key = request->operation.key;
+    const bool keeps_actor = continue_actor(request, lock, &merge->copy);
+    if (replica_write(shard, request->partition, key, &merge->copy, &merge->result.object, 0, 0) == STORAGE_ERROR) {
+        return STORAGE_ERROR;
+    }
+    if (shipping_is_on(shard)) {
+        buffer_clear(&shard->encoded);
+        object_encode(&shard->encoded, delta);
+        const struct message_put put =
+            replica_put_message(shard, shard->ring, request->partition, key, buffer_view(&shard->encoded));
+        bundle_ship(shard, &put, shard_now(shard));
+    }
+    shard->coordinator->puts++;
+    versioning_forget_retired(shard, key, merge->copy.record.local.actor);
+    note_merged(request, keeps_actor, lock->arrivals);
+    /* If the drop is lost, the writes that wait for the key must still have time to succeed. */
+    timers_schedule(&shard->timers, &request->deadline.timer,
+                    instant_after_ms(shard_now(shard), shard->options.deadline_ms / 2));
+    return STORAGE_FOUND;
+}
+
+static enum storage_status store_at_replica(struct shard *shard, struct partition partition, struct view key,
+                                            struct member_index holder, const struct delta_merge *merge) {
+    if (replica_write(shard, partition, key, &merge->copy, &merge->result.object, 0, 0) == STORAGE_ERROR) {
+        return STORAGE_ERROR;
+    }
+    shard->replica->puts++;
+    if (merge->result.progress != MERGE_COMPLETE) {
+        catch_ups_begin(shard, partition, key, holder, &merge->result, CATCH_UP_IN_BACKGROUND);
+    } else if (merge->result.object.collection != NULL) {
+        catch_ups_key_changed(shard, partition, key);
+    }
+    return merge->result.progress == MERGE_BEHIND ? STORAGE_ERROR : STORAGE_FOUND;
+}
+
+static bool grows(const struct delta_merge *merge) {
+    return merge->result.adds_elements ||
+           object_value_bytes(&merge->result.object) > object_value_bytes(&merge->copy.object);
+}
+
+/* A replica must be in contact with the lock holder. Only the loss of that contact makes it ship the write to other
+ * regions in the holder's place. */
+enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
+                                        const struct redo_lock *lock, uint64_t label) {
+    struct request *request = find_lock(shard, entry->key, entry->locked_at);
+    struct member_index holder;
+    struct object sent;
+    struct object delta;
+    struct delta_merge merge;
+    if (!decode_delta(shard, entry->delta, &sent) || label_refuses(shard, label, false) || !label_is_learnt(shard) ||
+        keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, entry->key)) ||
+        !ring_find_member(shard->ring, lock->holder, &holder) ||
+        member_index_equal(holder, shard->self) != (request != NULL) ||
+        (request != NULL && locks_is_broken(shard, request)) || !peer_still_answers(shard, holder, partition) ||
+        !floor_leaves(shard, entry->key, &sent, &delta)) {
+        return STORAGE_ERROR;
+    }
+    delta.lifetime = lifetime_of_delta(shard, entry->key, &delta);
+    delta.mark = LABEL_FIRST;
+    clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
+    const enum storage_status status = merge_with_copy(shard, partition, entry->key, &delta, MERGE_AT_ONCE, &merge);
+    if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context) ||
+        (request == NULL && grows(&merge) && !load_takes_put(shard))) {
+        return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
+    }
+    if (shard_traces_keys(shard)) {
+        shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = entry->key, .object = &delta});
+    }
+    replica_trace_stored(shard, entry->key, &merge.result.object, false);
+    return request != NULL ? store_at_holder(shard, request, lock, &merge, &delta)
+                           : store_at_replica(shard, partition, entry->key, holder, &merge);
 }

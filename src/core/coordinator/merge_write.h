@@ -2,15 +2,23 @@
  * already, so the request reads nothing, takes no lock, and can be repeated at any coordinator.
  *
  * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
- * once the delta is in this node's copy.
+ * with the request, or in a replay as soon as the delta is in this node's copy.
  *
  * A leader stores the deltas of its committed intents in the same way (intents.h). */
 #ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 #define GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 
 #include "coordinator/request.h"
+#include "wire/redo_message.h"
 
 /* Starts the request, or starts it again after it has waited for the disk. */
 void merge_write_begin(struct shard *shard, struct request *request);
+
+/* Merges the delta into this replica's copy alone, for a commit in one step (transactions/one_step.h). `label` is the
+ * record's epoch. Returns FOUND without waiting for the disk, PENDING if the caller must park on the key, or ERROR. */
+enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
+                                        const struct redo_lock *lock, uint64_t label);
+/* Ends the key's lock, if it is the one that was granted with that timestamp. */
+void merge_write_unlock(struct shard *shard, struct view key, struct hybrid_time locked_at);
 
 #endif

@@ -108,6 +108,10 @@ struct request_version {
     struct local_actor after;
 };
 
+static inline bool local_actor_equal(const struct local_actor *a, const struct local_actor *b) {
+    return a->run == b->run && a->actor == b->actor && a->n == b->n;
+}
+
 struct request_write {
     enum write_mode mode;
     enum write_length length;
@@ -134,6 +138,7 @@ struct request_lock {
     struct hybrid_time oldest; /* of the values that were read and the version; a flush that reaches it ends the lock */
     size_t bytes;              /* counted against the budget while it is LOCKED */
     bool may_be_in_record;     /* a redo record may have a delta with the version that it was granted with */
+    bool is_merged;            /* this node's copy has the transaction's delta */
     uint64_t visit;            /* the last commit step that has named it */
     bool was_renewed;          /* long_locks.h */
     bool was_first_replica;    /* this node was the key's usual coordinator when the lock was requested or granted */

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_count.h"
+#include "replica/redo_log.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 
@@ -233,7 +234,11 @@ static bool may_have_changed(const struct shard *shard, struct partition partiti
     if (role == ROLE_FALLBACK || role == ROLE_NONE) {
         return role == ROLE_FALLBACK && has_had_hints(shard, partition);
     }
-    return shard->trees->changed[partition.value].ns >= since.ns || hint_count_may_hold(shard, partition);
+    /* A commit in one step can reach this replica long before the coordinator has it. Its record is dropped
+     * only after that, though. */
+    const bool has_had_record = !redo_log_is_empty(shard) || shard->redo_log->dropped_at.ns >= since.ns;
+    return (has_had_record && !MUTANT(RECORD_NOT_INHERITED)) || shard->trees->changed[partition.value].ns >= since.ns ||
+           hint_count_may_hold(shard, partition);
 }
 
 /* Writes from before this incarnation are covered by the marks of its start. */

@@ -49,10 +49,11 @@ void missed_writes_tick(struct shard *shard) {
     missed->refusals = shard->load.refused;
 }
 
+/* Any node of the region sends writes when it commits a transaction in one step, even if it is no replica. */
 void missed_writes_peer_lost(struct shard *shard, struct member_index peer) {
     for (uint32_t i = 0; i < ring_partition_count(shard->ring); i++) {
         const struct partition partition = {(uint16_t)i};
-        suspect(shard, partition, ring_replica_bit(shard->ring, partition, peer));
+        suspect(shard, partition, ring_is_local(shard->ring, peer) ? UINT8_MAX : 0);
     }
 }
 
@@ -62,6 +63,10 @@ void missed_writes_synced(struct shard *shard, struct partition partition, struc
     if (as_of.ns > missed->latest.ns) {
         missed->behind &= (uint8_t)~ring_replica_bit(shard->ring, partition, peer);
     }
+}
+
+void missed_writes_note(struct shard *shard, struct partition partition) {
+    suspect(shard, partition, UINT8_MAX);
 }
 
 void missed_writes_notify(struct shard *shard, struct partition partition, struct member_index replica) {

@@ -1,8 +1,8 @@
 /* Tracks whether this replica may be *behind*: it has lost nothing, but writes were acknowledged without it. Its copy
  * still counts towards any quorum, but a read should not rely on that copy alone (coordinator/read.h).
  *
- * A replica may be behind a peer once it has lost contact with that peer. It may be behind all peers after a start, a
- * pause, a membership change, a write that it has refused, or a coordinator's notice of a write that was not sent.
+ * A replica may be behind its peers after a start, a pause, a membership change, the loss of contact with a node of its
+ * region, a write that it has refused, or a coordinator's notice of a write that was not sent.
  * That lasts until anti-entropy has found equal roots, or has completed a sync from the peer that began afterwards.
  *
  * A false suspicion costs a read only one comparison of digests, so anti-entropy does not hurry to end it. */
@@ -34,6 +34,8 @@ void missed_writes_peer_lost(struct shard *shard, struct member_index peer);
 void missed_writes_synced(struct shard *shard, struct partition partition, struct member_index peer,
                           struct instant as_of);
 
+/* This replica has failed to store a write. */
+void missed_writes_note(struct shard *shard, struct partition partition);
 /* At a coordinator that does not send a write to that replica. Without a connection, the replica needs no notice. */
 void missed_writes_notify(struct shard *shard, struct partition partition, struct member_index replica);
 void missed_writes_on_notice(struct shard *shard, const struct source *source, struct view body);

@@ -3,11 +3,12 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "replica/label.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 
 /* A transaction gets two deadlines to drop its record, and this long for each further piece. */
 enum { PATIENCE_DEADLINES = 2, PATIENCE_MS_PER_PIECE = 1000 };
-enum { SCAN_RECORDS_MAX = 64, SCAN_BYTES_MAX = 4 * 1024 * 1024 };
+enum { AWAITED_PATIENCE_MS = 3 * HEARTBEAT_MS };
 
 struct owed_answer {
     struct map_node node;
@@ -15,7 +16,6 @@ struct owed_answer {
     enum outcome outcome;
 };
 
-static scan_handler on_scanned;
 static write_handler on_written;
 
 static struct blob *pieces_of(const struct kept_redo *record) {
@@ -51,11 +51,10 @@ static void postpone(struct shard *shard, struct kept_redo *record) {
     record->due = instant_after_ms(shard_now(shard), patience_ms);
 }
 
-static struct kept_redo *add_record(struct shard *shard, const struct redo_header *header, struct partition partition) {
+static struct kept_redo *add_record(struct shard *shard, const struct redo_header *header) {
     struct redo_log *log = shard->redo_log;
     struct kept_redo *record = pool_take(&log->record_pool);
     record->id = header->id;
-    record->partition = partition;
     record->label = header->label;
     record->durability = header->durability;
     record->piece_count = header->piece_count;
@@ -69,16 +68,26 @@ static struct kept_redo *add_record(struct shard *shard, const struct redo_heade
     return record;
 }
 
-static bool fits_other_pieces(const struct shard *shard, const struct redo_piece *piece, struct partition partition) {
+static bool fits_other_pieces(const struct shard *shard, const struct redo_piece *piece) {
     const struct kept_redo *record = redo_log_find(shard, piece->header.id);
-    return record == NULL ||
-           (record->piece_count == piece->header.piece_count && record->partition.value == partition.value);
+    return record == NULL || record->piece_count == piece->header.piece_count;
+}
+
+static bool is_own(const struct shard *shard, struct partition partition) {
+    return shard_of_partition(shard, partition) == shard->options.shard_index;
+}
+
+/* A record can be routed here by any of its keys, but this shard stores it only once. */
+static struct partition partition_for(const struct shard *shard, struct redo_id id, struct partition proposed) {
+    const struct kept_redo *record = redo_log_find(shard, id);
+    return record != NULL && is_own(shard, record->partition) ? record->partition : proposed;
 }
 
 static struct kept_redo *keep(struct shard *shard, const struct redo_piece *piece, struct view bytes,
                               struct partition partition) {
     struct kept_redo *record = redo_log_find(shard, piece->header.id);
-    record = record != NULL ? record : add_record(shard, &piece->header, partition);
+    record = record != NULL ? record : add_record(shard, &piece->header);
+    record->partition = partition;
     if (pieces_of(record)[piece->index].size == 0) {
         pieces_of(record)[piece->index] = blob_copy(&shard->blobs, bytes);
         record->pieces_held++;
@@ -96,15 +105,52 @@ static void forget(struct shard *shard, struct kept_redo *record) {
     pool_give(&shard->redo_log->record_pool, record);
 }
 
+/* ---- withholding keys ---- */
+
+/* With a W above two, a record could stay undecided although its keys have enough replicas to be read. */
+bool redo_log_may_merge_early(const struct redo_piece *piece) {
+    enum { WRITE_QUORUM_MAX = 2 };
+    return piece->header.piece_count == 1 && piece->header.condition.dot.n == 0 &&
+           piece->header.write_quorum <= WRITE_QUORUM_MAX;
+}
+
+static void withhold_keys(struct shard *shard, struct kept_redo *record, struct view entries) {
+    struct reader reader = reader_of(entries);
+    struct view *keys = NULL;
+    uint32_t count = 0;
+    if (record->batch != 0) {
+        return;
+    }
+    for (struct redo_entry entry; redo_entry_read(&reader, &entry) && !MUTANT(UNDECIDED_KEY_LEAVES);) {
+        keys = arena_grow(&shard->scratch, keys, count, sizeof(*keys));
+        keys[count++] = entry.key;
+    }
+    record->batch = shard->next_request++;
+    record->due_if_awaited = instant_after_ms(shard_now(shard), AWAITED_PATIENCE_MS);
+    unsynced_batches_begin(shard, record->batch, keys, count);
+}
+
+void redo_log_decide(struct shard *shard, struct redo_id id) {
+    struct kept_redo *record = redo_log_find(shard, id);
+    if (record != NULL && record->batch != 0) {
+        unsynced_batches_end(shard, record->batch);
+        record->batch = 0;
+    }
+}
+
+/* ---- dropping ---- */
+
 /* The deletion needs no fsync. A record that returns after a crash is replayed, which changes nothing, and the
  * deletion is durable before an epoch passes that could make it harmful (repair/fence.c). */
 static void drop(struct shard *shard, struct kept_redo *record) {
     struct storage *storage = &shard->options.storage;
     enum durability durability = record->durability == DURABILITY_SYNC ? DURABILITY_INTERVAL : record->durability;
-    for (uint32_t i = 0; i < record->piece_count; i++) {
+    for (uint32_t i = 0; i < record->piece_count && is_own(shard, record->partition); i++) {
         (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(record->partition),
                               storage_key(shard, record->id, i), durability, 0);
     }
+    shard->redo_log->dropped_at = shard_now(shard);
+    redo_log_decide(shard, record->id);
     shard_trace_redo(shard, TRACE_REDO_DROPPED, record->id.run, record->id.number);
     forget(shard, record);
 }
@@ -126,13 +172,15 @@ static bool takes_records(const struct shard *shard) {
 }
 
 /* The successor of such a process does not hold back the record's epoch, which could then pass during a replay. */
-static bool sender_has_ended(const struct origin *origin) {
-    const struct lane *lane = origin->source.lane;
+static bool sender_has_ended(const struct lane *lane) {
     return lane != NULL && lane->link != NULL && lane->link->run != lane->peer->run;
 }
 
-static void store(struct shard *shard, const struct redo_piece *piece, struct view bytes, const struct origin *origin,
-                  struct partition partition) {
+static void store(struct shard *shard, const struct operation *operation, const struct redo_piece *piece,
+                  const struct source *sender, const struct origin *origin) {
+    const struct view bytes = operation->value;
+    const struct partition partition =
+        partition_for(shard, piece->header.id, ring_partition_of_key(shard->ring, operation->key));
     struct storage *storage = &shard->options.storage;
     /* A piece that is here already is written again. Writes become durable in order, so the answer covers them all. */
     const uint64_t id = shard->next_request++;
@@ -144,7 +192,10 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
         return;
     }
     struct kept_redo *record = keep(shard, piece, bytes, partition);
-    record->sender = origin->source.lane != NULL ? origin->source.lane->peer->member : shard->self;
+    record->sender = sender->lane != NULL ? sender->lane->peer->member : shard->self;
+    if (operation->redo.verb == REDO_WRITE) {
+        withhold_keys(shard, record, piece->entries);
+    }
     postpone(shard, record);
     shard->redo_log->stored_pieces++;
     enum outcome outcome = is_complete(record) ? OUTCOME_DONE : OUTCOME_UNCHANGED;
@@ -161,21 +212,14 @@ static void store(struct shard *shard, const struct redo_piece *piece, struct vi
     origin_answer_outcome(shard, origin, outcome, "");
 }
 
-void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin) {
-    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
-    struct redo_piece piece;
-    struct redo_id id;
-    if (operation->redo.drops && redo_id_decode(operation->value, &id)) {
-        redo_log_drop(shard, id);
-        origin_answer_outcome(shard, origin, OUTCOME_DONE, "");
-    } else if (operation->redo.drops || !redo_piece_decode(operation->value, &piece)) {
-        origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR internal error: the redo record is malformed");
-    } else if (label_refuses(shard, piece.header.label, false)) {
+void redo_log_store(struct shard *shard, const struct operation *operation, const struct redo_piece *piece,
+                    const struct source *sender, const struct origin *origin) {
+    if (label_refuses(shard, piece->header.label, false)) {
         origin_answer_because(shard, origin, OUTCOME_REFUSED, REASON_STALE_REDO, REDO_IS_STALE);
-    } else if (!takes_records(shard) || sender_has_ended(origin) || !fits_other_pieces(shard, &piece, partition)) {
+    } else if (!takes_records(shard) || sender_has_ended(sender->lane) || !fits_other_pieces(shard, piece)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");
     } else {
-        store(shard, &piece, operation->value, origin, partition);
+        store(shard, operation, piece, sender, origin);
     }
 }
 
@@ -190,55 +234,38 @@ static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
     origin_answer_outcome(shard, &answer.origin, is_durable ? answer.outcome : OUTCOME_NOREPLICAS, "");
 }
 
-/* ---- the scan after a start ---- */
+/* ---- starting ---- */
 
-static bool has_scanned_all(const struct shard *shard) {
-    return shard->redo_log->scanned_partitions == ring_partition_count(shard->ring);
-}
-
-static struct partition scanned_partition(const struct redo_log *log) {
-    return (struct partition){(uint16_t)log->scanned_partitions};
-}
-
-void redo_log_tick(struct shard *shard) {
-    struct redo_log *log = shard->redo_log;
-    while (!has_scanned_all(shard) && shard_of_partition(shard, scanned_partition(log)) != shard->options.shard_index) {
-        log->scanned_partitions++;
-    }
-    if (!has_scanned_all(shard) && !log->is_scanning) {
-        const struct scan_range range = {STORAGE_HINTS,    storage_redo_of(scanned_partition(log)),
-                                         log->scan_from,   UINT64_MAX,
-                                         SCAN_RECORDS_MAX, SCAN_BYTES_MAX};
-        log->is_scanning = scan_begin(shard, &range, on_scanned, 0);
-    }
-}
-
-static void on_scanned(struct shard *shard, const struct scan_page *page) {
-    struct redo_log *log = shard->redo_log;
-    struct storage *storage = &shard->options.storage;
-    const struct partition partition = scanned_partition(log);
-    struct view *damaged = ARENA_ARRAY(&shard->scratch, struct view, page->count);
-    uint32_t damaged_count = 0;
-    log->is_scanning = false;
-    if (page->status == STORAGE_ERROR) {
-        return;
-    }
-    for (uint32_t i = 0; i < page->count; i++) {
-        struct redo_piece piece;
-        if (page->records[i].status == STORAGE_FOUND && redo_piece_decode(page->records[i].record, &piece) &&
-            fits_other_pieces(shard, &piece, partition)) {
-            (void)keep(shard, &piece, page->records[i].record, partition);
-        } else {
-            damaged[damaged_count++] = arena_copy(&shard->scratch, page->records[i].key);
+static bool has_own_key(const struct shard *shard, struct view entries) {
+    struct reader reader = reader_of(entries);
+    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
+        if (is_own(shard, ring_partition_of_key(shard->ring, entry.key))) {
+            return true;
         }
     }
-    for (uint32_t i = 0; i < damaged_count; i++) {
-        (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(partition), damaged[i], DURABILITY_INTERVAL,
-                              0);
+    return false;
+}
+
+/* The number of shards may have changed. A shard can therefore find two copies of a record, or own keys that were
+ * merged from a copy that now belongs to another shard. */
+static void load_piece(struct shard *shard, struct partition found_in, struct view bytes) {
+    struct storage *storage = &shard->options.storage;
+    struct redo_piece piece;
+    if (!redo_piece_decode(bytes, &piece) || !fits_other_pieces(shard, &piece)) {
+        return;
     }
-    log->scanned_partitions += page->is_end ? 1 : 0;
-    log->scan_from = page->is_end ? 0 : page->next_hash;
-    redo_log_tick(shard);
+    const bool may_have_merged = redo_log_may_merge_early(&piece) && has_own_key(shard, piece.entries);
+    if (!may_have_merged && !is_own(shard, found_in)) {
+        return;
+    }
+    struct kept_redo *record = keep(shard, &piece, bytes, partition_for(shard, piece.header.id, found_in));
+    if (may_have_merged && !MUTANT(KEY_LEAVES_AFTER_START)) {
+        withhold_keys(shard, record, piece.entries);
+    }
+    if (is_own(shard, found_in) && found_in.value != record->partition.value) {
+        (void)storage->remove(storage->self, STORAGE_HINTS, storage_redo_of(found_in),
+                              storage_key(shard, record->id, piece.index), DURABILITY_INTERVAL, 0);
+    }
 }
 
 /* ---- replays ---- */
@@ -261,14 +288,15 @@ const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count) 
     for (struct list_node *node = list_first(&log->records); node != NULL; node = next) {
         struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
         next = list_next(&log->records, node);
-        if (record->due.ns > shard_now(shard).ns) {
+        const bool is_awaited =
+            record->due_if_awaited.ns <= shard_now(shard).ns && unsynced_batches_is_awaited(shard, record->batch);
+        if (record->due.ns > shard_now(shard).ns && !is_awaited) {
             continue;
         }
         if (is_complete(record) && !MUTANT(REDO_NEVER_REPLAYED)) {
             postpone(shard, record);
             due[(*ret_count)++] = record->id;
-        } else if (record->partition.value <
-                   log->scanned_partitions) { /* otherwise the scan may find the other pieces */
+        } else {
             drop(shard, record);
         }
     }
@@ -284,12 +312,16 @@ struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index)
 
 uint64_t redo_log_oldest_label(const struct shard *shard) {
     const struct list *records = &shard->redo_log->records;
-    uint64_t oldest = has_scanned_all(shard) ? UINT64_MAX : 0;
+    uint64_t oldest = UINT64_MAX;
     for (const struct list_node *node = list_first(records); node != NULL; node = list_next(records, node)) {
         uint64_t label = CONTAINER_OF(node, struct kept_redo, link)->label;
         oldest = label < oldest ? label : oldest;
     }
     return oldest;
+}
+
+bool redo_log_is_empty(const struct shard *shard) {
+    return shard->redo_log->by_id.size == 0;
 }
 
 void redo_log_init(struct shard *shard) {
@@ -299,8 +331,11 @@ void redo_log_init(struct shard *shard) {
     pool_init(&log->record_pool, sizeof(struct kept_redo), 64);
     map_init(&log->answers, 64);
     pool_init(&log->answer_pool, sizeof(struct owed_answer), 64);
-    bool must_scan = shard->options.may_have_redo_records && !MUTANT(REDO_FORGOTTEN_AT_BOOT);
-    log->scanned_partitions = must_scan ? 0 : ring_partition_count(shard->ring);
+    struct reader stored = reader_of(shard->options.redo_records);
+    while (reader_left(&stored) > 0 && !MUTANT(REDO_FORGOTTEN_AT_BOOT)) {
+        const struct partition partition = {read_u16(&stored)};
+        load_piece(shard, partition, read_sized(&stored));
+    }
 }
 
 void redo_log_release(struct shard *shard) {

@@ -1,8 +1,12 @@
 /* The redo records that this shard keeps for transactions (transactions/redo.h). A node that keeps one is a *keeper*.
- * The records are in the store and in memory, and are found again by a scan after a start.
+ * The records are in the store and in memory, and a start loads them again.
  *
  * A record is *due* when the node that stored it here is lost, when that node has not dropped it in time, and after a
  * start. The keeper then replays it. A record that lacks pieces was never acknowledged, and is deleted instead.
+ *
+ * In a commit in one step, a keeper merges deltas before it knows that W nodes have the record. Until it does know, the
+ * record's keys do not leave this node (unsynced_batches.h), also after a start. The record is due early if a request
+ * waits for that.
  *
  * Invariants:
  * - A piece is answered with DONE only when all pieces of its record are durable here.
@@ -26,7 +30,7 @@ struct kept_redo {
     struct map_node node;
     struct list_node link;
     struct redo_id id;
-    struct partition partition;
+    struct partition partition; /* where it is stored; after a start that may belong to another shard */
     uint64_t label;
     enum durability durability;
     uint32_t piece_count;
@@ -34,6 +38,8 @@ struct kept_redo {
     struct blob pieces;         /* an array of `piece_count` struct blob */
     struct member_index sender; /* the last node that stored it here */
     struct instant due;
+    uint64_t batch; /* the unsynced batch that withholds its keys, or 0 */
+    struct instant due_if_awaited;
 };
 
 struct redo_log {
@@ -42,19 +48,20 @@ struct redo_log {
     struct pool record_pool;
     struct map answers; /* that wait for the disk, by token */
     struct pool answer_pool;
-    uint32_t scanned_partitions; /* the scan after a start has passed this many */
-    uint64_t scan_from;
-    bool is_scanning;
+    struct instant dropped_at; /* of the latest record */
     uint64_t stored_pieces;
 };
 
 void redo_log_init(struct shard *shard);
 void redo_log_release(struct shard *shard);
-/* Continues the scan after a start, if the store had refused it. */
-void redo_log_tick(struct shard *shard);
 
-/* Handles an OPERATION_REDO at its target. A piece is answered with UNCHANGED while its record lacks others. */
-void redo_log_serve(struct shard *shard, const struct operation *operation, const struct origin *origin);
+/* Whether replicas may merge the record's deltas before W nodes have it. */
+bool redo_log_may_merge_early(const struct redo_piece *piece);
+/* Stores the piece of a REDO_STORE or a REDO_WRITE. The answer is UNCHANGED while its record lacks other pieces. */
+void redo_log_store(struct shard *shard, const struct operation *operation, const struct redo_piece *piece,
+                    const struct source *sender, const struct origin *origin);
+/* W nodes have the record, so its keys may leave this node. */
+void redo_log_decide(struct shard *shard, struct redo_id id);
 void redo_log_drop(struct shard *shard, struct redo_id id);
 /* Makes the records due that the member has stored here, if it is unreachable. */
 void redo_log_peer_lost(struct shard *shard, struct member_index member);
@@ -65,11 +72,8 @@ const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count);
 struct kept_redo *redo_log_find(const struct shard *shard, struct redo_id id);
 struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index);
 
-/* The oldest epoch of a record, or UINT64_MAX if there is none. It is 0 until the scan after a start has ended. */
+/* The oldest epoch of a record, or UINT64_MAX if there is none. */
 uint64_t redo_log_oldest_label(const struct shard *shard);
-
-static inline bool redo_log_is_empty(const struct shard *shard) {
-    return redo_log_oldest_label(shard) == UINT64_MAX;
-}
+bool redo_log_is_empty(const struct shard *shard);
 
 #endif

@@ -384,7 +384,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         shard->replica->puts++;
         put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
         if (!is_admitted && staging_named_by(&incoming) != 0) { /* a catch-up would copy the tree in parts */
-            unsynced_batches_add(shard, shard->next_request++, put.partition, &put.key, 1);
+            unsynced_batches_add(shard, shard->next_request++, &put.key, 1);
         }
         catch_up_after(shard, source, &put, &incoming, &merge);
     } else {
@@ -501,7 +501,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
     }
     shard->options.storage.end_atomic(shard->options.storage.self);
     if (taken > 0) {
-        unsynced_batches_add(shard, shard->next_request++, ring_partition_of_key(shard->ring, keys[0]), keys, taken);
+        unsynced_batches_add(shard, shard->next_request++, keys, taken);
     }
 }
 

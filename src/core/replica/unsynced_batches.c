@@ -10,14 +10,13 @@ enum { HELD_BYTES_MAX = 32 * 1024 * 1024, MESSAGE_OVERHEAD_BYTES = 1024 };
 
 struct unsynced_key {
     struct map_node node;
-    struct unsynced_batch *batch; /* NULL once it has left the map */
+    struct unsynced_batch *batch;
 };
 
 struct unsynced_batch {
     struct map_node node;
     struct list_node link;
     uint64_t position; /* in the order of writes */
-    struct partition partition;
     bool has_failed;
     struct list messages;
     struct buffer awaited_keys; /* each with its size */
@@ -42,7 +41,7 @@ static struct unsynced_batch *find_by_id(const struct shard *shard, uint64_t id)
     return node != NULL ? CONTAINER_OF(node, struct unsynced_batch, node) : NULL;
 }
 
-/* The map has only the key's latest batch, which becomes durable last. */
+/* Returns the latest of the key's batches. */
 static struct unsynced_batch *find_by_key(const struct shard *shard, struct view key) {
     const struct map *by_key = &shard->unsynced_batches->by_key;
     struct map_node *node = by_key->size == 0 ? NULL : map_first(by_key, hash64(key, 0));
@@ -81,6 +80,10 @@ static struct buffer *hold(struct shard *shard, struct unsynced_batch *batch, st
     struct held_output *held = (void *)blob_copy(&shard->blobs, view_of(message, sizeof(*message))).data;
     held->counted_bytes = message->bytes + key.size + MESSAGE_OVERHEAD_BYTES;
     shard->unsynced_batches->held_bytes += held->counted_bytes;
+    const bool is_urgent = message->is_answer || ring_is_local(shard->ring, message->member);
+    if (is_urgent && batch->position >= shard->unsynced_batches->awaited) {
+        shard->unsynced_batches->awaited = batch->position + 1;
+    }
     list_push_back(&batch->messages, &held->link);
     return &held->frames;
 }
@@ -130,22 +133,17 @@ static void end_messages(struct shard *shard, struct unsynced_batch *batch, bool
 static void wake_awaited_keys(struct shard *shard, struct unsynced_batch *batch) {
     struct reader keys = reader_of(buffer_view(&batch->awaited_keys));
     while (reader_left(&keys) > 0) {
-        collection_work_add(shard, batch->partition, read_sized(&keys), WORK_WAKE);
+        const struct view key = read_sized(&keys);
+        collection_work_add(shard, ring_partition_of_key(shard->ring, key), key, WORK_WAKE);
     }
     buffer_clear(&batch->awaited_keys);
 }
 
-static void forget_key(struct shard *shard, struct unsynced_key *key) {
-    if (key->batch != NULL) {
-        map_remove(&shard->unsynced_batches->by_key, &key->node);
-        key->batch = NULL;
-    }
-}
-
 static void forget_keys(struct shard *shard, struct unsynced_batch *batch) {
     for (uint32_t i = 0; i < batch->key_count; i++) {
-        forget_key(shard, &batch->keys[i]);
+        map_remove(&shard->unsynced_batches->by_key, &batch->keys[i].node);
     }
+    batch->key_count = 0;
 }
 
 static void batch_free(struct shard *shard, struct unsynced_batch *batch) {
@@ -166,16 +164,35 @@ void unsynced_batches_on_quorum(struct shard *shard, uint64_t id) {
     }
 }
 
+/* Batches can end in any order, and a message may also have the keys of an earlier one. */
+void unsynced_batches_end(struct shard *shard, uint64_t id) {
+    struct unsynced_batch *batch = find_by_id(shard, id);
+    ENSURE(batch != NULL);
+    const bool is_first = list_first(&shard->unsynced_batches->all) == &batch->link;
+    struct unsynced_batch *earlier = is_first ? NULL : CONTAINER_OF(batch->link.previous, struct unsynced_batch, link);
+    if (earlier != NULL && !earlier->has_failed) {
+        list_append(&earlier->messages, &batch->messages);
+    }
+    end_messages(shard, batch, is_first);
+    wake_awaited_keys(shard, batch);
+    batch_free(shard, batch);
+}
+
+bool unsynced_batches_is_awaited(const struct shard *shard, uint64_t id) {
+    const struct unsynced_batch *batch = find_by_id(shard, id);
+    return batch != NULL && (batch->position < shard->unsynced_batches->awaited || buffer_size(&batch->awaited_keys) > 0);
+}
+
 static void on_written(struct shard *shard, uint64_t id, bool is_durable) {
     struct unsynced_batch *batch = find_by_id(shard, id);
     ENSURE(batch != NULL);
-    end_messages(shard, batch, is_durable);
-    wake_awaited_keys(shard, batch);
     if (is_durable) {
-        batch_free(shard, batch);
-    } else {
-        batch->has_failed = true;
+        unsynced_batches_end(shard, id);
+        return;
     }
+    end_messages(shard, batch, false);
+    wake_awaited_keys(shard, batch);
+    batch->has_failed = true;
 }
 
 /* ---- beginning ---- */
@@ -206,23 +223,18 @@ static struct unsynced_batch *batch_new(struct shard *shard, uint64_t id, uint32
     return batch;
 }
 
-/* A store that refuses the barrier has refused the batch too. */
-void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition partition, const struct view *keys,
-                          uint32_t count) {
-    struct unsynced_batches *batches = shard->unsynced_batches;
-    if (ask_disk(shard, id, strongest_durability(shard, keys, count)) != STORAGE_PENDING) {
-        return;
-    }
+void unsynced_batches_begin(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count) {
     struct unsynced_batch *batch = batch_new(shard, id, count);
-    batch->partition = partition;
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t hash = hash64(keys[i], 0);
-        struct map_node *earlier = map_first(&batches->by_key, hash);
-        if (earlier != NULL) {
-            forget_key(shard, CONTAINER_OF(earlier, struct unsynced_key, node));
-        }
         batch->keys[i] = (struct unsynced_key){.batch = batch};
-        map_insert(&batches->by_key, &batch->keys[i].node, hash);
+        map_insert(&shard->unsynced_batches->by_key, &batch->keys[i].node, hash64(keys[i], 0));
+    }
+}
+
+/* A store that refuses the barrier has refused the batch too. */
+void unsynced_batches_add(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count) {
+    if (ask_disk(shard, id, strongest_durability(shard, keys, count)) == STORAGE_PENDING) {
+        unsynced_batches_begin(shard, id, keys, count);
     }
 }
 

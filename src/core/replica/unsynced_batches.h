@@ -5,6 +5,8 @@
  * slow network, and a key that is written without pause cannot keep the message waiting. If the disk fails instead, the
  * message is dropped, and so is every later one with that key.
  *
+ * The keys of a commit in one step wait in the same way, but until W nodes have its redo record (redo_log.h).
+ *
  * Keys are known by their hashes, so a collision at worst holds back a message needlessly.
  *
  * Invariant: another node gets a part of a batch only after some node has all of it as durably as its keyspaces ask. */
@@ -21,6 +23,7 @@ struct unsynced_batches {
     struct map by_key;
     struct list all;
     uint64_t added;
+    uint64_t awaited; /* a message within this region waits for the batches before this position */
     size_t held_bytes; /* of all messages that wait */
 };
 
@@ -28,11 +31,16 @@ void unsynced_batches_init(struct shard *shard);
 void unsynced_batches_release(struct shard *shard);
 
 /* These keys were written together in this step. `id` comes from the shard's `next_request`. */
-void unsynced_batches_add(struct shard *shard, uint64_t id, struct partition partition, const struct view *keys,
-                          uint32_t count);
-/* W nodes have the batch, so nothing more needs to wait for this node's disk. The id may be unknown. None of
- * its keys may have been in an unsynced batch when it was written. */
+void unsynced_batches_add(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count);
+/* W nodes have the batch, so nothing more needs to wait for this node's disk. The id may be unknown. */
 void unsynced_batches_on_quorum(struct shard *shard, uint64_t id);
+
+/* Begins a batch that does not wait for the disk, but for unsynced_batches_end(). */
+void unsynced_batches_begin(struct shard *shard, uint64_t id, const struct view *keys, uint32_t count);
+/* Lets the keys of that batch leave. The batch must exist. */
+void unsynced_batches_end(struct shard *shard, uint64_t id);
+/* Whether a request, or a message within this region, may be waiting for that batch. */
+bool unsynced_batches_is_awaited(const struct shard *shard, uint64_t id);
 
 bool unsynced_batches_have(const struct shard *shard, struct view key);
 /* Of two keys that travel in one message, the one that must wait longer. */

@@ -242,7 +242,9 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
         origin.may_postpone = true;
         message.operation.may_postpone = false;
     }
-    if (message.hopped || is_mail) {
+    /* Nothing repeats these messages for a replica that is merely slow. The record's epoch limits their age. */
+    const bool can_expire = message.operation.kind != OPERATION_REDO || message.operation.redo.verb == REDO_STORE;
+    if ((message.hopped || is_mail) && can_expire) {
         struct operation *operation = &message.operation;
         uint64_t age_ms =
             (is_mail ? mail_age_ns(shard, message.sent) : peer_age_ns(shard, source->lane->peer, message.sent)) /

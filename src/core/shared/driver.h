@@ -73,7 +73,7 @@ struct shard_options {
     struct floors flush_floor;      /* store_birth.flush_floor */
     bool was_cleaned;               /* and what it held of partitions that it is no owner of any more is gone */
     bool was_clean;                 /* the last run stopped cleanly, or there was none: for INFO */
-    bool may_have_redo_records;     /* the store is not new */
+    struct view redo_records;       /* store_birth.redo_records: lent for shard_new() only */
     bool may_lack_unsynced;         /* store_birth.doubts_unsynced */
     bool is_refilling; /* store_birth.doubts_all: no absence here may be believed until exchange has filled it */
     enum refill_cause refill_cause; /* store_birth.refill_cause */

@@ -242,10 +242,6 @@ static bool replay(struct shard *shard, const struct held_message *granted, stru
     return reader_finished(&reader) && draft->is_changed;
 }
 
-static bool is_same_actor(const struct local_actor *a, const struct local_actor *b) {
-    return a->run == b->run && a->actor == b->actor && a->n == b->n;
-}
-
 /* Values that have arrived under the lock are merged with the transaction's result afterwards. A collection part cannot
  * be merged with one that is not stored, so the operations are applied to the copy's part, which must be the one that
  * they ran on. */
@@ -323,8 +319,8 @@ static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct w
     ENSURE(is_valid);
     *draft = (struct draft){
         .object = read, .stamp = request->write.version.stamp, .rule = request_conflict_rule(shard, request)};
-    if (!is_same_actor(&change->copy.record.local, &request->write.version.before) || was_rewritten(&read, stored) ||
-        !has_same_part(&read, stored)) {
+    if (!local_actor_equal(&change->copy.record.local, &request->write.version.before) ||
+        was_rewritten(&read, stored) || !has_same_part(&read, stored)) {
         fail(shard, batch, OUTCOME_UNCHANGED);
         return false;
     }
@@ -386,7 +382,7 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     bundle_end(shard, outer);
     shard->options.storage.end_atomic(shard->options.storage.self);
     if (may_tear) {
-        unsynced_batches_add(shard, id, partition, keys, count);
+        unsynced_batches_add(shard, id, keys, count);
     }
 }
 

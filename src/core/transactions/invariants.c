@@ -18,8 +18,8 @@ static const struct list_node *next_item(const struct list *list, const struct l
 static bool may_wait_for(const struct request *waiter, const struct request *ahead) {
     const bool holds_other_locks = waiter->operation.kind == OPERATION_LOCK && !waiter->operation.lock.may_wait;
     return !holds_other_locks || ahead->operation.kind != OPERATION_LOCK || ahead->state == REQUEST_AGREEING ||
-           origin_has(&ahead->origin, REQUESTER_COMMITS_LOCKS) || ahead->origin.kind == ORIGIN_NOBODY ||
-           ahead->operation.lock.age > waiter->operation.lock.age;
+           origin_has(&ahead->origin, REQUESTER_COMMITS_LOCKS) || ahead->lock.is_merged ||
+           ahead->origin.kind == ORIGIN_NOBODY || ahead->operation.lock.age > waiter->operation.lock.age;
 }
 
 static const char *lock_problem(const struct shard *shard, const struct request *holder) {

@@ -10,12 +10,13 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
+#include "transactions/one_step.h"
 #include "version/object_codec.h"
 
 enum {
     PIECE_BYTES = 1024 * 1024,
     KEEPERS_MAX = 2 * LIMIT_REPLICAS, /* that are asked in one round */
-    MERGE_WINDOW = 256,
+    MERGE_WINDOW = 1024,
     MERGE_WINDOW_BYTES = 8 * 1024 * 1024,
     RETRY_MS_MIN = 20,
     RETRY_MS_MAX = 1600,
@@ -25,7 +26,7 @@ enum {
     INSTALL_DEADLINES = 8,
 };
 
-enum redo_state { STATE_BUILDING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
+enum redo_state { STATE_BUILDING, STATE_WRITING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
 enum keeper_state { KEEPER_ASKED, KEEPER_FAILED, KEEPER_STORED };
 
 struct keeper {
@@ -40,6 +41,7 @@ struct round {
     uint32_t awaited;
     size_t offset; /* of the next entry */
     uint32_t entry;
+    struct reader locks;       /* from that entry on */
     uint32_t replicas_with;    /* the condition's dot */
     uint32_t replicas_without; /* likewise */
     struct instant begun;
@@ -57,6 +59,8 @@ struct redo {
     struct buffer entries;
     struct buffer piece_starts; /* size_t offsets into `entries`, of all pieces but the first */
     struct buffer is_written;   /* a byte for each entry */
+    struct buffer locks;        /* of the entries; empty in a replay */
+    struct one_step *one_step;  /* or NULL */
     uint32_t unwritten;
     uint8_t regions; /* that have coordinated its merges, as in `struct result` */
 
@@ -77,8 +81,6 @@ struct redo {
     struct redo_client client; /* MERGING, while there is a waiter */
     uint32_t unwritten_at_extension;
 };
-
-enum redo_verb { REDO_STORE, REDO_DROP };
 
 static const struct origin nobody = {.kind = ORIGIN_NOBODY};
 
@@ -133,6 +135,10 @@ static void redo_free(struct shard *shard, struct redo *redo) {
     }
     list_remove(&redo->link);
     blob_give(&shard->blobs, &redo->condition_key);
+    if (redo->one_step != NULL) {
+        one_step_leave(shard, redo->one_step);
+    }
+    buffer_release(&redo->locks);
     buffer_release(&redo->entries);
     buffer_release(&redo->piece_starts);
     buffer_release(&redo->is_written);
@@ -170,13 +176,14 @@ static void raise_safety(const struct shard *shard, struct redo *redo, struct vi
     header->durability = keyspace->durability < header->durability ? keyspace->durability : header->durability;
 }
 
-struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
-                           struct hybrid_time latest) {
+struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry,
+                           const struct redo_lock *lock, uint64_t label, struct hybrid_time latest) {
     struct redo_header *header = &redo->header;
     size_t in_piece = buffer_size(&redo->entries) - piece_start(redo, header->piece_count - 1);
     if (in_piece > 0 && in_piece + entry->delta.size > PIECE_BYTES) {
         begin_piece(redo);
     }
+    redo_lock_add(&redo->locks, lock);
     raise_safety(shard, redo, entry->key);
     header->label = label < header->label ? label : header->label;
     header->latest = latest.value > header->latest.value ? latest : header->latest;
@@ -259,7 +266,7 @@ static void send_to_keeper(struct shard *shard, const struct redo *redo, struct 
                            struct view value, const struct origin *origin) {
     const struct operation operation = {
         .kind = OPERATION_REDO,
-        .redo.drops = verb == REDO_DROP,
+        .redo.verb = verb,
         .key = first_key(redo),
         .value = value,
         .target = keeper,
@@ -314,6 +321,9 @@ static void take_keeper_answer(struct shard *shard, struct redo *redo, uint32_t 
 
 static void drop_everywhere(struct shard *shard, const struct redo *redo) {
     struct buffer id = {0};
+    if (redo->one_step != NULL) {
+        one_step_notify(shard, redo->one_step, REDO_DROP);
+    }
     redo_id_encode(&id, redo->header.id);
     for (uint32_t i = 0; i < redo->keeper_count; i++) {
         send_to_keeper(shard, redo, redo->keepers[i].id, REDO_DROP, buffer_view(&id), &nobody);
@@ -330,6 +340,10 @@ static bool may_retry(const struct shard *shard, const struct redo *redo) {
     return shard_now(shard).ns >= redo->retry_at.ns;
 }
 
+static void await_next_step(struct shard *shard) {
+    timers_schedule(&shard->timers, &shard->redos->next_step.timer, instant_after_ns(shard_now(shard), 1));
+}
+
 static void back_off(struct shard *shard, struct redo *redo) {
     redo->retry_ms = redo->retry_ms == 0 ? RETRY_MS_MIN : 2 * redo->retry_ms;
     redo->retry_ms = redo->retry_ms < RETRY_MS_MAX ? redo->retry_ms : RETRY_MS_MAX;
@@ -340,7 +354,21 @@ static void enter(struct shard *shard, struct redo *redo, enum redo_state state)
     redo->state = state;
     redo->round = (struct round){0};
     redo->retry_ms = 0;
-    redo->retry_at = state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS) : shard_now(shard);
+    redo->retry_at = state == STATE_WRITING || state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS) : shard_now(shard);
+}
+
+static void decide(struct shard *shard, struct redo *redo) {
+    trace(shard, redo, TRACE_REDO_DECIDED);
+    enter(shard, redo, redo->is_owned ? STATE_DECIDED : STATE_CHECKING);
+}
+
+/* One slow lock holder must not keep the other keys from leaving their nodes. */
+static enum progress_made advance_writing(struct shard *shard, struct redo *redo) {
+    if (!may_retry(shard, redo)) {
+        return MUST_WAIT;
+    }
+    enter(shard, redo, STATE_STORING);
+    return STATE_ENDED;
 }
 
 /* A keeper that fails is replaced at once, and one that is slow gets company. When no node is left to ask, all are
@@ -364,8 +392,11 @@ static enum progress_made advance_storing(struct shard *shard, struct redo *redo
     if (count_keepers(redo, KEEPER_STORED) < quorum && !is_early) {
         return MUST_WAIT;
     }
-    trace(shard, redo, TRACE_REDO_DECIDED);
-    enter(shard, redo, redo->is_owned ? STATE_DECIDED : STATE_CHECKING);
+    decide(shard, redo);
+    redo_log_decide(shard, redo->header.id);
+    if (redo->one_step != NULL) {
+        one_step_notify(shard, redo->one_step, REDO_DECIDE);
+    }
     return STATE_ENDED;
 }
 
@@ -427,9 +458,14 @@ static struct reader entries_from(const struct redo *redo, size_t offset) {
     return reader_of(view_slice(buffer_view(&redo->entries), offset, buffer_size(&redo->entries) - offset));
 }
 
+/* `lock` may be NULL. */
 static void send_merge(struct shard *shard, const struct redo *redo, const struct redo_entry *entry,
-                       const struct origin *origin) {
-    const uint64_t label = htole64(redo->header.label);
+                       const struct redo_lock *lock, const struct origin *origin) {
+    buffer_clear(&shard->encoded);
+    write_u64(&shard->encoded, redo->header.label);
+    if (lock != NULL) {
+        redo_lock_add(&shard->encoded, lock);
+    }
     const bool has_client = redo->is_owned || redo->waiter.kind != ORIGIN_NOBODY;
     const struct operation write = {.kind = OPERATION_PUT, .key = entry->key};
     const struct operation operation = {
@@ -438,11 +474,11 @@ static void send_merge(struct shard *shard, const struct redo *redo, const struc
         .awaits_all_regions = has_client && write_scope_is_all_regions(shard, &write),
         .key = entry->key,
         .value = entry->delta,
-        .context = view_of(&label, sizeof(label)),
+        .context = arena_copy(&shard->scratch, buffer_view(&shard->encoded)),
         .merge.locked_at = entry->locked_at.value,
-        .deadline_ms = shard->options.deadline_ms,
+        .deadline_ms = shard->options.deadline_ms + redo->client.extra_ms,
     };
-    shard->redos->merged++;
+    shard->redos->merged += lock == NULL || redo->retry_ms > 0 ? 1 : 0;
     router_route(shard, &operation, origin);
 }
 
@@ -451,21 +487,26 @@ static void send_merges(struct shard *shard, struct redo *redo) {
     struct reader reader = entries_from(redo, round->offset);
     struct redo_entry entry;
     size_t bytes = 0;
-    while (round->awaited < MERGE_WINDOW && bytes < MERGE_WINDOW_BYTES && redo_entry_read(&reader, &entry)) {
+    uint32_t count = 0;
+    const bool sends_locks = buffer_size(&redo->locks) > 0 && lanes_all_speak(shard, PROTOCOL_WITH_ONE_STEP);
+    while (count < MERGE_WINDOW && bytes < MERGE_WINDOW_BYTES && redo_entry_read(&reader, &entry)) {
         const struct origin origin = origin_for(redo, round->entry);
+        const struct redo_lock lock = redo_lock_read(&round->locks);
         if (redo->is_written.data[round->entry++] != 0) {
             continue;
         }
         bytes += entry.delta.size;
+        count++;
         round->awaited++;
-        send_merge(shard, redo, &entry, &origin);
+        send_merge(shard, redo, &entry, sends_locks ? &lock : NULL, &origin);
     }
     round->offset = buffer_size(&redo->entries) - reader_left(&reader);
 }
 
-/* A client goes on waiting for as long as whole windows of deltas keep being written. */
+/* A client goes on waiting for as long as many deltas keep being written. */
 static void extend_after_progress(struct shard *shard, struct redo *redo) {
-    if (redo->waiter.kind != ORIGIN_NOBODY && redo->unwritten + MERGE_WINDOW <= redo->unwritten_at_extension) {
+    enum { PROGRESS_MIN = 256 };
+    if (redo->waiter.kind != ORIGIN_NOBODY && redo->unwritten + PROGRESS_MIN <= redo->unwritten_at_extension) {
         redo->unwritten_at_extension = redo->unwritten;
         const struct instant extended = instant_after_ms(shard_now(shard), redo->client.deadline_ms);
         redo->until = extended.ns > redo->until.ns ? extended : redo->until;
@@ -476,16 +517,18 @@ static void extend_after_progress(struct shard *shard, struct redo *redo) {
 static enum progress_made advance_merging(struct shard *shard, struct redo *redo) {
     struct round *round = &redo->round;
     if (!round->is_open && redo->unwritten > 0 && may_retry(shard, redo)) {
-        *round = (struct round){.is_open = true};
+        *round = (struct round){.is_open = true, .locks = reader_of(buffer_view(&redo->locks))};
     }
-    while (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
+    if (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
         send_merges(shard, redo);
     }
     extend_after_progress(shard, redo);
     if (redo->unwritten == 0 || MUTANT(REDO_DROPPED_EARLY)) {
         return RECORD_ENDED;
     }
-    if (round->is_open && round->awaited == 0) {
+    if (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
+        await_next_step(shard); /* the window was answered at once, and other clients must get their turn */
+    } else if (round->is_open && round->awaited == 0) {
         round->is_open = false;
         back_off(shard, redo);
     }
@@ -516,7 +559,7 @@ static void advance(struct shard *shard, struct redo *redo) {
     }
     redo->is_advancing = true;
     while (progress == STATE_ENDED) {
-        progress = redo->state == STATE_STORING    ? advance_storing(shard, redo)
+        progress = redo->state == STATE_WRITING ? advance_writing(shard, redo) : redo->state == STATE_STORING    ? advance_storing(shard, redo)
                    : redo->state == STATE_CHECKING ? advance_checking(shard, redo)
                    : redo->state == STATE_MERGING  ? advance_merging(shard, redo)
                                                    : MUST_WAIT;
@@ -562,13 +605,44 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
     advance(shard, redo);
 }
 
+/* Where all disks are slow, the one step still ends before the slow path that has begun meanwhile. */
+static void on_one_step_answer(struct shard *shard, uint64_t serial, const struct result *result) {
+    struct redo *redo = find(shard, serial);
+    ENSURE(redo != NULL);
+    if (result->outcome == OUTCOME_DONE && redo->state < STATE_DECIDED) {
+        shard->redos->written_in_one_step++;
+        redo->regions |= regions_of_result(shard, result);
+        redo->unwritten = 0;
+        decide(shard, redo);
+        advance(shard, redo);
+    } else if (redo->state == STATE_WRITING) {
+        enter(shard, redo, STATE_STORING);
+        advance(shard, redo);
+    }
+}
+
 /* ---- for the transaction ---- */
 
 static void begin_storing(struct shard *shard, struct redo *redo) {
     redo->begun = shard_now(shard);
     map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
-    enter(shard, redo, STATE_STORING);
-    advance(shard, redo);
+    enter(shard, redo, redo->one_step != NULL ? STATE_WRITING : STATE_STORING);
+    if (redo->one_step != NULL) {
+        static const struct requester of_one_step = {.answer = on_one_step_answer};
+        const struct origin origin = origin_of(&of_one_step, redo->serial);
+        one_step_send(shard, redo->one_step, buffer_view(&redo->locks), &origin);
+    } else {
+        advance(shard, redo);
+    }
+}
+
+void redo_allow_one_step(struct shard *shard, struct redo *redo) {
+    const struct redo_piece record = {redo->header, 0, buffer_view(&redo->entries)};
+    redo->one_step = one_step_new(shard, &record, buffer_view(&redo->locks));
+}
+
+bool redo_took_one_step(const struct redo *redo) {
+    return redo->one_step != NULL && redo->unwritten == 0;
 }
 
 static void disown(struct shard *shard, struct redo *redo) {
@@ -590,7 +664,7 @@ void redo_store(struct shard *shard, struct redo *redo, const struct origin *ori
 void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin) {
     ENSURE(redo->state == STATE_DECIDED);
     redo->waiter = *origin;
-    timers_schedule(&shard->timers, &shard->redos->next_step.timer, instant_after_ns(shard_now(shard), 1));
+    await_next_step(shard);
 }
 
 void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place) {
@@ -599,7 +673,7 @@ void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_
     bool is_valid = redo_entry_read(&reader, &entry);
     ENSURE(is_valid && redo->state == STATE_DECIDED);
     const struct origin origin = origin_for(redo, place.number);
-    send_merge(shard, redo, &entry, &origin);
+    send_merge(shard, redo, &entry, NULL, &origin);
 }
 
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
@@ -632,14 +706,15 @@ void redo_cancel(struct shard *shard, struct redo *redo) {
 
 /* ---- replays ---- */
 
-static bool is_under_way(const struct shard *shard, struct redo_id id) {
+static struct redo *find_by_id(const struct shard *shard, struct redo_id id) {
     for (struct map_node *node = map_first(&shard->redos->by_id, redo_id_hash(id)); node != NULL;
          node = map_next(node)) {
-        if (redo_id_equal(CONTAINER_OF(node, struct redo, by_id)->header.id, id)) {
-            return true;
+        struct redo *redo = CONTAINER_OF(node, struct redo, by_id);
+        if (redo_id_equal(redo->header.id, id)) {
+            return redo;
         }
     }
-    return false;
+    return NULL;
 }
 
 static void replay(struct shard *shard, const struct kept_redo *kept) {
@@ -683,8 +758,11 @@ void redos_tick(struct shard *shard) {
     const struct redo_id *due = redo_log_take_due(shard, &count);
     for (size_t i = 0; i < count; i++) {
         const struct kept_redo *kept = redo_log_find(shard, due[i]);
-        if (kept != NULL && !is_under_way(shard, due[i])) {
+        struct redo *under_way = find_by_id(shard, due[i]);
+        if (kept != NULL && under_way == NULL) {
             replay(shard, kept);
+        } else if (under_way != NULL && under_way->state >= STATE_DECIDED) {
+            redo_log_decide(shard, due[i]);
         }
     }
 }
@@ -703,6 +781,7 @@ void redos_init(struct shard *shard) {
     struct redos *redos = shard->redos;
     map_init(&redos->by_serial, 64);
     map_init(&redos->by_id, 64);
+    map_init(&redos->receptions, 64);
     list_init(&redos->all);
     pool_init(&redos->pool, sizeof(struct redo), 16);
     redos->next_step.ring = on_next_step;
@@ -715,11 +794,13 @@ void redos_release(struct shard *shard) {
     }
     map_release(&shard->redos->by_serial);
     map_release(&shard->redos->by_id);
+    map_release(&shard->redos->receptions);
     pool_release(&shard->redos->pool);
 }
 
 void redos_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_redo_records_written"), shard->redos->written);
+    figure_count(list, VIEW("gramme_one_step_commits"), shard->redos->written_in_one_step);
     figure_count(list, VIEW("gramme_redo_records_replayed"), shard->redos->replayed);
     figure_count(list, VIEW("gramme_redo_merges"), shard->redos->merged);
     figure_level(list, VIEW("gramme_redo_records_held"), shard->redo_log->by_id.size);

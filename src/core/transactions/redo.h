@@ -8,14 +8,17 @@
  *                       nobody waits         |
  *                                            +--it never will--> dropped everywhere
  *
- * While the record is DECIDED, the transaction writes its keys through their locks (transaction_commit.h). Only the
- * deltas that it could not write that way are merged (coordinator/merge_write.h). A replay merges all of them.
+ * Each delta is merged by its key's coordinator (coordinator/merge_write.h), unless the transaction has written the key
+ * while the record was DECIDED (transaction_commit.h). A replay merges all deltas.
+ *
+ * A small record first tries the state WRITING, in which the replicas merge it as they store it (one_step.h). If that
+ * succeeds, the record is DECIDED and all its entries are written. If it fails or is slow, STORING follows.
  *
  * A large collection that replaces a key is too large for a record (transfer.h). The record of such a RENAME has only
  * the deletion of the source, on the condition that the destination was written.
  *
  * Invariants:
- * - No delta is written before the record is durable on W nodes. That holds for a replay too.
+ * - No node gets a delta without its record before the record is durable on W nodes. That holds for a replay too.
  * - No keeper drops the record before every delta is durable on W nodes.
  * - Once a record without a condition was sent to any keeper, its transaction is never aborted. */
 #ifndef GRAMME_CORE_TRANSACTIONS_REDO_H
@@ -45,7 +48,9 @@ struct redos {
     struct alarm next_step;
     uint64_t serials;
     size_t unfinished_bytes; /* of the records that no transaction waits for */
-    uint64_t written, replayed, merged;
+    size_t unanswered_bytes; /* of the messages of commits in one step */
+    struct map receptions;   /* one_step_receiver.h */
+    uint64_t written, written_in_one_step, replayed, merged;
 };
 
 void redos_init(struct shard *shard);
@@ -61,18 +66,24 @@ void redos_figures(const struct shard *shard, const struct figure_list *list);
 /* `write_quorum` is the client's, or 0 for that of each key's keyspace. */
 struct redo *redo_new(struct shard *shard, uint64_t label, uint8_t write_quorum);
 /* `label` is the epoch in which the key was read, and `latest` the time of its writes. */
-struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, uint64_t label,
-                           struct hybrid_time latest);
+struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry,
+                           const struct redo_lock *lock, uint64_t label, struct hybrid_time latest);
 void redo_set_condition(struct shard *shard, struct redo *redo, struct redo_condition condition);
 
 enum redo_obstacle { REDO_NO_OBSTACLE, REDO_TOO_FEW_KEEPERS, REDO_EPOCH_IS_OVER, REDO_BACKLOG };
 /* Why the record must not be stored now. */
 enum redo_obstacle redo_obstacle(const struct shard *shard, const struct redo *redo);
 
+/* Lets redo_store() write the keys too, if it can. Dropping the record then ends their locks. */
+void redo_allow_one_step(struct shard *shard, struct redo *redo);
+/* Whether redo_store() has written all keys. */
+bool redo_took_one_step(const struct redo *redo);
+
 /* The sender of the transaction, which is told to wait for another deadline while many deltas are being merged. */
 struct redo_client {
     struct origin origin;
     uint32_t deadline_ms;
+    uint32_t extra_ms; /* for each merge, because a run that took long has large deltas */
 };
 
 /* Each of these three answers the origin once, perhaps before it returns: with DONE, or with INDOUBT if `until` comes

@@ -84,6 +84,10 @@ static bool fits_batch(const struct transaction_key *key, struct batch_size size
            (!is_full(size) && size.bytes + settle_bytes(key) <= SETTLE_BYTES_MAX);
 }
 
+static uint32_t extra_commit_ms(const struct transaction *transaction) {
+    return (uint32_t)((lock_leases_commit_deadline(transaction).ns - transaction->until.ns) / NS_PER_MS);
+}
+
 static void send_settle(struct shard *shard, struct transaction_key *first, struct operation operation, bool writes) {
     struct transaction *transaction = first->transaction;
     uint32_t left_ms = transaction_left_ms(shard, transaction);
@@ -97,8 +101,7 @@ static void send_settle(struct shard *shard, struct transaction_key *first, stru
     bool expires_early = writes && !is_decided(transaction) && valid_ms < operation.deadline_ms;
     operation.stamp_ms = expires_early ? valid_ms : operation.deadline_ms;
     if (writes) {
-        operation.deadline_ms +=
-            (uint32_t)((lock_leases_commit_deadline(transaction).ns - transaction->until.ns) / NS_PER_MS);
+        operation.deadline_ms += extra_commit_ms(transaction);
     }
     first->state = writes ? KEY_SETTLING : KEY_FREE;
     transaction->awaited += writes ? 1 : 0;
@@ -145,13 +148,18 @@ static struct batch_size send_batch(struct shard *shard, struct transaction_key 
     return size;
 }
 
-/* A lock whose change is in a record must linger and give up its dots, so its holder is told that it is decided. */
-void transaction_unlock_all(struct shard *shard, struct transaction *transaction) {
-    for (struct transaction_key *key = first_key(transaction); key != NULL && is_decided(transaction);
-         key = next_key(key)) {
+static void unlock_unchanged(struct shard *shard, struct transaction *transaction) {
+    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
         if (key->state == KEY_HELD && !is_changed(key)) {
             (void)send_batch(shard, key, BATCH_UNLOCKS_UNCHANGED);
         }
+    }
+}
+
+/* A lock whose change is in a record must linger and give up its dots, so its holder is told that it is decided. */
+void transaction_unlock_all(struct shard *shard, struct transaction *transaction) {
+    if (is_decided(transaction)) {
+        unlock_unchanged(shard, transaction);
     }
     for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
         if (key->state == KEY_HELD) {
@@ -277,7 +285,8 @@ static bool record_key(struct shard *shard, struct transaction_key *key, const s
     const struct redo_entry entry = {blob_view(&key->name), key->commit.locked_at, buffer_view(&shard->encoded)};
     /* A lock holder that is a fallback has read a hint, which may be from an earlier epoch. */
     bool has_read_hint = after->stamp.mark != LABEL_FIRST && !object_is_absent(before);
-    key->commit.entry = redo_add(shard, commit->redo, &entry, has_read_hint ? before->mark : commit->label,
+    const struct redo_lock lock = {key->holder, after->stamp.dot.n - 1, after->arrivals};
+    key->commit.entry = redo_add(shard, commit->redo, &entry, &lock, has_read_hint ? before->mark : commit->label,
                                  (struct hybrid_time){after->stamp.time.value - 1});
     key->commit.fingerprint = atomic_batch_fingerprint(after);
     commit->is_too_large |= entry.delta.size > SETTLE_BYTES_MAX || settle_bytes(key) > SETTLE_BYTES_MAX;
@@ -473,9 +482,15 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
     } else {
         struct redo *redo = commit->redo;
         const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
+        unlock_unchanged(shard, transaction);
+        for (struct transaction_key *key = first_key(transaction); key != NULL && redo_took_one_step(redo);
+             key = next_key(key)) {
+            key->state = KEY_FREE; /* dropping the record ends the locks that are left */
+        }
         commit->redo = NULL;
         redo_finish(shard, redo, &origin, lock_leases_commit_deadline(transaction),
-                    (struct redo_client){transaction->origin, transaction->operation.deadline_ms});
+                    (struct redo_client){transaction->origin, transaction->operation.deadline_ms,
+                                         extra_commit_ms(transaction)});
     }
     return COMMIT_UNDER_WAY;
 }
@@ -510,6 +525,13 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
     }
 }
 
+/* A commit in one slot has a record only because it publishes. Its keys must still reach each replica together. */
+static bool needs_batches(const struct shard *shard, const struct transaction *transaction) {
+    return transaction->transfer != NULL || transaction_converts(transaction) ||
+           (transaction->key_count > 1 && size_of(transaction) == WRITES_ONE_BATCH) ||
+           !lanes_all_speak(shard, PROTOCOL_WITH_ONE_STEP);
+}
+
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     transaction->phase = PHASE_COMMITTING;
@@ -536,7 +558,11 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     transaction->is_asking = true;
     if (transaction_commit_has_record(transaction)) {
         const struct origin origin = await_record(shard, transaction, STAGE_STORING);
-        commit->next = list_first(&transaction->keys);
+        if (needs_batches(shard, transaction)) {
+            commit->next = list_first(&transaction->keys);
+        } else {
+            redo_allow_one_step(shard, commit->redo);
+        }
         redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
     } else if (transaction->published.size > 0) {
         send_messages(shard, transaction); /* it has no record, so it writes nothing */

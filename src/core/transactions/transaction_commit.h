@@ -3,10 +3,15 @@
  *
  *     PREPARING --> UNRECORDED                                  one batch, or a transfer that has staged no tree
  *         |
- *         +-------> STORING --+--> SETTLING <--> PAUSING        a window of batches at a time
- *                      |      |       |
- *                      v      |       +--> MERGING              the deltas of the batches that have failed
- *                  INSTALLING +                                 the destination of a transfer
+ *         +-------> STORING -----------------> MERGING          the deltas that are not written yet
+ *                    |   |                        ^
+ *                    |   +----> SETTLING ---------+             a window of batches at a time, with PAUSING between
+ *                    v             ^
+ *                  INSTALLING -----+                            the destination of a transfer
+ *
+ * A small commit writes its keys while it is STORING (one_step.h). SETTLING, in which the lock holders apply the
+ * operations again, is only for one batch that publishes, for transfers and conversions, and for clusters with a
+ * member that runs release 0.4.0.
  *
  * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
  * That must be after it is decided, so one that writes and publishes always has a record.

@@ -144,6 +144,7 @@ static const struct {
     /* What nobody waits for. */
     {"gramme_hints_held", NULL, "Hints: writes that this node stores for replicas that were unreachable"},
     {"gramme_redo_records_held", NULL, "Redo records that this node keeps for transactions that are being committed"},
+    {"gramme_one_step_commits", NULL, "Commits with a redo record that took one round trip and one fsync"},
     {"gramme_redo_records_replayed", NULL, "Commits that this node took over because their own node was lost or slow"},
     {"gramme_hints_oldest_ms", NULL, "Upper bound on the age of the oldest hint"},
     {"gramme_hints_delivered", NULL, "Hints handed off to their replicas"},

@@ -56,7 +56,8 @@ static const struct example {
     {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
     {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
     {{.kind = OPERATION_SETTLE, .settle = {true}}, {11, 0, 1, 0, 0}},
-    {{.kind = OPERATION_REDO, .redo = {true}}, {13, 0, 1, 0, 0}},
+    {{.kind = OPERATION_REDO, .redo = {REDO_DROP, 0}}, {13, 0, 1, 0, 0}},
+    {{.kind = OPERATION_REDO, .redo = {REDO_WRITE, 7}}, {13, 0, 2, 7, 0}},
     {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
     {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
     {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9}}, {18, 0, 9, 0, 0}},
@@ -145,7 +146,7 @@ static void flags_that_contradict_each_other_are_refused(void **state) {
         {1, BIT(16), 0, 0, 0},           /* a program as a read */
         {2, BIT(18), 0, 0, 0},           /* a transaction without a program */
         {4, BIT(21), 0, 4, 0},           /* a question for the clock, which only release 0.2.0 sent */
-        {13, 0, 2, 0, 0},                /* a third thing to do with a redo record */
+        {13, 0, 4, 0, 0},                /* a fifth thing to do with a redo record */
     };
     for (size_t i = 0; i < sizeof(invalid) / sizeof(invalid[0]); i++) {
         struct buffer bytes = {0};
