@@ -50,6 +50,41 @@ static void append_miss_count(struct player *player, struct view name, struct bu
     buffer_append_view(text, view_of_string(count));
 }
 
+struct metric_sum {
+    struct view name;
+    uint64_t value;
+    bool is_known;
+};
+
+static void add_metric(void *self, struct view name, enum figure_kind kind, uint64_t value) {
+    struct metric_sum *sum = self;
+    (void)kind;
+    if (view_equal(name, sum->name)) {
+        sum->value += value;
+        sum->is_known = true;
+    }
+}
+
+static void append_metric_total(struct player *player, struct view words, struct buffer *text) {
+    struct metric_sum sum = {.name = play_take_word(&words)};
+    const struct view since = play_take_word(&words);
+    const struct figure_list list = {&sum, add_metric};
+    const struct cluster *cluster = &player->cluster;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node->is_up && i < node->shard_count; i++) {
+            core_list_metrics(node->shards[i].assembly.core, &list);
+            service_list_metrics(node->shards[i].assembly.dynamodb, &list);
+        }
+    }
+    uint64_t before = 0;
+    if (!sum.is_known || (since.size > 0 && !view_to_uint64(play_variable(player, since), &before))) {
+        play_fail(player, "'total' takes a metric, and optionally a variable with a number");
+    }
+    char count[24];
+    (void)snprintf(count, sizeof(count), "%" PRIu64, sum.value - before);
+    buffer_append_view(text, view_of_string(count));
+}
+
 static void append_value(struct player *player, struct view expression, struct buffer *text) {
     const struct view name = play_take_word(&expression);
     if (view_equal(name, VIEW("id")) || view_equal(name, VIEW("member")) || view_equal(name, VIEW("port"))) {
@@ -58,6 +93,8 @@ static void append_value(struct player *player, struct view expression, struct b
         append_record_count(player, expression, text);
     } else if (view_equal(name, VIEW("misses"))) {
         append_miss_count(player, expression, text);
+    } else if (view_equal(name, VIEW("total"))) {
+        append_metric_total(player, expression, text);
     } else if (view_equal(name, VIEW("bytes"))) {
         for (uint64_t left = play_take_number(player, &expression); left > 0; left--) {
             buffer_append_byte(text, 'x');

@@ -130,6 +130,10 @@ bool core_coordinates(const struct shard *shard, struct partition partition) {
     return lanes_is_primary(shard, partition);
 }
 
+bool core_is_shard_of(const struct shard *shard, struct partition partition) {
+    return shard_of_partition(shard, partition) == shard->options.shard_index;
+}
+
 bool core_all_support(const struct shard *shard, uint16_t protocol) {
     return lanes_all_speak(shard, protocol);
 }

@@ -201,6 +201,8 @@ struct core_listener {
     void (*on_users_revoked)(void *self);
     /* Records of keyspace events, and the flags of the channels on which they are published. */
     void (*on_key_events)(void *self, struct view records, uint32_t channels);
+    /* This replica is storing a change of a collection with an internal key. The listener must not call the core. */
+    void (*on_rows_stored)(void *self, struct view key);
     /* Delivers a message, unless `only_counts`. Returns its number of subscribers here. */
     uint32_t (*on_published)(void *self, const struct message_publish *message, bool only_counts);
     void (*on_note)(void *self, uint32_t from_shard, struct view note);
@@ -318,6 +320,8 @@ struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */
 bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member);
 bool core_coordinates(const struct shard *shard, struct partition partition);
+/* Whether this shard, and not another of its node, handles the partition. */
+bool core_is_shard_of(const struct shard *shard, struct partition partition);
 /* Whether every member is known to support that version of the protocol between nodes. */
 bool core_all_support(const struct shard *shard, uint16_t protocol);
 /* When linearizable keys last lost a majority of their replicas, or 0. Each key may then have gone back to an earlier

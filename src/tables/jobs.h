@@ -14,6 +14,5 @@ struct upkeep_progress {
 /* One step of a bucket's upkeep, and the delivery that follows from it. It advances the request for the next step. */
 struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
                                    struct upkeep_request *request);
-void sweep_tables(struct tables *tables, struct task *task);
 
 #endif

@@ -44,6 +44,12 @@ struct view bucket_key(const struct table *table, const struct table_index *inde
     return view_of(key, name.size);
 }
 
+bool bucket_key_id(struct view key, uint64_t *ret_id) {
+    const size_t start = DATABASE_MARK_BYTES + VIEW("bucket:").size;
+    const struct view rest = key.size > start ? view_slice(key, start, key.size - start) : VIEW("");
+    return view_to_uint64(view_slice(rest, 0, view_find(rest, ':')), ret_id);
+}
+
 struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
                                  struct arena *arena) {
     const struct table_index previous = {.kind = INDEX_GLOBAL, .id = index->previous_id};

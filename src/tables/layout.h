@@ -40,6 +40,8 @@ struct view token_key(struct view token, struct arena *arena);
 /* The keys of an index's buckets are spread evenly over the slots. A local index uses those of its table. */
 struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
                        struct arena *arena);
+/* Finds the id of the index in the key of a bucket. Returns false for the key of the catalogue. */
+bool bucket_key_id(struct view key, uint64_t *ret_id);
 /* It differs only while the index is rebuilt. */
 struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
                                  struct arena *arena);

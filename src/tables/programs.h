@@ -87,11 +87,15 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
 bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply);
 void upkeep_run(const struct program_call *call);
 
-/* A plain read, whose reply tells upkeep_is_due() whether the bucket has any work. That also adds the number of its
- * outbox entries to `backlog`. */
+struct upkeep_outlook {
+    uint64_t due_ms; /* when the bucket next has work unless it is written; UINT64_MAX: never */
+    uint64_t outbox_head;
+    uint64_t outbox_tail;
+};
+
+/* A plain read of a bucket, and its reply. */
 struct view upkeep_probe(struct arena *arena);
-bool upkeep_is_due(const struct table *table, struct view reply, struct wall_time now, struct arena *arena,
-                   uint64_t *backlog);
+struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct arena *arena);
 
 /* ---- delivery of outbox entries to a bucket of a global index (programs.c) ---- */
 

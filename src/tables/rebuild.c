@@ -12,9 +12,13 @@ uint64_t table_first_version(const struct shard *core) {
     return (core_majority_lost_ms(core) << VERSION_COUNTER_BITS) + 1;
 }
 
+uint64_t table_rebuild_version(const struct shard *core) {
+    return core_majority_lost_ms(core) > 0 && core_all_support(core, PROTOCOL_WITH_REBUILDS) ? table_first_version(core)
+                                                                                             : 0;
+}
+
 bool table_needs_rebuild(const struct shard *core, const struct table *table) {
-    return table->version < table_first_version(core) && !table->is_deleting &&
-           core_all_support(core, PROTOCOL_WITH_REBUILDS);
+    return table->version < table_rebuild_version(core) && !table->is_deleting;
 }
 
 void table_begin_rebuild(struct shard *core, struct table *table, struct arena *arena) {

@@ -24,6 +24,8 @@ static inline uint64_t first_sequence_of_version(uint64_t version) {
 
 /* The version of a table that is created or rebuilt now. */
 uint64_t table_first_version(const struct shard *core);
+/* Tables with a lower version need a rebuild. It is 0 until every member supports rebuilds. */
+uint64_t table_rebuild_version(const struct shard *core);
 bool table_needs_rebuild(const struct shard *core, const struct table *table);
 /* Changes the definition, which the caller must store. */
 void table_begin_rebuild(struct shard *core, struct table *table, struct arena *arena);

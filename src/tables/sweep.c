@@ -1,14 +1,71 @@
-/* Finds the work that no request has started: expired items, old stream records, and whatever a failed node has left.
- * It probes only the buckets that this shard coordinates, by reading its own copies. */
-#include "tables/jobs.h"
+#include "tables/sweep.h"
 
+#include "tables/jobs.h"
 #include "tables/rebuild.h"
 
-enum { TABLES_PER_PAGE = 64 };
+enum { TABLES_PER_PAGE = 64, CATALOGUE_ID = 0 };
 
-static bool coordinates(const struct shard *core, struct view key) {
-    return core_coordinates(core, ring_partition_of_key(core_cluster(core).ring, key));
+struct sweep {
+    struct tables *tables;
+    struct task *task;
+    bool is_due[SWEEP_SLOTS];
+    bool may_miss_tables; /* a consistent read of the catalogue has failed */
+    uint64_t backlog;
+};
+
+/* ---- the schedule ---- */
+
+static void schedule_by(struct sweep_schedule *schedule, uint64_t table_id, uint64_t due_ms) {
+    uint64_t *slot = &schedule->due_ms[table_id % SWEEP_SLOTS];
+    *slot = due_ms < *slot ? due_ms : *slot;
 }
+
+void sweep_note_change(struct sweep_schedule *schedule, struct view key) {
+    uint64_t id;
+    schedule_by(schedule, bucket_key_id(key, &id) ? id : CATALOGUE_ID, 0);
+}
+
+static struct partition partition_of(const struct shard *core, struct view key) {
+    return ring_partition_of_key(core_cluster(core).ring, key);
+}
+
+static bool coordinates(const struct shard *core, struct partition partition) {
+    return core_is_shard_of(core, partition) && core_coordinates(core, partition) &&
+           !catalogue_is_homed_elsewhere(core);
+}
+
+bool sweep_covers(const struct shard *core, struct view key) {
+    return coordinates(core, partition_of(core, key));
+}
+
+/* Returns whether any table can have new work for this shard without a write. */
+static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *core) {
+    bool has_changed = schedule->rebuild_version != table_rebuild_version(core);
+    schedule->rebuild_version = table_rebuild_version(core);
+    for (uint32_t i = 0; i < ring_partition_count(core_cluster(core).ring); i++) {
+        const bool is_coordinator = coordinates(core, (struct partition){(uint16_t)i});
+        has_changed = has_changed || (is_coordinator && !schedule->is_coordinator[i]);
+        schedule->is_coordinator[i] = is_coordinator;
+    }
+    return has_changed;
+}
+
+/* Slots are cleared before their probes, so that a write during the sweep counts. Returns whether any was due. */
+static bool take_due_slots(struct sweep *sweep) {
+    struct sweep_schedule *schedule = &sweep->tables->schedule;
+    const bool takes_all = follow_cluster(schedule, sweep->task->scheduler->core);
+    const struct wall_time now = task_moment(sweep->task).wall;
+    bool has_taken = false;
+    for (size_t slot = 0; slot < SWEEP_SLOTS; slot++) {
+        if (takes_all || schedule->due_ms[slot] <= now.ms) {
+            schedule->due_ms[slot] = UINT64_MAX;
+            sweep->is_due[slot] = has_taken = true;
+        }
+    }
+    return has_taken;
+}
+
+/* ---- one table ---- */
 
 static bool may_have_upkeep(const struct table *table) {
     bool has_global_index = false;
@@ -21,60 +78,88 @@ static bool may_have_upkeep(const struct table *table) {
 struct probing {
     const struct table *table;
     const struct submission *probes;
-    bool *is_due; /* for each probe */
-    uint64_t backlog;
+    struct upkeep_outlook *outlooks; /* for each probe */
 };
 
 static void take_probe(void *self, const struct submission *probe, const struct result *result, struct arena *scratch) {
     struct probing *probing = self;
-    probing->is_due[probe - probing->probes] =
-        upkeep_is_due(probing->table, result->object, task_moment(probe->task).wall, scratch, &probing->backlog);
+    probing->outlooks[probe - probing->probes] = upkeep_take_probe(probing->table, result->object, scratch);
 }
 
-/* Returns the number of outbox entries. */
-static uint64_t sweep_buckets(struct tables *tables, struct task *task, const struct table *table) {
+static void sweep_buckets(struct sweep *sweep, const struct table *table) {
+    struct task *task = sweep->task;
+    struct sweep_schedule *schedule = &sweep->tables->schedule;
     struct submission *probes = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
+    struct upkeep_outlook *outlooks = ARENA_ARRAY(task->arena, struct upkeep_outlook, table->bucket_count);
     uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table->bucket_count);
     const struct view probe = upkeep_probe(task->arena);
-    struct probing probing = {
-        .table = table, .probes = probes, .is_due = ARENA_ARRAY(task->arena, bool, table->bucket_count)};
     size_t count = 0;
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         const struct view key = bucket_key(table, table_primary(table), bucket, task->arena);
-        if (coordinates(task->scheduler->core, key)) {
+        if (schedule->is_coordinator[partition_of(task->scheduler->core, key).value]) {
             buckets[count] = bucket;
-            probing.is_due[count] = false;
+            outlooks[count] = (struct upkeep_outlook){0};
             probes[count++].operation = rows_read_operation(key, probe, false);
         }
     }
-    task_visit_reads(task, probes, count, &(struct read_visitor){&probing, take_probe});
+    task_visit_reads(task, probes, count,
+                     &(struct read_visitor){&(struct probing){table, probes, outlooks}, take_probe});
     for (size_t i = 0; i < count; i++) {
-        if (probing.is_due[i]) {
-            tables_start_upkeep(tables, table, buckets[i]);
+        schedule_by(schedule, table_primary(table)->id, outlooks[i].due_ms);
+        sweep->backlog += outlooks[i].outbox_tail - outlooks[i].outbox_head;
+        if (probes[i].result.outcome == OUTCOME_DONE && outlooks[i].due_ms <= task_moment(task).wall.ms) {
+            tables_start_upkeep(sweep->tables, table, buckets[i]);
         }
     }
-    return probing.backlog;
+}
+
+static void sweep_table(struct sweep *sweep, const struct table *table) {
+    const struct shard *core = sweep->task->scheduler->core;
+    if (table_is_changing(table) || table_needs_rebuild(core, table)) {
+        schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
+        if (sweep_covers(core, catalogue_key(sweep->task->arena))) {
+            tables_start_change(sweep->tables, table->name);
+        }
+    }
+    if (sweep->is_due[table_primary(table)->id % SWEEP_SLOTS] && may_have_upkeep(table)) {
+        sweep_buckets(sweep, table);
+    }
+}
+
+/* ---- all tables ---- */
+
+/* Buckets with a majority are kept up even while the catalogue has none. The page is empty after a failure. */
+static struct row_page list_tables(struct sweep *sweep, struct view after) {
+    struct task *task = sweep->task;
+    struct row_page page;
+    if (!sweep->may_miss_tables && catalogue_list(task, after, TABLES_PER_PAGE, true, &page).outcome == OUTCOME_DONE) {
+        return page;
+    }
+    sweep->may_miss_tables = true;
+    return catalogue_list(task, after, TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE ? page
+                                                                                              : (struct row_page){0};
 }
 
 void sweep_tables(struct tables *tables, struct task *task) {
-    const struct shard *core = task->scheduler->core;
+    struct sweep sweep = {.tables = tables, .task = task};
     struct buffer after = {0};
-    uint64_t backlog = 0;
-    for (bool goes_on = !catalogue_is_homed_elsewhere(core); goes_on; arena_reset(task->arena)) {
-        struct row_page page;
-        goes_on = catalogue_list(task, buffer_view(&after), TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE &&
-                  page.count > 0 && page.count < page.total;
+    task->until = task_moment(task).now; /* a failed read is left to the next sweep */
+    for (bool goes_on = take_due_slots(&sweep) && !catalogue_is_homed_elsewhere(task->scheduler->core); goes_on;
+         arena_reset(task->arena)) {
+        const struct row_page page = list_tables(&sweep, buffer_view(&after));
+        goes_on = page.count > 0 && page.count < page.total;
         for (uint32_t i = 0; i < page.count; i++) {
             const struct table *table = table_decode(page.rows[i].value, task->arena);
-            if (table != NULL && (table_is_changing(table) || table_needs_rebuild(core, table)) &&
-                coordinates(core, catalogue_key(task->arena))) {
-                tables_start_change(tables, table->name);
+            if (table != NULL) {
+                sweep_table(&sweep, table);
             }
-            backlog += table != NULL && may_have_upkeep(table) ? sweep_buckets(tables, task, table) : 0;
             buffer_clear(&after);
             buffer_append_view(&after, page.rows[i].name);
         }
     }
-    tables->counts.backlog = backlog;
+    for (size_t slot = 0; slot < SWEEP_SLOTS && sweep.may_miss_tables; slot++) {
+        schedule_by(&tables->schedule, slot, sweep.is_due[slot] ? 0 : UINT64_MAX);
+    }
+    tables->counts.backlog = sweep.backlog;
     buffer_release(&after);
 }

@@ -3,14 +3,7 @@
 #include "base/heap.h"
 #include "tables/jobs.h"
 
-enum {
-    SWEEP_MS = 5000,
-    UPKEEPS_MAX = 32,
-    STEPS_PER_TURN = 16,
-    BULK_UPKEEPS_MAX = 1,
-    BULK_STEPS_PER_TURN = 4,
-    NAME_BYTES_MAX = 255
-};
+enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_UPKEEPS_MAX = 1, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
 /* A client's write does not wait for a slower delivery. It notices that at the next tick. */
 enum { DELIVERY_WAIT_MS = 50 };
 
@@ -256,6 +249,11 @@ static void on_tick(void *self) {
     }
 }
 
+static void on_rows_stored(void *self, struct view key) {
+    struct tables *tables = self;
+    sweep_note_change(&tables->schedule, key);
+}
+
 void tables_attach(struct tables *tables, struct shard *core) {
     *tables = (struct tables){.upkeeps.running_max = UPKEEPS_MAX, .bulk_upkeeps.running_max = BULK_UPKEEPS_MAX};
     scheduler_init(&tables->scheduler, core);
@@ -264,7 +262,8 @@ void tables_attach(struct tables *tables, struct shard *core) {
     list_init(&tables->upkeeps.waiting);
     list_init(&tables->bulk_upkeeps.waiting);
     core_add_program(core, &table_programs);
-    core_add_listener(core, &(struct core_listener){.self = tables, .on_tick = on_tick});
+    core_add_listener(core,
+                      &(struct core_listener){.self = tables, .on_tick = on_tick, .on_rows_stored = on_rows_stored});
 }
 
 void tables_detach(struct tables *tables) {

@@ -12,6 +12,7 @@
 #define GRAMME_TABLES_TABLES_H
 
 #include "tables/catalogue.h"
+#include "tables/sweep.h"
 
 struct table_counts {
     uint64_t delivered; /* outbox entries */
@@ -32,6 +33,7 @@ struct tables {
     struct job_queue upkeeps;
     struct job_queue bulk_upkeeps;
     struct instant next_sweep;
+    struct sweep_schedule schedule;
     struct table_counts counts;
 };
 

@@ -40,12 +40,13 @@ bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_rep
 /* ---- what is due ---- */
 
 /* All expiry rows are due once the TTL is turned off, because they are of no use any more. */
-static bool expiry_is_due(const struct table *table, struct row row, struct wall_time now) {
-    return table->ttl_attribute.size == 0 || row_number(row.name, 0) < now.ms / 1000;
+static uint64_t expiry_due_ms(const struct table *table, struct row row) {
+    const uint64_t seconds = row_number(row.name, 0);
+    return table->ttl_attribute.size == 0 ? 0 : seconds < UINT64_MAX / 1000 ? (seconds + 1) * 1000 : UINT64_MAX;
 }
 
-static bool record_is_due(struct row row, struct wall_time now) {
-    return stream_record_decode(row.value).time_ms + STREAM_KEEPS_MS < now.ms;
+static uint64_t record_due_ms(struct row row) {
+    return stream_record_decode(row.value).time_ms + STREAM_KEEPS_MS + 1;
 }
 
 struct view upkeep_probe(struct arena *arena) {
@@ -54,17 +55,20 @@ struct view upkeep_probe(struct arena *arena) {
     return rows_query(ranges, 3, arena);
 }
 
-bool upkeep_is_due(const struct table *table, struct view reply, struct wall_time now, struct arena *arena,
-                   uint64_t *backlog) {
+struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct arena *arena) {
     struct row_page pages[3];
     if (!rows_decode(reply, arena, pages, 3)) {
-        return false;
+        return (struct upkeep_outlook){0};
     }
     const struct bucket_state state = bucket_state_decode(row_page_value(pages[0]));
-    *backlog += state.outbox_tail.sequence - state.outbox_head.sequence;
-    return state.outbox_head.sequence < state.outbox_tail.sequence || table->rebuilt_in > state.built_version ||
-           (pages[1].count > 0 && expiry_is_due(table, pages[1].rows[0], now)) ||
-           (pages[2].count > 0 && record_is_due(pages[2].rows[0], now));
+    const uint64_t expiry_ms = pages[1].count > 0 ? expiry_due_ms(table, pages[1].rows[0]) : UINT64_MAX;
+    const uint64_t record_ms = pages[2].count > 0 ? record_due_ms(pages[2].rows[0]) : UINT64_MAX;
+    struct upkeep_outlook outlook = {.outbox_head = state.outbox_head.sequence,
+                                     .outbox_tail = state.outbox_tail.sequence};
+    if (outlook.outbox_head == outlook.outbox_tail && table->rebuilt_in <= state.built_version) {
+        outlook.due_ms = expiry_ms < record_ms ? expiry_ms : record_ms;
+    }
+    return outlook;
 }
 
 /* ---- the run ---- */
@@ -141,7 +145,8 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     struct row_range names[STEP_EXPIRIES];
     struct row_page items[STEP_EXPIRIES];
     size_t count = 0;
-    for (; count < page.count && count < STEP_EXPIRIES && expiry_is_due(bucket->table, page.rows[count], call->wall);
+    for (;
+         count < page.count && count < STEP_EXPIRIES && expiry_due_ms(bucket->table, page.rows[count]) <= call->wall.ms;
          count++) {
         struct reader name = reader_of(page.rows[count].name);
         (void)read_bytes(&name, EXPIRY_NAME_BYTES);
@@ -165,7 +170,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
 
 static void trim_stream(struct bucket *bucket) {
     const struct row_page page = read_page(bucket, rows_of_kind(ROW_RECORD, STEP_ROWS, bucket->call->memory));
-    for (uint32_t i = 0; i < page.count && record_is_due(page.rows[i], bucket->call->wall); i++) {
+    for (uint32_t i = 0; i < page.count && record_due_ms(page.rows[i]) <= bucket->call->wall.ms; i++) {
         rows_add_change(&bucket->changes, page.rows[i].name, VIEW(""));
     }
 }
@@ -183,8 +188,8 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
                                 struct row_page records) {
     const struct wall_time now = bucket->call->wall;
     const bool is_building = bucket->table->rebuilt_in > bucket->state.built_version;
-    const bool has_expiries = expiries.count > 0 && expiry_is_due(bucket->table, expiries.rows[0], now);
-    const bool has_old_records = records.count > 0 && record_is_due(records.rows[0], now);
+    const bool has_expiries = expiries.count > 0 && expiry_due_ms(bucket->table, expiries.rows[0]) <= now.ms;
+    const bool has_old_records = records.count > 0 && record_due_ms(records.rows[0]) <= now.ms;
     struct upkeep_reply reply = {.has_more = has_expiries || has_old_records || is_building};
     if (has_expiries && room > 0) {
         reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);

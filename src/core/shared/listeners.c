@@ -26,6 +26,12 @@ void listeners_revoke_users(struct shard *shard) {
     }
 }
 
+void listeners_collection_stored(struct shard *shard, struct view key) {
+    if (key_is_internal(key)) {
+        NOTIFY_LISTENERS(shard, on_rows_stored, key)
+    }
+}
+
 uint64_t listeners_oldest_epoch(struct shard *shard, uint64_t epoch) {
     uint64_t oldest = UINT64_MAX;
     for (uint32_t i = 0; i < shard->listeners.count; i++) {

@@ -24,6 +24,7 @@ struct listeners {
 void listeners_tick(struct shard *shard);
 void listeners_poll_memory(struct shard *shard);
 void listeners_revoke_users(struct shard *shard);
+void listeners_collection_stored(struct shard *shard, struct view key);
 /* UINT64_MAX if no listener holds an epoch back. */
 uint64_t listeners_oldest_epoch(struct shard *shard, uint64_t epoch);
 /* Returns false if no listener knows the question. */

@@ -1,0 +1,31 @@
+/* Finds the work that no request has started: expired items, old stream records, and whatever a failed node has left.
+ * A shard probes the buckets that it coordinates, and remembers when each table next has work. Only a write can bring
+ * that time forward, so an idle table is not probed, and a shard with only idle tables does not sweep at all.
+ *
+ * Tables share a fixed number of slots by their ids. A table that shares its slot is merely probed more often.
+ *
+ * Invariant: between sweeps, no bucket in `is_coordinator` has work in this replica before the time of its slot. */
+#ifndef GRAMME_TABLES_SWEEP_H
+#define GRAMME_TABLES_SWEEP_H
+
+#include "tables/task.h"
+
+struct tables;
+
+enum { SWEEP_MS = 5000, SWEEP_SLOTS = 1024 };
+
+/* All zeros means that every table is due. */
+struct sweep_schedule {
+    uint64_t due_ms[SWEEP_SLOTS];
+    /* These two are what the last sweep has seen. */
+    bool is_coordinator[PARTITION_COUNT_MOST];
+    uint64_t rebuild_version; /* the one that tables need after a lost majority, or 0 */
+};
+
+/* This replica has stored a change of a bucket or of the catalogue. */
+void sweep_note_change(struct sweep_schedule *schedule, struct view key);
+/* Whether this shard coordinates the key now. */
+bool sweep_covers(const struct shard *core, struct view key);
+void sweep_tables(struct tables *tables, struct task *task);
+
+#endif
