@@ -2,7 +2,8 @@
  *
  *     text   = sized token, varint tables, sized schema*, action*
  *     action = varint table, u8 kind, u8 wants, item, condition, update
- *     reply  = u8 status, (u8 verdict, sized problem, old, new, varint size, u8 has outbox, u8 count, varint units*)*
+ *     reply  = u8 status, (u8 verdict, sized problem, old, new, varint size, u8 has outbox, u8 count, varint units*)*,
+ *              [the whole outbox, as in types/rows.h]
  */
 #include "tables/programs.h"
 
@@ -13,8 +14,9 @@
 #include "version/shown.h"
 
 /* Release 0.4.0 ignores WANTS_LIMIT, and does not send it, because it cannot split a batch that is too large. A token
- * implies the limit without that flag, so that the digest of the actions is the same in every release. */
-enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4 };
+ * implies the limit without that flag, so that the digest of the actions is the same in every release. Release 0.4.0
+ * ignores WANTS_OUTBOX too, and could not read the longer reply. */
+enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
 
 static struct view bucket_key_of(const struct action *action, struct arena *arena) {
@@ -63,7 +65,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
         write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0) |
-                                     (token.size == 0 ? WANTS_LIMIT : 0)));
+                                     (token.size == 0 ? WANTS_LIMIT | WANTS_OUTBOX : 0)));
         attribute_write(&encoded, action->item);
         expression_write(&encoded, action->condition);
         expression_write(&encoded, action->update);
@@ -101,6 +103,7 @@ bool actions_take_reply(struct action *const *actions, size_t count, struct view
             result->units[index] = (uint32_t)read_varint(&reader);
         }
     }
+    actions[0]->result.outbox = read_bytes(&reader, reader_left(&reader));
     return reader_finished(&reader);
 }
 
@@ -122,6 +125,7 @@ struct run {
     struct bucket **buckets;
     size_t bucket_count;
     bool is_limited;
+    bool wants_outbox;
     size_t item_bytes;
 };
 
@@ -153,6 +157,7 @@ static bool decode(struct run *run) {
                                 .wants_old = (wants & WANTS_OLD) != 0,
                                 .wants_new = (wants & WANTS_NEW) != 0};
         run->is_limited = run->token.size > 0 || (wants & WANTS_LIMIT) != 0;
+        run->wants_outbox = (wants & WANTS_OUTBOX) != 0;
         action.item = attribute_read(&reader);
         action.condition = expression_read(&reader, arena);
         action.update = expression_read(&reader, arena);
@@ -228,13 +233,12 @@ static void evaluate(struct action *action, struct arena *arena) {
 
 static void write_result(struct buffer *reply, const struct step *step) {
     const struct action *action = &step->action;
-    const struct bucket_state *state = &step->bucket->state;
     write_u8(reply, (uint8_t)action->result.verdict);
     write_sized(reply, action->result.problem);
     attribute_write(reply, action->wants_old ? action->result.old : NO_ATTRIBUTE);
     attribute_write(reply, action->wants_new ? action->result.new : NO_ATTRIBUTE);
     write_varint(reply, action->result.size);
-    write_u8(reply, state->outbox_head.sequence < state->outbox_tail.sequence ? 1 : 0);
+    write_u8(reply, bucket_has_outbox(step->bucket) ? 1 : 0);
     write_u8(reply, (uint8_t)action->table->index_count);
     for (uint32_t i = 0; i < action->table->index_count; i++) {
         write_varint(reply, action->result.units[i]);
@@ -329,7 +333,20 @@ static enum bucket_status decide(struct run *run) {
     return status == BUCKET_DONE && has_failed ? BUCKET_REJECTED : status;
 }
 
-void actions_run(const struct program_call *call) {
+/* The sender of a write to one bucket gets a short outbox with the reply, and need not ask for it. */
+static void close_bucket(const struct run *run, struct bucket *bucket, bool writes,
+                         const struct delivered_marks *marks) {
+    if (writes && bucket_has_outbox(bucket)) {
+        outbox_trim(bucket, delivered_marks_get(marks, bucket->key));
+    }
+    bucket_close(bucket, writes);
+    if (writes && run->wants_outbox && run->bucket_count == 1 &&
+        outbox_is_short(bucket->state.outbox_head, bucket->state.outbox_tail)) {
+        outbox_write_start(bucket, OUTBOX_SHORT_ENTRIES);
+    }
+}
+
+void actions_run(const struct program_call *call, struct delivered_marks *marks) {
     struct run run = {.call = call};
     if (!decode(&run)) {
         program_refuse_malformed(call);
@@ -346,7 +363,7 @@ void actions_run(const struct program_call *call) {
         write_result(call->reply, &run.steps[i]);
     }
     for (size_t i = 0; i < run.bucket_count; i++) {
-        bucket_close(run.buckets[i], status == BUCKET_DONE && buffer_size(&run.buckets[i]->changes) > 0);
+        close_bucket(&run, run.buckets[i], status == BUCKET_DONE && buffer_size(&run.buckets[i]->changes) > 0, marks);
     }
     if (status == BUCKET_DONE && run.token.size > 0 && !MUTANT(TOKEN_NOT_STORED)) {
         store_token(&run);

@@ -61,6 +61,10 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
                                size_t count);
 void bucket_close(struct bucket *bucket, bool writes);
 
+static inline bool bucket_has_outbox(const struct bucket *bucket) {
+    return bucket->state.outbox_head.sequence < bucket->state.outbox_tail.sequence;
+}
+
 bool bucket_is_throttled(const struct bucket *bucket);
 /* Either item may be missing. Adds to `units` the write units of each index, unless it is NULL. */
 void bucket_change_item(struct bucket *bucket, struct attribute old, struct attribute new, bool has_expired,

@@ -65,6 +65,17 @@ static bool deliver(struct task *task, const struct table *table, uint32_t sourc
     return true;
 }
 
+static bool deliver_and_mark(struct tables *tables, struct task *task, const struct table *table, uint32_t source,
+                             struct row_page entries, struct outbox_mark *ret_mark) {
+    if (!deliver(task, table, source, entries)) {
+        return false;
+    }
+    const struct row last = entries.rows[entries.count - 1];
+    *ret_mark = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
+    tables->counts.delivered += entries.count;
+    return true;
+}
+
 struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
                                    struct upkeep_request *request) {
     const struct upkeep_progress failure = {.has_failed = true};
@@ -87,11 +98,27 @@ struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, con
     if (reply.outbox.count == 0) {
         return (struct upkeep_progress){.has_bulk_work = reply.has_more};
     }
-    if (!deliver(task, table, bucket, reply.outbox)) {
-        return failure;
+    return deliver_and_mark(tables, task, table, bucket, reply.outbox, &request->delivered)
+               ? (struct upkeep_progress){.needs_step = true, .has_bulk_work = reply.has_more}
+               : failure;
+}
+
+/* The bucket's coordinator is usually its leader, and then needs no step to learn of the delivery. */
+struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, const struct written_bucket *written,
+                                      struct upkeep_request *request) {
+    const struct table *table = written->table;
+    const struct view key = bucket_key(table, table_primary(table), written->bucket, task->arena);
+    struct row_page entries;
+    if (!rows_decode(written->outbox, task->arena, &entries, 1)) {
+        return (struct upkeep_progress){.needs_step = true};
     }
-    const struct row last = reply.outbox.rows[reply.outbox.count - 1];
-    request->delivered = (struct outbox_mark){row_number(last.name, 0) + 1, outbox_entry_decode(last.value).end_offset};
-    tables->counts.delivered += reply.outbox.count;
-    return (struct upkeep_progress){.needs_step = true, .has_bulk_work = reply.has_more};
+    while (entries.count > 0 && row_number(entries.rows[0].name, 0) < request->delivered.sequence) {
+        entries.rows++;
+        entries.count--;
+    }
+    if (entries.count > 0 && !deliver_and_mark(tables, task, table, written->bucket, entries, &request->delivered)) {
+        return (struct upkeep_progress){.has_failed = true};
+    }
+    delivered_marks_set(&tables->marks, key, request->delivered);
+    return (struct upkeep_progress){.needs_step = !sweep_covers(task->scheduler->core, key)};
 }

@@ -14,5 +14,8 @@ struct upkeep_progress {
 /* One step of a bucket's upkeep, and the delivery that follows from it. It advances the request for the next step. */
 struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, const struct table *table, uint32_t bucket,
                                    struct upkeep_request *request);
+/* Takes the place of a step, with the outbox that the reply to a write has brought. */
+struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, const struct written_bucket *written,
+                                      struct upkeep_request *request);
 
 #endif

@@ -91,12 +91,24 @@ static void run_swap(const struct program_call *call) {
 
 /* ---- all of them ---- */
 
-static void run(void *state, const struct program_call *call) {
-    static void (*const programs[])(const struct program_call *call) = {actions_run, upkeep_run, run_delivery,
-                                                                        run_swap};
-    (void)state;
-    programs[(int)call->message->kind - PROGRAM_ACTIONS](call);
+static void run(void *marks, const struct program_call *call) {
+    switch ((enum table_program)call->message->kind) {
+    case PROGRAM_ACTIONS:
+        actions_run(call, marks);
+        break;
+    case PROGRAM_UPKEEP:
+        upkeep_run(call, marks);
+        break;
+    case PROGRAM_DELIVERY:
+        run_delivery(call);
+        break;
+    case PROGRAM_SWAP:
+        run_swap(call);
+        break;
+    }
 }
 
-const struct program table_programs = {
-    .numbers = 1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY | 1U << PROGRAM_SWAP, .run = run};
+struct program table_programs(struct delivered_marks *marks) {
+    const uint32_t numbers = 1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY | 1U << PROGRAM_SWAP;
+    return (struct program){.numbers = numbers, .self = marks, .run = run};
+}

@@ -5,12 +5,12 @@
 #define GRAMME_TABLES_PROGRAMS_H
 
 #include "items/expression.h"
-#include "tables/bucket.h"
+#include "tables/outbox.h"
 
 enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP };
 
 /* Every shard must register it. */
-extern const struct program table_programs;
+struct program table_programs(struct delivered_marks *marks);
 
 /* The first key leads. */
 struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
@@ -39,6 +39,7 @@ struct action_result {
     size_t size;                 /* of the larger one */
     uint32_t units[INDEXES_MAX]; /* the write units of each secondary index */
     bool has_outbox;             /* its bucket has entries to deliver */
+    struct view outbox;          /* all those entries as in types/rows.h, or empty. Only the first action has them */
 };
 
 /* No two actions of one program may name the same item. */
@@ -59,7 +60,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
 uint32_t actions_derived_rows(const struct table *table);
 /* For BUCKET_DONE and BUCKET_REJECTED. Returns false if the reply is malformed. */
 bool actions_take_reply(struct action *const *actions, size_t count, struct view reply);
-void actions_run(const struct program_call *call);
+void actions_run(const struct program_call *call, struct delivered_marks *marks);
 
 /* ---- upkeep: one step of a bucket's background work (upkeep.c) ---- */
 
@@ -68,6 +69,7 @@ enum upkeep_scope {
     UPKEEP_ALL,
     UPKEEP_ADOPTS,   /* the bucket takes the schema's version, and does nothing else */
     UPKEEP_DELIVERS, /* it neither builds rows nor deletes expired items */
+    UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
 };
 
 struct upkeep_request {
@@ -85,7 +87,7 @@ struct upkeep_reply {
 struct operation upkeep_operation(const struct table *table, uint32_t bucket, const struct upkeep_request *request,
                                   struct arena *arena);
 bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply);
-void upkeep_run(const struct program_call *call);
+void upkeep_run(const struct program_call *call, struct delivered_marks *marks);
 
 struct upkeep_outlook {
     uint64_t due_ms; /* when the bucket next has work unless it is written; UINT64_MAX: never */

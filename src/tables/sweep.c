@@ -86,6 +86,11 @@ static void take_probe(void *self, const struct submission *probe, const struct 
     probing->outlooks[probe - probing->probes] = upkeep_take_probe(probing->table, result->object, scratch);
 }
 
+static uint64_t backlog_of(const struct upkeep_outlook *outlook, struct outbox_mark delivered) {
+    const uint64_t first = delivered.sequence > outlook->outbox_head ? delivered.sequence : outlook->outbox_head;
+    return first < outlook->outbox_tail ? outlook->outbox_tail - first : 0;
+}
+
 static void sweep_buckets(struct sweep *sweep, const struct table *table) {
     struct task *task = sweep->task;
     struct sweep_schedule *schedule = &sweep->tables->schedule;
@@ -106,7 +111,7 @@ static void sweep_buckets(struct sweep *sweep, const struct table *table) {
                      &(struct read_visitor){&(struct probing){table, probes, outlooks}, take_probe});
     for (size_t i = 0; i < count; i++) {
         schedule_by(schedule, table_primary(table)->id, outlooks[i].due_ms);
-        sweep->backlog += outlooks[i].outbox_tail - outlooks[i].outbox_head;
+        sweep->backlog += backlog_of(&outlooks[i], delivered_marks_get(&sweep->tables->marks, probes[i].operation.key));
         if (probes[i].result.outcome == OUTCOME_DONE && outlooks[i].due_ms <= task_moment(task).wall.ms) {
             tables_start_upkeep(sweep->tables, table, buckets[i]);
         }

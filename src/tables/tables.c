@@ -1,11 +1,14 @@
 #include "tables/tables.h"
 
 #include "base/heap.h"
+#include "items/text.h"
 #include "tables/jobs.h"
 
 enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_UPKEEPS_MAX = 1, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
 /* A client's write does not wait for a slower delivery. It notices that at the next tick. */
 enum { DELIVERY_WAIT_MS = 50 };
+/* By then a sweep has removed the delivered entries. */
+enum { MARK_SWEEPS = 2 };
 
 enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP };
 
@@ -22,10 +25,14 @@ struct job {
     struct task task;
     struct tables *tables;
     struct job_name name;
-    bool is_wanted;      /* its work was asked for after its last step began */
+    uint32_t wants;      /* how often its work was asked for since its last step began */
     struct list waiters; /* for its next step */
     struct instant step_began;
     struct upkeep_request request;
+    enum upkeep_scope next_scope; /* of a JOB_UPKEEP */
+    /* If a single write wants the next step: the outbox from its reply, and the version of its schema. */
+    struct buffer outbox;
+    uint64_t outbox_version;
     size_t table_bytes;
     uint8_t table[NAME_BYTES_MAX];
 };
@@ -63,27 +70,36 @@ static struct upkeep_progress run_upkeep_step(struct job *job, enum upkeep_scope
     struct tables *tables = job->tables;
     arena_reset(job->task.arena);
     task_renew(&job->task);
+    const struct view outbox = arena_adopt(job->task.arena, &job->outbox);
+    const uint64_t outbox_version = job->outbox_version;
     struct table *table = catalogue_cached(&tables->catalogue, &job->task, table_of(job));
     if (table == NULL || table_primary(table)->id != job->name.table_id) {
         table = NULL;
         (void)catalogue_read(&tables->catalogue, &job->task, table_of(job), &table);
     }
+    if (table == NULL || table_primary(table)->id != job->name.table_id) {
+        return (struct upkeep_progress){.has_failed = true};
+    }
     job->request.scope = scope;
-    return table != NULL && table_primary(table)->id == job->name.table_id
-               ? upkeep_step(tables, &job->task, table, job->name.bucket, &job->request)
-               : (struct upkeep_progress){.has_failed = true};
+    /* An older schema could lack an index that the entries name. */
+    return outbox.size > 0 && table->version >= outbox_version
+               ? upkeep_deliver(tables, &job->task, &(struct written_bucket){table, job->name.bucket, outbox},
+                                &job->request)
+               : upkeep_step(tables, &job->task, table, job->name.bucket, &job->request);
 }
 
 static void run_upkeep(struct job *job) {
-    for (uint32_t step = 0; job->is_wanted && step < STEPS_PER_TURN; step++) {
+    for (uint32_t step = 0; job->wants > 0 && step < STEPS_PER_TURN; step++) {
         struct list served;
         list_init(&served);
         list_append(&served, &job->waiters);
-        job->is_wanted = false;
+        const enum upkeep_scope scope = job->next_scope;
+        job->next_scope = UPKEEP_CONFIRMS;
+        job->wants = 0;
         job->step_began = task_moment(&job->task).now;
-        const struct upkeep_progress progress = run_upkeep_step(job, UPKEEP_DELIVERS);
+        const struct upkeep_progress progress = run_upkeep_step(job, scope);
         release_waiters(&served);
-        job->is_wanted = !progress.has_failed && (progress.needs_step || job->is_wanted);
+        job->wants = progress.has_failed ? 0 : job->wants + (progress.needs_step ? 1 : 0);
         if (progress.has_bulk_work) {
             want_for_same_bucket(job, JOB_BULK_UPKEEP);
         }
@@ -96,7 +112,7 @@ static void run_bulk_upkeep(struct job *job) {
     for (uint32_t step = 0; (progress.has_bulk_work || progress.needs_step) && step <= BULK_STEPS_PER_TURN; step++) {
         progress = run_upkeep_step(job, step < BULK_STEPS_PER_TURN ? UPKEEP_ALL : UPKEEP_DELIVERS);
     }
-    job->is_wanted = progress.has_bulk_work;
+    job->wants = progress.has_bulk_work ? 1 : 0;
     if (progress.needs_step && !progress.has_bulk_work) {
         want_for_same_bucket(job, JOB_UPKEEP);
     }
@@ -146,11 +162,12 @@ static void start_queued(struct job_queue *queue) {
 static void finish_job(struct task *task) {
     struct job *job = CONTAINER_OF(task, struct job, task);
     struct job_queue *queue = queue_of(job->tables, job->name.kind);
-    if (queue != NULL && job->is_wanted) {
+    if (queue != NULL && job->wants > 0) {
         list_push_back(&queue->waiting, &job->queued);
     } else {
         release_waiters(&job->waiters);
         map_remove(&job->tables->jobs, &job->node);
+        buffer_release(&job->outbox);
         heap_give(job);
     }
     if (queue != NULL) {
@@ -168,14 +185,16 @@ static struct job *want_job(struct tables *tables, struct job_name name, struct 
     for (struct map_node *node = map_first(&tables->jobs, hash); node != NULL; node = map_next(node)) {
         struct job *job = CONTAINER_OF(node, struct job, node);
         if (memcmp(&job->name, &name, sizeof(name)) == 0) {
-            job->is_wanted = true;
+            job->wants++;
+            buffer_clear(&job->outbox);
             return job;
         }
     }
     struct job *job = heap_take(sizeof(*job));
     *job = (struct job){.tables = tables,
                         .name = name,
-                        .is_wanted = true,
+                        .wants = 1,
+                        .next_scope = UPKEEP_CONFIRMS,
                         .step_began = core_moment(tables->scheduler.core).now,
                         .table_bytes = table.size};
     list_init(&job->waiters);
@@ -196,7 +215,10 @@ static struct job *want_upkeep(struct tables *tables, const struct table *table,
 }
 
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket) {
-    (void)want_upkeep(tables, table, bucket);
+    struct job *job = want_upkeep(tables, table, bucket);
+    if (job != NULL) {
+        job->next_scope = UPKEEP_DELIVERS;
+    }
 }
 
 void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket) {
@@ -209,6 +231,10 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
     bool is_quick = count > 0 && !catalogue_is_homed_elsewhere(tables->scheduler.core);
     for (size_t i = 0; i < count; i++) {
         jobs[i] = want_upkeep(tables, buckets[i].table, buckets[i].bucket);
+        if (jobs[i] != NULL && jobs[i]->wants == 1 && list_empty(&tables->upkeeps.waiting)) {
+            buffer_append_view(&jobs[i]->outbox, buckets[i].outbox);
+            jobs[i]->outbox_version = buckets[i].table->version;
+        }
         is_quick = is_quick && jobs[i] != NULL && now.ns < instant_after_ms(jobs[i]->step_began, DELIVERY_WAIT_MS).ns;
     }
     if (!is_quick || !list_empty(&tables->upkeeps.waiting)) {
@@ -242,6 +268,7 @@ static void on_tick(void *self) {
     scheduler_tick(&tables->scheduler);
     if (now.ns >= tables->next_sweep.ns) {
         tables->next_sweep = instant_after_ms(now, SWEEP_MS);
+        delivered_marks_prune(&tables->marks, MARK_SWEEPS);
         catalogue_prune(&tables->catalogue, now);
         if (catalogue_exists(tables->scheduler.core)) {
             (void)want_job(tables, (struct job_name){0, 0, JOB_SWEEP}, VIEW(""));
@@ -261,7 +288,9 @@ void tables_attach(struct tables *tables, struct shard *core) {
     map_init(&tables->jobs, 0);
     list_init(&tables->upkeeps.waiting);
     list_init(&tables->bulk_upkeeps.waiting);
-    core_add_program(core, &table_programs);
+    map_init(&tables->marks.by_bucket, 0);
+    tables->programs = table_programs(&tables->marks);
+    core_add_program(core, &tables->programs);
     core_add_listener(core,
                       &(struct core_listener){.self = tables, .on_tick = on_tick, .on_rows_stored = on_rows_stored});
 }
@@ -270,5 +299,7 @@ void tables_detach(struct tables *tables) {
     scheduler_release(&tables->scheduler);
     ENSURE(tables->jobs.size == 0);
     map_release(&tables->jobs);
+    delivered_marks_prune(&tables->marks, 0);
+    map_release(&tables->marks.by_bucket);
     catalogue_release(&tables->catalogue);
 }

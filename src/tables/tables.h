@@ -12,12 +12,13 @@
 #define GRAMME_TABLES_TABLES_H
 
 #include "tables/catalogue.h"
+#include "tables/outbox.h"
 #include "tables/sweep.h"
 
 struct table_counts {
     uint64_t delivered; /* outbox entries */
     uint64_t expired;   /* items */
-    uint64_t backlog;   /* the outbox entries that the last sweep has seen */
+    uint64_t backlog;   /* the undelivered outbox entries that the last sweep has seen */
 };
 
 struct job_queue {
@@ -29,6 +30,8 @@ struct job_queue {
 struct tables {
     struct scheduler scheduler;
     struct catalogue catalogue;
+    struct program programs;
+    struct delivered_marks marks;
     struct map jobs; /* running or queued */
     struct job_queue upkeeps;
     struct job_queue bulk_upkeeps;
@@ -40,13 +43,14 @@ struct tables {
 struct written_bucket {
     const struct table *table;
     uint32_t bucket;
+    struct view outbox; /* if the reply to the write has it */
 };
 
 /* Registers the programs and a listener, so it must not move. Release it after shard_stop(). */
 void tables_attach(struct tables *tables, struct shard *core);
 void tables_detach(struct tables *tables);
 
-/* Has the bucket's upkeep run soon, even if it is running now. */
+/* Has the bucket's upkeep run soon, even if it is running now. Only a task may call these two. */
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
 void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
 /* Starts the upkeep of buckets that the task has written, and waits for it if that is quick. A client then finds its

@@ -5,7 +5,6 @@
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
@@ -77,21 +76,6 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
 static struct row_page read_page(const struct bucket *bucket, struct row_range range) {
     struct row_page page;
     return program_read_rows(bucket->call, bucket->key, &range, &page, 1) == BUCKET_DONE ? page : (struct row_page){0};
-}
-
-/* Returns the number of entries that it has removed. */
-static uint64_t trim_outbox(struct bucket *bucket, struct outbox_mark delivered) {
-    struct outbox_mark *head = &bucket->state.outbox_head;
-    const uint64_t first = head->sequence;
-    if (delivered.sequence <= head->sequence || delivered.sequence > bucket->state.outbox_tail.sequence) {
-        return 0;
-    }
-    for (; head->sequence < delivered.sequence; head->sequence++) {
-        rows_add_change(&bucket->changes, row_numbered(ROW_OUTBOX, head->sequence, VIEW(""), bucket->call->memory),
-                        VIEW(""));
-    }
-    head->offset = delivered.offset;
-    return head->sequence - first;
 }
 
 /* Removes some of the entries that were left behind when the outbox skipped ahead. Returns whether there are more. */
@@ -202,17 +186,16 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
     return reply;
 }
 
-static void write_outbox(const struct bucket *bucket) {
-    const struct program_call *call = bucket->call;
-    struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, call->memory);
-    range.first = row_numbered(ROW_OUTBOX, bucket->state.outbox_head.sequence, VIEW(""), call->memory);
-    range.end = row_numbered(ROW_OUTBOX, bucket->state.outbox_tail.sequence, VIEW(""), call->memory);
-    const struct operation query = {
-        .kind = OPERATION_QUERY, .key = bucket->key, .value = rows_query(&range, 1, call->memory)};
-    write_bytes(call->reply, execution_apply(call->execution, &query).object);
+/* Returns whether the step must write. */
+static bool take_delivered(struct bucket *bucket, const struct upkeep_request *request, struct delivered_marks *marks) {
+    const struct outbox_mark stored_head = bucket->state.outbox_head;
+    outbox_trim(bucket, request->delivered);
+    outbox_trim(bucket, delivered_marks_get(marks, bucket->key));
+    delivered_marks_set(marks, bucket->key, bucket->state.outbox_head);
+    return request->scope != UPKEEP_CONFIRMS || !outbox_is_short(stored_head, bucket->state.outbox_head);
 }
 
-void upkeep_run(const struct program_call *call) {
+void upkeep_run(const struct program_call *call, struct delivered_marks *marks) {
     struct reader reader = reader_of(call->message->text);
     const struct table *table = table_decode(read_sized(&reader), call->memory);
     struct upkeep_request request;
@@ -230,18 +213,20 @@ void upkeep_run(const struct program_call *call) {
     struct upkeep_reply reply = {0};
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
     const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS;
+    bool writes = status == BUCKET_DONE;
     if (works) {
-        const bool trims_all = MUTANT(OUTBOX_TRIMMED_EARLY) && request.delivered.sequence > 0;
-        const uint64_t trimmed = trim_outbox(&bucket, trims_all ? bucket.state.outbox_tail : request.delivered);
+        const uint64_t first = bucket.state.outbox_head.sequence;
+        writes = take_delivered(&bucket, &request, marks);
+        const uint64_t trimmed = bucket.state.outbox_head.sequence - first;
         reply =
             work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
     }
-    bucket_close(&bucket, status == BUCKET_DONE);
+    bucket_close(&bucket, writes);
     write_u8(call->reply, (uint8_t)status);
     write_u8(call->reply, reply.has_more ? 1 : 0);
     write_varint(call->reply, reply.expired);
     write_sized(call->reply, bucket_state_encode(&bucket.state, call->memory));
-    if (works && bucket.state.outbox_head.sequence < bucket.state.outbox_tail.sequence) {
-        write_outbox(&bucket);
+    if (works) {
+        outbox_write_start(&bucket, STEP_ROWS);
     }
 }

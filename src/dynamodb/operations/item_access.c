@@ -204,7 +204,11 @@ static void note_outboxes(struct api_call *call, const struct group *group, stru
         const struct action *action = group->actions[i];
         if (action->result.has_outbox && action->kind < ACTION_CHECK) {
             outboxes->buckets = arena_grow(call->arena, outboxes->buckets, outboxes->count, sizeof(*outboxes->buckets));
-            outboxes->buckets[outboxes->count++] = (struct written_bucket){action->table, bucket_of(action)};
+            outboxes->buckets[outboxes->count++] =
+                (struct written_bucket){action->table, bucket_of(action), action->result.outbox};
+            if (action->result.outbox.size > 0) {
+                return; /* the group has only this bucket */
+            }
         }
     }
 }
