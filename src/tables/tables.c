@@ -225,6 +225,10 @@ void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, 
     (void)want_job(tables, (struct job_name){table_primary(table)->id, bucket, JOB_BULK_UPKEEP}, table->name);
 }
 
+static bool is_late(const struct job *job, struct instant now) {
+    return now.ns >= instant_after_ms(job->step_began, DELIVERY_WAIT_MS).ns;
+}
+
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count) {
     const struct instant now = task_moment(task).now;
     struct job **jobs = ARENA_ARRAY(task->arena, struct job *, count);
@@ -235,9 +239,10 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
             buffer_append_view(&jobs[i]->outbox, buckets[i].outbox);
             jobs[i]->outbox_version = buckets[i].table->version;
         }
-        is_quick = is_quick && jobs[i] != NULL && now.ns < instant_after_ms(jobs[i]->step_began, DELIVERY_WAIT_MS).ns;
+        is_quick = is_quick && jobs[i] != NULL && !is_late(jobs[i], now);
     }
-    if (!is_quick || !list_empty(&tables->upkeeps.waiting)) {
+    struct list_node *next = list_first(&tables->upkeeps.waiting);
+    if (!is_quick || (next != NULL && is_late(CONTAINER_OF(next, struct job, queued), now))) {
         return;
     }
     struct waiter *waiters = ARENA_ARRAY(task->arena, struct waiter, count);
