@@ -448,6 +448,13 @@ static bool outcome_did_nothing(enum outcome outcome) {
     return outcome == OUTCOME_NOREPLICAS || outcome == OUTCOME_BUSY || outcome == OUTCOME_REFUSED;
 }
 
+/* A write that has used up its time in its coordinator's queue must not use the margin at another replica, where it
+ * would pass the key's lock. */
+static bool has_timed_out_there(const struct shard *shard, const struct relay *relay) {
+    return operation_is_write(&relay->operation) &&
+           relay_left_ms(shard, relay) <= relay->distance_ms + 2 * relay->operation.deadline_ms / MARGIN_DIVISOR;
+}
+
 /* The answer of one try: "nothing was done" is true of that try alone. */
 static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t try, const struct result *result) {
     struct operation operation = relay->operation;
@@ -467,7 +474,7 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
         relay_finish(shard, relay, result);
     } else if (relay->open != 0) {
         return; /* another try may still succeed */
-    } else if (result->outcome == OUTCOME_NOREPLICAS &&
+    } else if (result->outcome == OUTCOME_NOREPLICAS && !has_timed_out_there(shard, relay) &&
                (!relay->is_uncertain || may_hedge(relay) || (operation_is_linearizable(&operation) && !is_write))) {
         relay->met_full_disk = relay->met_full_disk || result->reason == REASON_DISK_FULL;
         if (relay_takes_later_ring(shard, relay)) {
