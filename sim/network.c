@@ -285,6 +285,11 @@ static void report_crossing(struct network *network, struct node *from, struct n
         const size_t size = message_bytes(bytes);
         uint32_t length;
         memcpy(&length, bytes.data, sizeof(length));
+        if (bytes.data[5] == FRAME_FLAG_TAGGED) {
+            uint32_t tagged;
+            memcpy(&tagged, bytes.data + size - sizeof(tagged), sizeof(tagged));
+            length -= tagged + (uint32_t)sizeof(tagged);
+        }
         network->on_crossing(network->observer, from, to, bytes.data[4], view_slice(bytes, FRAME_HEADER_BYTES, length));
         bytes = view_slice(bytes, size, bytes.size - size);
     }
