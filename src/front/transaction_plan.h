@@ -2,10 +2,11 @@
  * leave its flags to this module. The planner is a pure function of that request.
  *
  * A transaction in one slot is cheapest at that slot's coordinator. A transaction on several slots gains nothing there,
- * and the failure of that node would leave it in doubt. It therefore runs in the client's shard.
+ * and the failure of that node would leave it in doubt. It therefore runs in the client's shard, unless
+ * the core moves it to its rivals in another shard of that node.
  *
  * Invariants:
- * - Only a transaction in the client's shard may take many steps or fall back to single commands.
+ * - Only a transaction at the client's node may take many steps or fall back to single commands.
  * - A transaction whose payload does not fit into a message between nodes is not forwarded. */
 #ifndef GRAMME_FRONT_TRANSACTION_PLAN_H
 #define GRAMME_FRONT_TRANSACTION_PLAN_H

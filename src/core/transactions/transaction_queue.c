@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "coordinator/large_writes.h"
+#include "routing/router.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
@@ -387,11 +388,28 @@ static bool passes_queue(const struct operation *operation, const struct script_
                                                     message->key_count == 0 || message->key_count > GROUP_KEYS_MAX);
 }
 
+/* Rivals in different shards could only take turns, so a node gathers them in the shard of their first key. A large
+ * transaction stays, because only its client's shard throttles it. */
+static uint32_t shard_to_run_in(const struct shard *shard, const struct operation *operation,
+                                const struct script_message *message) {
+    enum { MOVED_KEYS_MAX = 64, MOVED_BYTES_MAX = 128 * 1024 };
+    const bool may_move = message->kind != SCRIPT_COMMAND && message->key_count <= MOVED_KEYS_MAX &&
+                          operation->value.size <= MOVED_BYTES_MAX && operation->client == 0;
+    return may_move && transactions_collide_on(shard, operation->key)
+               ? shard_of_partition(shard, ring_partition_of_key(shard->ring, operation->key))
+               : shard->options.shard_index;
+}
+
 void transaction_queue_submit(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct transaction_queue *queue = shard->transaction_queue;
     struct script_message message;
     if (!script_message_decode(operation->value, &shard->scratch, &message) || passes_queue(operation, &message)) {
         transactions_begin(shard, operation, origin);
+        return;
+    }
+    const uint32_t to_shard = shard_to_run_in(shard, operation, &message);
+    if (to_shard != shard->options.shard_index && origin->kind == ORIGIN_CLIENT) {
+        router_ask_shard(shard, operation, origin, to_shard);
         return;
     }
     struct group_member *member = pool_take(&queue->member_pool);

@@ -131,26 +131,24 @@ static struct transaction_key *first_key(const struct transaction *transaction) 
     return CONTAINER_OF(list_first(&transaction->keys), struct transaction_key, link);
 }
 
-static struct contended_key *contention_of(struct shard *shard, const struct transaction_key *key) {
-    return &shard->transactions->contended[key->partition.value % CONTENDED_KEYS];
+bool transactions_collide_on(const struct shard *shard, struct view key) {
+    const uint64_t hash = hash64(key, 0);
+    const struct contended_key *contended = &shard->transactions->contended[hash % CONTENDED_KEYS];
+    return shard_now(shard).ns < contended->until.ns && contended->hash == hash;
 }
 
 /* Transactions with the same first key, such as the workers of a job queue, would each get some of their keys and
  * restart. While they collide, they queue for the first key before they ask for the others. */
 static bool must_queue_first(struct shard *shard, const struct transaction *transaction) {
-    if (transaction->key_count < 2) {
-        return false;
-    }
-    const struct transaction_key *key = first_key(transaction);
-    const struct contended_key *contended = contention_of(shard, key);
-    return shard_now(shard).ns < contended->until.ns && contended->hash == hash64(blob_view(&key->name), 0);
+    return transaction->key_count > 1 && transactions_collide_on(shard, blob_view(&first_key(transaction)->name));
 }
 
 static void note_collision(struct shard *shard, struct transaction_key *key) {
     struct transaction *transaction = key->transaction;
     if (key == first_key(transaction)) {
-        *contention_of(shard, key) =
-            (struct contended_key){hash64(blob_view(&key->name), 0), instant_after_ms(shard_now(shard), CONTENDED_MS)};
+        const uint64_t hash = hash64(blob_view(&key->name), 0);
+        shard->transactions->contended[hash % CONTENDED_KEYS] =
+            (struct contended_key){hash, instant_after_ms(shard_now(shard), CONTENDED_MS)};
     }
     transaction->busy = transaction->busy == first_key(transaction) ? transaction->busy : key;
 }

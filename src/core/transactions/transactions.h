@@ -41,6 +41,9 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
 void transactions_begin_with(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct view *more_keys, size_t more_count);
 
+/* Whether a transaction of this shard has recently had to give way on its first key, which was this one. */
+bool transactions_collide_on(const struct shard *shard, struct view key);
+
 /* The oldest garbage-collection epoch in which a transaction began to lock, or UINT64_MAX if there is none. */
 uint64_t transactions_oldest_label(const struct shard *shard);
 
