@@ -58,19 +58,39 @@ static size_t symbol_size(struct view text, bool is_partiql) {
     return size;
 }
 
-static struct token token_after(const struct grammar *grammar, struct token token) {
-    const struct view all = grammar->text;
-    size_t at = (size_t)(token.text.data - all.data) + token.text.size;
-    while (at < all.size && (all.data[at] == ' ' || (all.data[at] >= '\t' && all.data[at] <= '\r'))) {
-        at++;
+/* Returns 0 if the text does not begin with a whole comment. */
+static size_t comment_size(struct view text) {
+    const bool is_line = view_starts_with(text, VIEW("--"));
+    if (!is_line && !view_starts_with(text, VIEW("/*"))) {
+        return 0;
     }
-    const struct view rest = view_slice(all, at, all.size - at);
+    for (size_t at = is_line ? 2 : 3; at < text.size; at++) {
+        const uint8_t byte = text.data[at];
+        if (is_line ? byte == '\n' || byte == '\r' : text.data[at - 1] == '*' && byte == '/') {
+            return at + 1;
+        }
+    }
+    return is_line ? text.size : 0;
+}
+
+static struct view skip_space(struct view text, bool has_comments) {
+    for (size_t size = 1; size > 0 && text.size > 0;) {
+        const bool is_space = text.data[0] == ' ' || (text.data[0] >= '\t' && text.data[0] <= '\r');
+        size = is_space ? 1 : has_comments ? comment_size(text) : 0;
+        text = view_slice(text, size, text.size - size);
+    }
+    return text;
+}
+
+static struct token token_after(const struct grammar *grammar, struct token token) {
+    const bool is_partiql = grammar->dialect->is_partiql;
+    const size_t at = (size_t)(token.text.data - grammar->text.data) + token.text.size;
+    const struct view rest = skip_space(view_slice(grammar->text, at, grammar->text.size - at), is_partiql);
     if (rest.size == 0) {
         return (struct token){TOKEN_END, rest};
     }
     const uint8_t first = rest.data[0];
-    const bool is_partiql = grammar->dialect->is_partiql;
-    if (is_digit(first)) {
+    if (is_digit(first) || (is_partiql && first == '.' && rest.size > 1 && is_digit(rest.data[1]))) {
         return (struct token){TOKEN_NUMBER, view_slice(rest, 0, skip_number(rest, 1))};
     }
     if (is_word_byte(first) && (first != '_' || is_partiql)) {
@@ -416,16 +436,31 @@ static struct expression *negated_if(struct grammar *grammar, bool negates, stru
     return negates ? expression_new(EXPRESSION_NOT, condition, NULL, grammar->arena) : condition;
 }
 
-/* PartiQL's IS [NOT] MISSING and IS [NOT] NULL. */
+static enum attribute_type take_type(struct grammar *grammar) {
+    static const struct {
+        const char *name;
+        enum attribute_type type;
+    } types[] = {{"NULL", ATTRIBUTE_NULL},   {"STRING", ATTRIBUTE_STRING}, {"DECIMAL", ATTRIBUTE_NUMBER},
+                 {"BLOB", ATTRIBUTE_BINARY}, {"BOOL", ATTRIBUTE_BOOL},     {"BOOLEAN", ATTRIBUTE_BOOL},
+                 {"LIST", ATTRIBUTE_LIST},   {"TUPLE", ATTRIBUTE_MAP},     {"STRUCT", ATTRIBUTE_MAP}};
+    for (size_t i = 0; i < sizeof(types) / sizeof(types[0]); i++) {
+        if (grammar_accept(grammar, view_of_string(types[i].name))) {
+            return types[i].type;
+        }
+    }
+    grammar_expect(grammar, VIEW("MISSING"));
+    return ATTRIBUTE_MISSING;
+}
+
+/* PartiQL's IS [NOT] MISSING, and IS [NOT] with a type. */
 static struct expression *take_is(struct grammar *grammar, struct expression *subject) {
     const bool negates = grammar_accept(grammar, VIEW("NOT"));
+    const enum attribute_type type = take_type(grammar);
     struct expression *test = expression_new(EXPRESSION_NOT_EXISTS, subject, NULL, grammar->arena);
-    if (grammar_accept(grammar, VIEW("NULL"))) {
+    if (type != ATTRIBUTE_MISSING) {
+        const struct attribute name = {ATTRIBUTE_STRING, attribute_type_name(type)};
         test->kind = EXPRESSION_HAS_TYPE;
-        expression_add(test, expression_of_value((struct attribute){ATTRIBUTE_STRING, VIEW("NULL")}, grammar->arena),
-                       grammar->arena);
-    } else {
-        grammar_expect(grammar, VIEW("MISSING"));
+        expression_add(test, expression_of_value(name, grammar->arena), grammar->arena);
     }
     return negated_if(grammar, negates, checked(grammar, test));
 }
@@ -463,6 +498,11 @@ static struct expression *take_comparison(struct grammar *grammar) {
     if (kind == EXPRESSION_BETWEEN) {
         grammar_expect(grammar, VIEW("AND"));
         expression_add(comparison, take_operand(grammar), grammar->arena);
+    }
+    const struct attribute value = comparison->operands[1]->value;
+    if (is_partiql && kind <= EXPRESSION_NOT_EQUAL && expression_is_condition(subject) &&
+        value.type == ATTRIBUTE_BOOL) {
+        return negated_if(grammar, (kind == EXPRESSION_EQUAL) != view_equal(value.bytes, VIEW("\1")), subject);
     }
     return negated_if(grammar, negates, checked(grammar, comparison));
 }

@@ -157,6 +157,10 @@ static void take_table(struct grammar *grammar, struct statement *statement) {
     }
 }
 
+static void take_where(struct grammar *grammar, struct statement *statement) {
+    statement->where = grammar_accept(grammar, VIEW("WHERE")) ? grammar_condition(grammar) : NULL;
+}
+
 static void take_select(struct grammar *grammar, struct statement *statement) {
     if (!grammar_accept(grammar, VIEW("*"))) {
         statement->series = expression_new(EXPRESSION_SERIES, NULL, NULL, grammar->arena);
@@ -166,12 +170,14 @@ static void take_select(struct grammar *grammar, struct statement *statement) {
     }
     grammar_expect(grammar, VIEW("FROM"));
     take_table(grammar, statement);
-    statement->where = grammar_accept(grammar, VIEW("WHERE")) ? grammar_condition(grammar) : NULL;
+    take_where(grammar, statement);
     if (grammar_accept(grammar, VIEW("ORDER"))) {
         grammar_expect(grammar, VIEW("BY"));
         do {
-            statement->ordered_by = take_name(grammar);
-            statement->is_descending = !grammar_accept(grammar, VIEW("ASC")) && grammar_accept(grammar, VIEW("DESC"));
+            struct order_term term = {.name = take_name(grammar)};
+            term.is_descending = !grammar_accept(grammar, VIEW("ASC")) && grammar_accept(grammar, VIEW("DESC"));
+            statement->order = arena_grow(grammar->arena, statement->order, statement->order_count, sizeof(term));
+            statement->order[statement->order_count++] = term;
         } while (grammar_accept(grammar, VIEW(",")));
     }
 }
@@ -210,8 +216,7 @@ static void take_changes(struct grammar *grammar, struct statement *statement) {
     }
 }
 
-static void take_where_and_returning(struct grammar *grammar, struct statement *statement) {
-    statement->where = grammar_accept(grammar, VIEW("WHERE")) ? grammar_condition(grammar) : NULL;
+static void take_returning(struct grammar *grammar, struct statement *statement) {
     if (!grammar_accept(grammar, VIEW("RETURNING"))) {
         return;
     }
@@ -250,13 +255,21 @@ static void take_statement(struct grammar *grammar, struct statement *statement)
         statement->kind = STATEMENT_UPDATE;
         take_table(grammar, statement);
         take_changes(grammar, statement);
-        take_where_and_returning(grammar, statement);
+        take_where(grammar, statement);
+        take_returning(grammar, statement);
+    } else if (grammar_accept(grammar, VIEW("FROM"))) {
+        statement->kind = STATEMENT_UPDATE;
+        take_table(grammar, statement);
+        take_where(grammar, statement);
+        take_changes(grammar, statement);
+        take_returning(grammar, statement);
     } else {
         statement->kind = STATEMENT_DELETE;
         grammar_expect(grammar, VIEW("DELETE"));
         grammar_expect(grammar, VIEW("FROM"));
         take_table(grammar, statement);
-        take_where_and_returning(grammar, statement);
+        take_where(grammar, statement);
+        take_returning(grammar, statement);
     }
 }
 

@@ -3,6 +3,7 @@
  *     SELECT * | path, ... FROM table[.index] [WHERE condition] [ORDER BY name [ASC | DESC], ...]
  *     INSERT INTO table VALUE {'name': value, ...}
  *     UPDATE table {SET path = value, ... | REMOVE path, ...}... WHERE condition [RETURNING ALL | MODIFIED OLD | NEW *]
+ *     FROM table WHERE condition {SET ... | REMOVE ...}... [RETURNING ...]
  *     DELETE FROM table WHERE condition [RETURNING ALL OLD *]
  *     EXISTS(SELECT ...) */
 #ifndef GRAMME_ITEMS_STATEMENT_H
@@ -15,6 +16,11 @@ enum statement_kind { STATEMENT_SELECT, STATEMENT_INSERT, STATEMENT_UPDATE, STAT
 /* What a write returns. The order is that of DynamoDB's ReturnValues. */
 enum returned { RETURNS_NONE, RETURNS_ALL_OLD, RETURNS_UPDATED_OLD, RETURNS_ALL_NEW, RETURNS_UPDATED_NEW };
 
+struct order_term {
+    struct view name;
+    bool is_descending;
+};
+
 struct statement {
     enum statement_kind kind;
     struct view table;
@@ -22,8 +28,8 @@ struct statement {
     struct expression *series; /* SELECT: its paths as written, or NULL for all. UPDATE: its actions, sorted */
     struct expression *where;  /* may be NULL for a SELECT */
     struct attribute item;     /* INSERT */
-    struct view ordered_by;    /* the last name of ORDER BY, or empty */
-    bool is_descending;
+    struct order_term *order;
+    size_t order_count;
     enum returned returned;
 };
 

@@ -209,6 +209,11 @@ static struct view updated(struct action *action, struct arena *arena) {
     if (problem != NULL) {
         return view_of_string(problem);
     }
+    /* An update that only removes creates no item. One without any action does. */
+    if (!attribute_exists(result->old) && action->update != NULL && attribute_equal(result->new, action->item)) {
+        result->new = NO_ATTRIBUTE;
+        return VIEW("");
+    }
     const size_t size = attribute_item_size(result->new);
     return size > ITEM_BYTES_MAX && size != SIZE_MAX ? VIEW(UPDATE_TOO_LARGE)
                                                      : item_problem(action->table, result->new, result->old, arena);

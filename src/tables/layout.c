@@ -259,7 +259,7 @@ static struct view emptiness_of(struct attribute value) {
 struct view key_value_problem(const struct key_attribute *key, bool is_partition_key, struct attribute value,
                               struct arena *arena) {
     if (value.bytes.size == 0) {
-        return FORMAT(arena, "One or more parameter values are not valid. % Key: %", emptiness_of(value), key->name);
+        return FORMAT(arena, EMPTY_KEY_PROBLEM "% Key: %", emptiness_of(value), key->name);
     }
     if (value.bytes.size <= key_bytes_max(is_partition_key)) {
         return VIEW("");
@@ -315,8 +315,8 @@ static struct view index_key_problem(const struct table_index *index, uint32_t p
     }
     if (value.bytes.size == 0) {
         return FORMAT(arena,
-                      "One or more parameter values are not valid. A value specified for a secondary index key is not "
-                      "supported. % IndexName: %, IndexKey: %",
+                      EMPTY_KEY_PROBLEM "A value specified for a secondary index key is not "
+                                        "supported. % IndexName: %, IndexKey: %",
                       emptiness_of(value), index->name, key->name);
     }
     if (bytes > bytes_max) {

@@ -90,6 +90,9 @@ struct attribute item_in_index(const struct table *table, const struct table_ind
                                struct arena *arena);
 bool index_projects(const struct table *table, const struct table_index *index, struct view name);
 
+/* Only the messages about an empty key of a table or an index begin like this. */
+#define EMPTY_KEY_PROBLEM "One or more parameter values are not valid. "
+
 /* These return DynamoDB's message, or an empty text. */
 struct view key_value_problem(const struct key_attribute *key, bool is_partition_key, struct attribute value,
                               struct arena *arena);

@@ -381,6 +381,11 @@ struct attribute item_request_answer(struct api_call *call, const struct item_re
 }
 
 bool call_cancel(struct api_call *call, const struct item_request *requests, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        if (view_starts_with(requests[i].action.result.problem, VIEW(EMPTY_KEY_PROBLEM))) {
+            return api_check(call, requests[i].action.result.problem);
+        }
+    }
     struct buffer codes = {0};
     struct buffer fields = {0};
     struct json json = {.output = &fields};

@@ -41,7 +41,7 @@ bool items_transact(struct api_call *call, struct item_request *requests, size_t
 bool item_request_check_outcome(struct api_call *call, const struct item_request *request);
 /* What a GET has found, or what a write was asked to return. It may be missing. */
 struct attribute item_request_answer(struct api_call *call, const struct item_request *request);
-/* Fails the call with the reason of each request. */
+/* Fails the call with the reason of each request. As in DynamoDB, an empty key is a ValidationException instead. */
 bool call_cancel(struct api_call *call, const struct item_request *requests, size_t count);
 
 /* Reads ReturnItemCollectionMetrics. */

@@ -1,6 +1,5 @@
 #include "dynamodb/operations/item_access.h"
 #include "dynamodb/operations/operations.h"
-#include "items/evaluate.h"
 
 static void write_answer(struct api_call *call, struct view name, const struct item_request *request) {
     const struct attribute answer = item_request_answer(call, request);
@@ -17,29 +16,6 @@ void api_get_item(struct api_call *call) {
         items_get(call, &request, 1);
         (void)api_check_result(call, &request.outcome);
         write_answer(call, VIEW("Item"), &request);
-    }
-}
-
-/* Unlike an update expression, AttributeUpdates creates no item if all its actions are DELETE. */
-static bool is_legacy_removal(struct api_call *call, const struct expression *update) {
-    bool only_removes = update != NULL && field_is_present(fields_of(call), "AttributeUpdates");
-    for (uint32_t i = 0; only_removes && i < update->count; i++) {
-        only_removes = update->operands[i]->kind == EXPRESSION_REMOVE || update->operands[i]->kind == EXPRESSION_DELETE;
-    }
-    return only_removes;
-}
-
-/* Succeeds without an effect if the item is missing. */
-static void update_if_present(struct api_call *call, struct item_request *request) {
-    struct action *action = &request->action;
-    struct expression *key = expression_of_name(table_primary(action->table)->keys[0].name, call->arena);
-    struct expression *exists = expression_new(EXPRESSION_EXISTS, key, NULL, call->arena);
-    action->condition =
-        action->condition != NULL ? expression_new(EXPRESSION_AND, exists, action->condition, call->arena) : exists;
-    action->wants_old = true;
-    items_write(call, request, 1);
-    if (action->result.verdict == ACTION_FAILS_CONDITION && !attribute_exists(action->result.old)) {
-        action->result.verdict = ACTION_SUCCEEDS;
     }
 }
 
@@ -61,12 +37,7 @@ static void write_item(struct api_call *call, enum action_kind kind) {
     if (!item_request_prepare(call, &request)) {
         return;
     }
-    if (is_legacy_removal(call, request.action.update) &&
-        condition_holds(request.action.condition, NO_ATTRIBUTE, call->arena)) {
-        update_if_present(call, &request);
-    } else {
-        items_write(call, &request, 1);
-    }
+    items_write(call, &request, 1);
     if (item_request_check_outcome(call, &request)) {
         write_answer(call, VIEW("Attributes"), &request);
     }

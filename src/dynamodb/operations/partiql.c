@@ -1,7 +1,7 @@
 /* Runs PartiQL statements as the requests that they stand for. */
 #include "dynamodb/operations/item_access.h"
 #include "dynamodb/operations/operations.h"
-#include "dynamodb/operations/range_read.h"
+#include "dynamodb/operations/select_plan.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -49,15 +49,15 @@ static struct attribute selected(const struct statement *statement, struct attri
 
 /* ---- keys in a WHERE clause ---- */
 
-/* The first part of the clause that compares the key with values of its type, or NULL. */
-static const struct expression *find_comparison(const struct statement *statement, const struct key_attribute *key,
-                                                bool is_equality, struct arena *arena) {
+/* The first part of the clause that equates the key with a value of its type, or NULL. */
+static const struct expression *find_equality(const struct statement *statement, const struct key_attribute *key,
+                                              struct arena *arena) {
     struct expression *parts = expression_new(EXPRESSION_SERIES, NULL, NULL, arena);
     conjuncts_add(parts, statement->where, arena);
     for (uint32_t i = 0; i < parts->count; i++) {
         struct expression *part = parts->operands[i];
-        if (view_equal(key_comparison_subject(part), key->name) && (!is_equality || part->kind == EXPRESSION_EQUAL) &&
-            part->operands[1]->value.type == key->type && part->operands[part->count - 1]->value.type == key->type) {
+        if (view_equal(key_comparison_subject(part), key->name) && part->kind == EXPRESSION_EQUAL &&
+            part->operands[1]->value.type == key->type) {
             return part;
         }
     }
@@ -69,7 +69,7 @@ static struct attribute key_in_where(const struct statement *statement, const st
                                      struct arena *arena) {
     struct named_attribute key[KEYS_MAX];
     for (uint32_t i = 0; i < index->key_count; i++) {
-        const struct expression *equality = find_comparison(statement, &index->keys[i], true, arena);
+        const struct expression *equality = find_equality(statement, &index->keys[i], arena);
         if (equality == NULL) {
             return NO_ATTRIBUTE;
         }
@@ -78,153 +78,54 @@ static struct attribute key_in_where(const struct statement *statement, const st
     return attribute_map_of(key, index->key_count, arena);
 }
 
-/* Adds the values that a condition allows for a key. Returns false if it allows others too. */
-static bool add_key_values(struct expression *condition, const struct key_attribute *key, struct expression *values,
-                           struct arena *arena) {
-    const uint32_t count_before = values->count;
-    if (condition->kind == EXPRESSION_AND || condition->kind == EXPRESSION_OR) {
-        const bool needs_all = condition->kind == EXPRESSION_OR;
-        for (uint32_t i = 0; i < condition->count; i++) {
-            if (add_key_values(condition->operands[i], key, values, arena) != needs_all) {
-                values->count = needs_all ? count_before : values->count;
-                return !needs_all;
-            }
-        }
-        return needs_all;
-    }
-    (void)key_comparison_subject(condition);
-    const struct path subject = condition->operands[0]->path;
-    bool lists_values = (condition->kind == EXPRESSION_EQUAL || condition->kind == EXPRESSION_IN) &&
-                        subject.count == 1 && view_equal(subject.steps[0].name, key->name);
-    for (uint32_t i = 1; i < condition->count; i++) {
-        lists_values = lists_values && condition->operands[i]->kind == EXPRESSION_VALUE;
-    }
-    for (uint32_t i = 1; i < condition->count && lists_values; i++) {
-        if (condition->operands[i]->value.type == key->type) {
-            expression_add(values, condition->operands[i], arena);
-        }
-    }
-    return lists_values;
-}
+/* ---- SELECT of ranges ---- */
 
-/* The partition keys that the clause allows, in order. Missing if it needs a scan. */
-static struct attribute partition_keys_of(const struct statement *statement, const struct key_attribute *key,
-                                          struct arena *arena) {
-    struct expression *values = expression_new(EXPRESSION_SERIES, NULL, NULL, arena);
-    if (statement->where == NULL || !add_key_values(statement->where, key, values, arena)) {
-        return NO_ATTRIBUTE;
-    }
-    struct view *members = ARENA_ARRAY(arena, struct view, values->count);
-    for (uint32_t i = 0; i < values->count; i++) {
-        members[i] = values->operands[i]->value.bytes;
-    }
-    return attribute_set_of(attribute_set_type(key->type), members, values->count, arena);
-}
-
-/* ---- SELECT of a range ---- */
-
-struct select {
-    struct api_call *call;
-    const struct statement *statement;
-    struct range_read read;
-    struct attribute start_key; /* from NextToken, until the read has passed it */
-    struct range_page page;
-};
-
-static bool check_order(const struct select *select, struct attribute partition_keys) {
-    const struct table_index *index = select->read.index;
-    const struct view name = select->statement->ordered_by;
-    if (name.size > 0 && !attribute_exists(partition_keys)) {
-        return api_check(select->call,
-                         VIEW("Must have WHERE clause in the statement when using ORDER BY clause, and it must "
-                              "name the partition key"));
-    }
-    return name.size == 0 || view_equal(name, index->keys[0].name) ||
-           view_equal(name, index->keys[index->key_count - 1].name) ||
-           api_check(select->call,
-                     FORMAT(select->call->arena,
-                            "Variable reference % in ORDER BY clause must be part of the primary key", name));
-}
-
-/* Skips the ranges that come before the start key. */
-static bool read_range(struct select *select) {
-    if (attribute_exists(select->start_key) &&
-        !range_start_after(&select->read, select->start_key, select->call->arena)) {
-        return true;
-    }
-    select->start_key = NO_ATTRIBUTE;
-    return range_read_page(select->call, &select->read, &select->page);
-}
-
-static bool may_read(const struct select *select, struct attribute partition_keys) {
-    const struct statement *statement = select->statement;
+/* As in DynamoDB, only a scan may filter by an attribute that its global index lacks. */
+static bool check_plan(struct api_call *call, const struct statement *statement, const struct range_read *read,
+                       const struct select_plan *plan) {
     struct dynamodb_right right = right_of(ACTION_GET, statement);
-    if (!attribute_exists(partition_keys)) {
+    if (plan->is_scan) {
         right.equivalent = VIEW("Scan");
-    } else if (statement->index.size > 0 ||
-               !attribute_exists(key_in_where(statement, select->read.index, select->call->arena))) {
+    } else if (statement->index.size > 0 || !attribute_exists(key_in_where(statement, read->index, call->arena))) {
         right.equivalent = VIEW("Query");
     }
-    return call_require_right(select->call, right);
+    return call_require_right(call, right) && api_check(call, plan->problem) &&
+           range_check_projected(call, read, statement->series) &&
+           (plan->is_scan || range_check_projected(call, read, statement->where));
 }
 
-static bool read_ranges(struct select *select) {
-    struct arena *arena = select->call->arena;
-    const struct table_index *index = select->read.index;
-    const struct attribute keys =
-        index->partition_key_count == 1 ? partition_keys_of(select->statement, &index->keys[0], arena) : NO_ATTRIBUTE;
-    if (!may_read(select, keys) || !check_order(select, keys)) {
-        return false;
-    }
-    if (!attribute_exists(keys)) {
-        range_set_segment(&select->read, 0, 1, arena);
-        return read_range(select);
-    }
-    const struct expression *sort_condition =
-        index->key_count > 1 ? find_comparison(select->statement, &index->keys[1], false, arena) : NULL;
-    const size_t count = attribute_count(keys);
-    struct attribute *values = ARENA_ARRAY(arena, struct attribute, count);
-    struct reader reader = reader_of(keys.bytes);
-    select->read.is_backwards = select->statement->is_descending;
-    for (size_t i = 0; i < count; i++) {
-        (void)attribute_next_element(&reader, keys.type, &values[select->read.is_backwards ? count - 1 - i : i]);
-    }
-    for (size_t i = 0; i < count && !attribute_exists(select->page.last); i++) {
-        range_set_key(&select->read, &values[i], 1, sort_condition, arena);
-        if (!read_range(select)) {
-            return false;
-        }
-    }
-    return true;
+static bool apply_token(struct api_call *call, struct view token, struct select_plan *plan) {
+    struct attribute key = {.type = ATTRIBUTE_MAP};
+    return token.size == 0 ||
+           (base64_decode(token, call->arena, &key.bytes) && select_plan_start_after(plan, key, call->arena)) ||
+           api_check(call, VIEW("Invalid NextToken"));
 }
 
 static void run_select(struct api_call *call, const struct statement *statement) {
     const struct fields fields = fields_of(call);
-    const struct view invalid_token = VIEW("Invalid NextToken");
     const struct view token = field_string(fields, "NextToken", OPTIONAL, BETWEEN(1, NEXT_TOKEN_BYTES_MAX));
-    struct select select = {.call = call, .statement = statement, .read.filter = statement->where};
-    select.read.is_consistent = field_bool(fields, "ConsistentRead", false);
-    select.read.limit = (uint64_t)field_integer(fields, "Limit", OPTIONAL, AT_LEAST(1), INT64_MAX);
-    select.start_key.type = token.size > 0 ? ATTRIBUTE_MAP : ATTRIBUTE_MISSING;
+    struct range_read read = {.filter = statement->where, .is_consistent = field_bool(fields, "ConsistentRead", false)};
+    read.limit = (uint64_t)field_integer(fields, "Limit", OPTIONAL, AT_LEAST(1), INT64_MAX);
     struct dynamodb_right right = right_of(ACTION_GET, statement);
-    right.equivalent = VIEW(""); /* it depends on the table's keys, so may_read() checks it */
-    if (!range_choose_index(call, call_table_for(call, right), statement->index, &select.read) ||
-        (token.size > 0 && !base64_decode(token, call->arena, &select.start_key.bytes)) || !read_ranges(&select) ||
-        attribute_exists(select.start_key)) {
-        (void)api_check(call, invalid_token);
+    right.equivalent = VIEW(""); /* it depends on the table's keys, so check_plan() checks it */
+    if (!range_choose_index(call, call_table_for(call, right), statement->index, &read)) {
         return;
     }
-    const struct range_read *read = &select.read;
+    struct select_plan plan = select_plan_make(statement, &read, call->arena);
+    struct range_page page = {0};
+    if (!check_plan(call, statement, &read, &plan) || !apply_token(call, token, &plan) ||
+        !ranges_read_page(call, plan.ranges, plan.count, &page)) {
+        return;
+    }
     json_begin(&call->output, VIEW("Items"), '[');
-    for (size_t i = 0; i < select.page.count; i++) {
-        const struct attribute item = select.page.items[i];
+    for (size_t i = 0; i < page.count; i++) {
         json_item(&call->output, JSON_NO_NAME,
-                  statement->series != NULL ? selected(statement, item, call->arena)
-                                            : item_in_index(read->table, read->index, item, call->arena));
+                  statement->series != NULL ? selected(statement, page.items[i], call->arena)
+                                            : item_in_index(read.table, read.index, page.items[i], call->arena));
     }
     json_end(&call->output, ']');
-    if (attribute_exists(select.page.last)) {
-        const struct attribute last = item_keys(read->table, read->index, select.page.last, call->arena);
+    if (attribute_exists(page.last) && select_plan_start_after(&plan, page.last, call->arena) && plan.count > 0) {
+        const struct attribute last = item_keys(read.table, read.index, page.last, call->arena);
         json_text(&call->output, VIEW("NextToken"), base64_encode(last.bytes, call->arena));
         json_item(&call->output, VIEW("LastEvaluatedKey"), last);
     }

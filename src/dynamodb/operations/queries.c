@@ -41,7 +41,6 @@ static bool check_projected(const struct query *query) {
     const struct table_index *index = query->read.index;
     const struct expression *projection = query->expressions.of[CLAUSE_PROJECTION];
     struct arena *arena = query->call->arena;
-    struct buffer missing = {0};
     if (index->kind != INDEX_GLOBAL || index->projection == PROJECTS_ALL) {
         return true;
     }
@@ -52,16 +51,7 @@ static bool check_projected(const struct query *query) {
                                                   "index % because its projection type is not ALL",
                                 index->name));
     }
-    for (uint32_t i = 0; projection != NULL && i < projection->count; i++) {
-        const struct view name = projection->operands[i]->path.steps[0].name;
-        if (!index_projects(query->read.table, index, name)) {
-            text_list_add(&missing, name);
-        }
-    }
-    const struct view names = arena_adopt(arena, &missing);
-    return names.size == 0 ||
-           api_check(query->call, FORMAT(arena, INVALID_PARAMETER "Global secondary index % does not project [%]",
-                                         index->name, names));
+    return range_check_projected(query->call, &query->read, projection);
 }
 
 static bool read_query(struct query *query, unsigned clauses) {

@@ -4,7 +4,7 @@
 #include "items/text.h"
 
 enum { PAGE_BYTES = 1024 * 1024, STORED_BYTES_MAX = 16 * PAGE_BYTES };
-enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4 };
+enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4, RANGES_PER_READ = 16 };
 
 /* ---- the range ---- */
 
@@ -26,6 +26,27 @@ bool range_choose_index(struct api_call *call, const struct table *table, struct
            api_check(call, FORMAT(call->arena, "Cannot read from backfilling global secondary index: %", index_name));
 }
 
+static void list_unprojected(const struct range_read *read, const struct expression *expression, struct buffer *names) {
+    if (expression->kind == EXPRESSION_PATH &&
+        !index_projects(read->table, read->index, expression->path.steps[0].name)) {
+        text_list_add(names, expression->path.steps[0].name);
+    }
+    for (uint32_t i = 0; i < expression->count; i++) {
+        list_unprojected(read, expression->operands[i], names);
+    }
+}
+
+bool range_check_projected(struct api_call *call, const struct range_read *read, const struct expression *expression) {
+    struct buffer missing = {0};
+    if (expression != NULL && read->index->kind == INDEX_GLOBAL) {
+        list_unprojected(read, expression, &missing);
+    }
+    const struct view names = arena_adopt(call->arena, &missing);
+    return names.size == 0 ||
+           api_check(call, FORMAT(call->arena, INVALID_PARAMETER "Global secondary index % does not project [%]",
+                                  read->index->name, names));
+}
+
 void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena) {
     const uint64_t first = HASHES * segment / segments;
     const uint64_t end = HASHES * (segment + 1) / segments;
@@ -42,6 +63,7 @@ void range_set_key(struct range_read *read, const struct attribute *values, uint
     struct view prefix = row_prefix_of_hash(read->index, hash, arena);
     for (uint32_t i = 0; i < count; i++) {
         prefix = row_prefix_add(prefix, values[i], true, arena);
+        read->partition_bytes = i < read->index->partition_key_count ? prefix.size : read->partition_bytes;
     }
     read->first_bucket = read->last_bucket = bucket_of_hash(read->table, hash);
     read->footprint = partition_key_footprint(values[0]);
@@ -100,17 +122,21 @@ static void take_rows(struct api_call *call, const struct range_read *read, stru
     }
 }
 
-/* The buckets of a window share the bytes of a page, so that a wrong guess about their sizes wastes little. */
-static struct submission *read_window(struct api_call *call, const struct range_read *read,
+/* Reads `count` ranges of one bucket, or one range in `window` buckets. They share the bytes of a page, so that a wrong
+ * guess about their sizes wastes little. */
+static struct submission *read_window(struct api_call *call, const struct range_read *read, size_t count,
                                       const struct range_page *page, uint32_t window) {
     const uint64_t wanted = read->limit - page->scanned;
-    const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window;
-    const struct row_range range = {.first = read->first,
-                                    .end = read->end,
-                                    .is_backwards = read->is_backwards,
-                                    .count_max = wanted < UINT32_MAX ? (uint32_t)wanted : UINT32_MAX,
-                                    .bytes_max = (uint32_t)bytes};
-    const struct view query = rows_query(&range, 1, call->arena);
+    const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window / count;
+    struct row_range ranges[RANGES_PER_READ];
+    for (size_t i = 0; i < count; i++) {
+        ranges[i] = (struct row_range){.first = read[i].first,
+                                       .end = read[i].end,
+                                       .is_backwards = read->is_backwards,
+                                       .count_max = wanted < UINT32_MAX ? (uint32_t)wanted : UINT32_MAX,
+                                       .bytes_max = (uint32_t)bytes};
+    }
+    const struct view query = rows_query(ranges, count, call->arena);
     struct submission *reads = ARENA_ARRAY(call->arena, struct submission, window);
     for (uint32_t i = 0; i < window; i++) {
         reads[i].operation =
@@ -129,7 +155,7 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
     for (uint32_t window = 1; read.first_bucket <= read.last_bucket && !attribute_exists(page->last);) {
         const uint32_t left = read.last_bucket - read.first_bucket + 1;
         const uint32_t count = window < left ? window : left;
-        const struct submission *reads = read_window(call, &read, page, count);
+        const struct submission *reads = read_window(call, &read, 1, page, count);
         window = window * WINDOW_GROWTH < WINDOW_MAX ? window * WINDOW_GROWTH : WINDOW_MAX;
         for (uint32_t i = 0; i < count && !attribute_exists(page->last); i++) {
             struct row_page rows;
@@ -147,6 +173,39 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
         }
     }
     call_count_read(call, read.table, read.index, page->bytes - bytes_before, read.is_consistent ? 2 : 1);
+    return true;
+}
+
+static bool read_together(struct api_call *call, const struct range_read *ranges, size_t count,
+                          struct range_page *page) {
+    struct row_page rows[RANGES_PER_READ];
+    const struct result result =
+        rows_take_result(&read_window(call, ranges, count, page, 1)->result, call->arena, rows, count);
+    bool works = api_check_result(call, &result);
+    for (size_t i = 0; i < count && works && !attribute_exists(page->last); i++) {
+        const size_t bytes_before = page->bytes;
+        if (rows[i].count < rows[i].total && rows[i].count < ranges->limit - page->scanned) {
+            works = range_read_page(call, &ranges[i], page); /* it needs more than its share of the page */
+        } else {
+            take_rows(call, &ranges[i], rows[i], page);
+            call_count_read(call, ranges->table, ranges->index, page->bytes - bytes_before,
+                            ranges->is_consistent ? 2 : 1);
+        }
+    }
+    return works;
+}
+
+bool ranges_read_page(struct api_call *call, const struct range_read *ranges, size_t count, struct range_page *page) {
+    for (size_t first = 0, end = 0; first < count && !attribute_exists(page->last); first = end) {
+        const struct range_read *range = &ranges[first];
+        const struct view partition = view_slice(range->first, 0, range->partition_bytes);
+        while (end < count && end - first < RANGES_PER_READ && view_starts_with(ranges[end].first, partition)) {
+            end++;
+        }
+        if (!(end - first > 1 ? read_together(call, range, end - first, page) : range_read_page(call, range, page))) {
+            return false;
+        }
+    }
     return true;
 }
 

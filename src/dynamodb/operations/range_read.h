@@ -13,7 +13,8 @@ struct range_read {
     uint32_t last_bucket;
     struct view first; /* the names of rows */
     struct view end;
-    uint64_t footprint; /* of its one partition key, or 0 */
+    uint64_t footprint;     /* of its one partition key, or 0 */
+    size_t partition_bytes; /* how much of `first` stands for that partition key, or 0 */
     bool is_backwards;
     bool is_consistent;
     uint64_t limit; /* on the items that are read */
@@ -33,10 +34,12 @@ struct range_page {
  * The table is NULL if the call has failed already. */
 bool range_choose_index(struct api_call *call, const struct table *table, struct view index_name,
                         struct range_read *read);
+/* The call fails if the expression names an attribute that a global index lacks. The expression may be NULL. */
+bool range_check_projected(struct api_call *call, const struct range_read *read, const struct expression *expression);
 /* The range becomes one of `segments` equal shares of the index. */
 void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena);
-/* The range becomes the rows whose first `count` key attributes have the values, which must cover the partition key.
- * `sort_condition` compares the next key attribute, its first operand, with values of that type. It may be NULL. */
+/* The range becomes the rows whose first `count` key attributes have the values. `values` always covers the partition
+ * key. `sort_condition` compares the next key attribute, its first operand, with values of that type, or is NULL. */
 void range_set_key(struct range_read *read, const struct attribute *values, uint32_t count,
                    const struct expression *sort_condition, struct arena *arena);
 /* Narrows the range to what follows the item with that key. Returns false if the key is outside the range. */
@@ -44,6 +47,8 @@ bool range_start_after(struct range_read *read, struct attribute key, struct are
 
 /* Adds to the page until it is full, and counts the consumed capacity. Returns false if the call has failed. */
 bool range_read_page(struct api_call *call, const struct range_read *read, struct range_page *page);
+/* Like range_read_page() for each range in turn, but neighbours with one partition key share a read. */
+bool ranges_read_page(struct api_call *call, const struct range_read *ranges, size_t count, struct range_page *page);
 
 /* Adds the parts of a condition that AND joins. */
 void conjuncts_add(struct expression *series, struct expression *condition, struct arena *arena);

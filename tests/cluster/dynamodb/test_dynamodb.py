@@ -2,6 +2,7 @@
 
 import base64
 import decimal
+import itertools
 import json
 import random
 import sys
@@ -59,6 +60,41 @@ def test_one_update_has_every_kind_of_action(cluster):
     error = client.error_of("DeleteItem", TableName="updates", Key=item(id="a"), Expected={"n": {"Exists": False}},
                             ReturnValuesOnConditionCheckFailure="ALL_OLD")
     assert (error.name, error.body["Item"]) == ("ConditionalCheckFailedException", reply["Attributes"])
+
+
+def test_an_update_that_only_removes_creates_no_item(cluster):
+    client = Client(cluster.nodes[0])
+    client.create("jobs", ["id"], {"id": "S"}, StreamSpecification=STREAM)
+    key = {"TableName": "jobs", "Key": item(id="a")}
+    for update in ({"UpdateExpression": "REMOVE v, w", "ConditionExpression": "attribute_not_exists(v)"},
+                   {"UpdateExpression": "DELETE s :s REMOVE v", "ExpressionAttributeValues": values(s={"x"})}):
+        assert client.UpdateItem(**key, **update, ReturnValues="ALL_NEW") == {}
+        client.TransactWriteItems(TransactItems=[{"Update": key | update}])
+    assert client.GetItem(**key, ConsistentRead=True) == {} and not list(client.stream_records("jobs"))
+    for update in {}, {"UpdateExpression": "REMOVE v"}:
+        assert client.UpdateItem(**key, **update, ReturnValues="ALL_NEW") == {"Attributes": item(id="a")}
+
+
+def test_half_a_surrogate_pair_becomes_a_question_mark(cluster):
+    client = Client(cluster.nodes[0])
+    client.create("halves", ["id"], {"id": "S"})
+    pieces = ["\ud83d", "\udbff", "\udc00", "\ud7ff", "…", "a", '"', "\\", "\\ud83d", ""]
+    sent = ["".join(three) for three in itertools.product(pieces, repeat=3)]
+    wanted = [text.encode(errors="replace").decode() for text in json.loads(json.dumps(sent))]
+    body = json.dumps({"TableName": "halves", "Item": item(id="a", **{"\ud83d…": sent})})
+    client.send("PutItem", body.replace("dbff", "DBFF").encode())
+    assert client.items("Scan", TableName="halves", ConsistentRead=True) == [item(id="a", **{"?…": wanted})]
+
+
+def test_an_empty_key_makes_a_transaction_invalid(cluster):
+    client = Client(cluster.nodes[0])
+    client.create("keyed", ["id"], {"id": "S", "g": "S"}, GlobalSecondaryIndexes=[index("by_g", "g")])
+    update = {"Key": item(id="a"), "UpdateExpression": "SET g = :g", "ExpressionAttributeValues": values(g="")}
+    for kind, fields, name in (("Delete", {"Key": item(id="")}, "Validation"), ("Update", update, "Validation"),
+                               ("Put", {"Item": item(id="a", g="")}, "Validation"),
+                               ("Delete", {"Key": item(id=1)}, "TransactionCanceled")):
+        error = client.error_of("TransactWriteItems", TransactItems=[{kind: {"TableName": "keyed", **fields}}])
+        assert error.name == f"{name}Exception", error
 
 
 def test_queries_follow_the_order_of_keys(cluster):
@@ -238,8 +274,8 @@ def test_partiql(cluster):
     found, token = [], {}
     while token is not None:
         page = run(
-            "SELECT artist, about.title FROM \"music\" WHERE artist IN ['a', 'c'] AND track >= 1 ORDER BY track DESC",
-            Limit=3, **token)
+            "SELECT artist, about.title FROM \"music\" WHERE artist IN ['a', 'c'] AND track >= 1 "
+            "ORDER BY artist DESC, track DESC", Limit=3, **token)
         found += page["Items"]
         token = {"NextToken": page["NextToken"]} if "NextToken" in page else None
     assert found == [item(artist="c", title="It's")] * 2 + [item(artist="a", title="It's"), item(artist="a")]

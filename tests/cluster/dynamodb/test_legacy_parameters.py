@@ -131,7 +131,7 @@ def test_deleting_attributes_creates_no_item(cluster):
     assert client.GetItem(TableName="removals", Key=key("nine")) == {"Item": key("nine")}
     client.UpdateItem(TableName="removals", Key=key("mixed"), AttributeUpdates={**changes, "x": action("PUT", 1)})
     client.UpdateItem(TableName="removals", Key=key("modern"), UpdateExpression="REMOVE v")
-    assert names(client.items("Scan", TableName="removals")) == ALL | {"mixed", "modern"}
+    assert names(client.items("Scan", TableName="removals")) == ALL | {"mixed"}
 
 
 def test_attribute_names_are_not_paths(cluster):

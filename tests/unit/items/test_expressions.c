@@ -233,7 +233,7 @@ static void a_statement_has_its_clauses_and_parameters(void **state) {
     (void)state;
     assert_int_equal(statement_parse(text, parameters, &arena, &statement).size, 0);
     assert_true(view_equal(statement.table, VIEW("t.1")) && view_equal(statement.index, VIEW("by a")));
-    assert_true(view_equal(statement.ordered_by, VIEW("n")) && statement.is_descending);
+    assert_true(view_equal(statement.order[0].name, VIEW("n")) && statement.order[0].is_descending);
     assert_int_equal(statement.series->count, 2);
     assert_true(condition_holds(statement.where, item_of(ITEM), &arena));
     assert_true(view_equal(attribute_at(parameters, 0).bytes, VIEW("it's")));
