@@ -214,6 +214,8 @@ static void add_to_stream(struct bucket *bucket, struct attribute old, struct at
         .old_image = view == STREAM_BOTH_IMAGES || view == STREAM_OLD_IMAGE ? old : NO_ATTRIBUTE,
         .new_image = view == STREAM_BOTH_IMAGES || view == STREAM_NEW_IMAGE ? new : NO_ATTRIBUTE,
     };
+    /* For a reader, 0 stands for the oldest record that is left, so it could not tell if record 0 was trimmed. */
+    bucket->state.next_record += bucket->state.next_record == 0 ? 1 : 0;
     rows_add_change(&bucket->changes, row_of_record(table->stream.began_ms, bucket->state.next_record++, arena),
                     stream_record_encode(&record, arena));
 }

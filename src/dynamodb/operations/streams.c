@@ -1,6 +1,7 @@
 /* DynamoDB Streams. Each bucket of a table is one shard of its stream, for as long as the stream exists. */
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
+#include "items/number.h"
 #include "items/text.h"
 #include "tables/bucket.h"
 #include "tables/rebuild.h"
@@ -83,6 +84,14 @@ static const struct table *read_stream_arn(struct api_call *call) {
     return table;
 }
 
+static uint64_t bucket_of_shard(struct api_call *call, const struct table *table, struct view shard) {
+    const uint64_t bucket = trailing_number(shard, BUCKET_DIGITS);
+    if (bucket >= table->bucket_count || !view_equal(shard, shard_id(table, bucket, call->arena))) {
+        (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE ": Shard does not exist"));
+    }
+    return bucket;
+}
+
 static bool stream_has_ended(const struct table *table) {
     return !table->stream.is_enabled && !table_is_changing(table);
 }
@@ -156,6 +165,10 @@ static void write_shard(struct api_call *call, const struct table *table, uint64
 }
 
 void api_describe_stream(struct api_call *call) {
+    static const char *const filter_types[] = {"CHILD_SHARDS", NULL};
+    const struct fields filter = field_object(fields_of(call), "ShardFilter", OPTIONAL);
+    const bool has_type = field_choice(filter, "Type", OPTIONAL, filter_types) >= 0;
+    const struct view parent = field_string(filter, "ShardId", has_type ? REQUIRED : OPTIONAL, AT_LEAST(1));
     const uint64_t limit =
         (uint64_t)field_integer(fields_of(call), "Limit", OPTIONAL, BETWEEN(1, LISTED_MAX), LISTED_MAX);
     const struct view after = field_string(fields_of(call), "ExclusiveStartShardId", OPTIONAL, AT_LEAST(1));
@@ -163,7 +176,11 @@ void api_describe_stream(struct api_call *call) {
     if (table == NULL) {
         return;
     }
-    const uint64_t first = after.size > 0 ? trailing_number(after, BUCKET_DIGITS) + 1 : 0;
+    uint64_t first = after.size > 0 ? trailing_number(after, BUCKET_DIGITS) + 1 : 0;
+    if (parent.size > 0) { /* no shard has children */
+        (void)bucket_of_shard(call, table, parent);
+        first = table->bucket_count;
+    }
     struct json *output = &call->output;
     json_begin(output, VIEW("StreamDescription"), '{');
     write_stream_names(call, table);
@@ -206,29 +223,66 @@ static bool read_shard(struct api_call *call, const struct table *table, const s
     }
     *ret_records = pages[0];
     *ret_state = bucket_state_decode(row_page_value(pages[1]));
-    return iterator->sequence == 0 || pages[0].count == 0 ||
-           row_number(pages[0].rows[0].name, 1) == iterator->sequence ||
+    return true;
+}
+
+/* If no record is left, the bucket's next number shows whether there were any, unless a later stream has raised it. */
+static bool check_not_trimmed(struct api_call *call, const struct table *table, const struct iterator *iterator,
+                              struct row_page records, const struct bucket_state *state) {
+    const bool is_latest = iterator->stream_began_ms == table->stream.began_ms && state->version <= table->version;
+    const uint64_t next = records.count > 0 ? row_number(records.rows[0].name, 1) : is_latest ? state->next_record : 0;
+    return iterator->sequence == 0 || next <= iterator->sequence ||
            api_fail(call, API_TRIMMED_DATA,
                     VIEW("The records at this position are more than 24 hours old, and have been trimmed"));
 }
 
+/* The field is in seconds, and may have a fraction and an exponent. */
+static uint64_t read_timestamp_ms(struct api_call *call, enum presence presence) {
+    enum { CLOCK_SKEW_MS = 1000 };
+    const struct json_value *json = field_of_kind(fields_of(call), "Timestamp", presence, JSON_IS_NUMBER);
+    uint8_t digits[NUMBER_TEXT_BYTES_MAX];
+    struct view number;
+    uint64_t ms = 0;
+    if (json != NULL &&
+        (presence == OPTIONAL || number_parse(json->text, call->arena, &number) != NULL ||
+         number_parse(FORMAT(call->arena, "%e3", number_text(number, digits)), call->arena, &number) != NULL ||
+         !number_to_count(number, &ms) || ms > task_moment(&call->task).wall.ms + CLOCK_SKEW_MS)) {
+        (void)api_check(call, VIEW("Timestamp must be in the past, and needs the ShardIteratorType AT_TIMESTAMP"));
+    }
+    return ms;
+}
+
+/* Moves the iterator from the oldest record to the first one that is not older than the time, by binary search. */
+static void seek_time(struct api_call *call, const struct table *table, uint64_t time_ms, struct iterator *iterator) {
+    struct iterator probe = *iterator;
+    struct row_page records;
+    struct bucket_state state;
+    for (uint64_t end = UINT64_MAX; iterator->sequence < end && read_shard(call, table, &probe, 1, &records, &state);) {
+        if (records.count > 0 && stream_record_decode(records.rows[0].value).time_ms < time_ms) {
+            iterator->sequence = row_number(records.rows[0].name, 1) + 1;
+            end = end < state.next_record ? end : state.next_record;
+        } else {
+            end = probe.sequence;
+        }
+        probe.sequence = (iterator->sequence + end) / 2;
+    }
+}
+
 void api_get_shard_iterator(struct api_call *call) {
-    enum { AFTER_NUMBER, LATEST, AT_NUMBER, TRIM_HORIZON };
-    static const char *const types[] = {"AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON", NULL};
+    enum { AFTER_NUMBER, LATEST, AT_NUMBER, TRIM_HORIZON, AT_TIME };
+    static const char *const types[] = {"AFTER_SEQUENCE_NUMBER", "LATEST",       "AT_SEQUENCE_NUMBER",
+                                        "TRIM_HORIZON",          "AT_TIMESTAMP", NULL};
     const struct view shard = field_string(fields_of(call), "ShardId", REQUIRED, AT_LEAST(1));
     const int type = field_choice(fields_of(call), "ShardIteratorType", REQUIRED, types);
     const struct view number = field_string(fields_of(call), "SequenceNumber", OPTIONAL, AT_LEAST(1));
+    const uint64_t time_ms = read_timestamp_ms(call, type == AT_TIME ? REQUIRED : OPTIONAL);
     const struct table *table = read_stream_arn(call);
     if (table == NULL) {
         return;
     }
     struct iterator iterator = {.table_name = table->name,
                                 .stream_began_ms = table->stream.began_ms,
-                                .bucket = trailing_number(shard, BUCKET_DIGITS)};
-    if (iterator.bucket >= table->bucket_count || !view_equal(shard, shard_id(table, iterator.bucket, call->arena))) {
-        (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE ": Shard does not exist"));
-        return;
-    }
+                                .bucket = bucket_of_shard(call, table, shard)};
     if (type == AT_NUMBER || type == AFTER_NUMBER) {
         const uint64_t sequence = trailing_number(number, NUMBER_DIGITS) / BUCKETS_MAX;
         (void)api_check(call, view_equal(number, sequence_number(iterator.bucket, sequence, call->arena))
@@ -236,10 +290,15 @@ void api_get_shard_iterator(struct api_call *call) {
                                   : VIEW("This ShardIteratorType needs a SequenceNumber of the shard"));
         iterator.sequence = sequence + (type == AFTER_NUMBER ? 1 : 0);
     }
+    if (!call_is_valid(call)) {
+        return;
+    }
     struct row_page records;
     struct bucket_state state;
-    if (call_is_valid(call) && type != TRIM_HORIZON && read_shard(call, table, &iterator, 1, &records, &state) &&
-        type == LATEST) {
+    if (type == AT_TIME) {
+        seek_time(call, table, time_ms, &iterator);
+    } else if (type != TRIM_HORIZON && read_shard(call, table, &iterator, 1, &records, &state) &&
+               check_not_trimmed(call, table, &iterator, records, &state) && type == LATEST) {
         /* A bucket without records may still give its next numbers to the table's previous stream. */
         iterator.sequence = records.count > 0 ? state.next_record : 0;
     }
@@ -294,7 +353,8 @@ void api_get_records(struct api_call *call) {
     }
     if (!call_is_valid(call) || table == NULL ||
         !read_shard(call, table, &iterator, (uint32_t)limit, &records, &state) ||
-        (state.version > table->version && (table = call_latest_table(call, iterator.table_name)) == NULL)) {
+        (state.version > table->version && (table = call_latest_table(call, iterator.table_name)) == NULL) ||
+        !check_not_trimmed(call, table, &iterator, records, &state)) {
         return;
     }
     json_begin(&call->output, VIEW("Records"), '[');
