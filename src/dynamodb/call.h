@@ -16,6 +16,12 @@ enum api_error {
     API_UNKNOWN_OPERATION,
     API_ACCESS_DENIED,
     API_NOT_FOUND,
+    API_TABLE_NOT_FOUND,
+    API_BACKUP_NOT_FOUND,
+    API_EXPORT_NOT_FOUND,
+    API_IMPORT_NOT_FOUND,
+    API_GLOBAL_TABLE_NOT_FOUND,
+    API_POLICY_NOT_FOUND,
     API_IN_USE,
     API_LIMIT_EXCEEDED,
     API_CONDITION_FAILED,
@@ -69,6 +75,7 @@ struct api_call {
     struct service *service;
     struct tables *tables;
     table_change_logger *log_change;
+    bool has_encrypted_disks;
     struct api_caller caller; /* without functions once it is abandoned */
     const struct api_operation *operation;
     struct api_request request;

@@ -6,6 +6,7 @@
 
 struct service {
     struct tables tables;
+    bool has_encrypted_disks;
     table_change_logger *log_change;
     uint64_t requests;
     uint64_t ends[CALL_ENDS];
@@ -48,22 +49,22 @@ static const struct api_operation operations[] = {
     {"DescribeContributorInsights", api_describe_contributor_insights, API_READS},
     {"DescribeKinesisStreamingDestination", api_describe_kinesis_streaming_destination, API_READS},
     {"CreateBackup", api_refuse, API_ADMINISTERS},
-    {"DeleteBackup", api_refuse, API_ADMINISTERS},
-    {"DescribeBackup", api_refuse, API_ADMINISTERS},
-    {"ListBackups", api_refuse, API_ADMINISTERS},
+    {"DeleteBackup", api_find_nothing, API_ADMINISTERS},
+    {"DescribeBackup", api_find_nothing, API_READS},
+    {"ListBackups", api_find_nothing, API_READS},
     {"RestoreTableFromBackup", api_refuse, API_ADMINISTERS},
     {"RestoreTableToPointInTime", api_refuse, API_ADMINISTERS},
-    {"UpdateContinuousBackups", api_refuse, API_ADMINISTERS},
+    {"UpdateContinuousBackups", api_update_continuous_backups, API_ADMINISTERS},
     {"ExportTableToPointInTime", api_refuse, API_ADMINISTERS},
-    {"DescribeExport", api_refuse, API_ADMINISTERS},
-    {"ListExports", api_refuse, API_ADMINISTERS},
+    {"DescribeExport", api_find_nothing, API_READS},
+    {"ListExports", api_find_nothing, API_READS},
     {"ImportTable", api_refuse, API_ADMINISTERS},
-    {"DescribeImport", api_refuse, API_ADMINISTERS},
-    {"ListImports", api_refuse, API_ADMINISTERS},
+    {"DescribeImport", api_find_nothing, API_READS},
+    {"ListImports", api_find_nothing, API_READS},
     {"CreateGlobalTable", api_refuse, API_ADMINISTERS},
-    {"DescribeGlobalTable", api_refuse, API_ADMINISTERS},
-    {"DescribeGlobalTableSettings", api_refuse, API_ADMINISTERS},
-    {"ListGlobalTables", api_refuse, API_ADMINISTERS},
+    {"DescribeGlobalTable", api_find_nothing, API_READS},
+    {"DescribeGlobalTableSettings", api_find_nothing, API_READS},
+    {"ListGlobalTables", api_find_nothing, API_READS},
     {"UpdateGlobalTable", api_refuse, API_ADMINISTERS},
     {"UpdateGlobalTableSettings", api_refuse, API_ADMINISTERS},
     {"DescribeTableReplicaAutoScaling", api_refuse, API_ADMINISTERS},
@@ -71,11 +72,16 @@ static const struct api_operation operations[] = {
     {"EnableKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
     {"DisableKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
     {"UpdateKinesisStreamingDestination", api_refuse, API_ADMINISTERS},
-    {"ListContributorInsights", api_refuse, API_ADMINISTERS},
-    {"UpdateContributorInsights", api_refuse, API_ADMINISTERS},
-    {"GetResourcePolicy", api_refuse, API_ADMINISTERS},
+    {"ListContributorInsights", api_find_nothing, API_READS},
+    {"UpdateContributorInsights", api_update_contributor_insights, API_ADMINISTERS},
+    {"GetResourcePolicy", api_get_resource_policy, API_READS},
     {"PutResourcePolicy", api_refuse, API_ADMINISTERS},
-    {"DeleteResourcePolicy", api_refuse, API_ADMINISTERS},
+    {"DeleteResourcePolicy", api_delete_resource_policy, API_ADMINISTERS},
+    {"ListBulkOperations", api_find_nothing, API_READS},
+    {"StartBulkPutItems", api_refuse, API_ADMINISTERS},
+    {"DescribeBulkOperation", api_refuse, API_ADMINISTERS},
+    {"CancelBulkOperation", api_refuse, API_ADMINISTERS},
+    {"SearchVectors", api_refuse, API_ADMINISTERS},
 };
 
 static const struct api_operation *find_operation(struct view target) {
@@ -164,7 +170,8 @@ static void report_call(struct api_call *call) {
                                        .tables = call->named_tables,
                                        .table_count = call->named_table_count,
                                        .end = end_of(&call->attempt),
-                                       .took_us = (core_work_clock(call->task.scheduler->core) - call->began.ns) / NS_PER_US};
+                                       .took_us =
+                                           (core_work_clock(call->task.scheduler->core) - call->began.ns) / NS_PER_US};
     service->ends[report.end]++;
     if (service->observe != NULL) {
         service->observe(service->observer, &report);
@@ -209,6 +216,7 @@ struct api_call *service_call(struct service *service, const struct api_request 
     *call = (struct api_call){.task = {.run = run_call, .finish = finish_call},
                               .service = service,
                               .tables = &service->tables,
+                              .has_encrypted_disks = service->has_encrypted_disks,
                               .log_change = service->log_change,
                               .caller = *caller,
                               .request.source = request->source,
@@ -235,9 +243,10 @@ void service_abandon(struct api_call *call) {
 
 /* ---- the service ---- */
 
-struct service *service_new(struct shard *core, table_change_logger *log_change) {
+struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks) {
     struct service *service = heap_take_zeroed(sizeof(*service));
     service->log_change = log_change;
+    service->has_encrypted_disks = has_encrypted_disks;
     tables_attach(&service->tables, core);
     return service;
 }

@@ -74,7 +74,7 @@ struct api_caller {
 
 /* Every shard needs a service, even without a port, because it may lead the buckets of a table. Free it between
  * shard_stop() and shard_free(). The logger may be NULL. */
-struct service *service_new(struct shard *core, table_change_logger *log_change);
+struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks);
 void service_free(struct service *service);
 
 /* Copies what it needs of the request. Returns NULL if it has replied already. */

@@ -134,6 +134,17 @@ struct attribute attribute_map_of(struct named_attribute *entries, size_t count,
     return (struct attribute){ATTRIBUTE_MAP, arena_adopt(arena, &bytes)};
 }
 
+struct attribute attribute_map_with(struct attribute map, struct view name, struct attribute value,
+                                    struct arena *arena) {
+    struct named_attribute *entries = ARENA_ARRAY(arena, struct named_attribute, attribute_count(map) + 2);
+    size_t count = 0;
+    for (struct reader reader = reader_of(map.bytes); attribute_next_entry(&reader, &entries[count]);) {
+        count++;
+    }
+    entries[count] = (struct named_attribute){name, value};
+    return attribute_map_of(entries, count + 1, arena);
+}
+
 struct attribute attribute_list_of(const struct attribute *elements, size_t count, struct arena *arena) {
     struct buffer bytes = {0};
     for (size_t i = 0; i < count; i++) {

@@ -98,6 +98,9 @@ size_t attribute_item_size(struct attribute item);
 
 /* Leaves out missing values. Of equal names, the last one counts. */
 struct attribute attribute_map_of(struct named_attribute *entries, size_t count, struct arena *arena);
+/* A copy of the map with one entry set, or removed if the value is missing. */
+struct attribute attribute_map_with(struct attribute map, struct view name, struct attribute value,
+                                    struct arena *arena);
 struct attribute attribute_list_of(const struct attribute *elements, size_t count, struct arena *arena);
 /* Equal members become one. */
 struct attribute attribute_set_of(enum attribute_type type, struct view *members, size_t count, struct arena *arena);

@@ -26,6 +26,7 @@ struct dynamodb_options {
     bool serves; /* the node has a DynamoDB port */
     struct transport_driver driver;
     table_change_logger *log_change; /* may be NULL */
+    bool has_encrypted_disks;        /* as the operator has declared */
 };
 
 /* The front's options need nothing that the core's have too. The assembly must not move afterwards. */

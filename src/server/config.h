@@ -101,6 +101,7 @@ struct config {
     uint32_t http_port;                        /* of that address */
     char listen_dynamodb[MEMBER_ADDRESS_SIZE]; /* empty: the DynamoDB API is off */
     uint32_t dynamodb_port;                    /* of that address */
+    bool has_encrypted_disks;
     struct secret dynamodb_secret;
     bool has_dynamodb_secret;
     char dynamodb_cors_origins[CONFIG_PATH_SIZE]; /* separated by commas */

@@ -40,6 +40,7 @@ struct dynamodb_options dynamodb_options_of(struct loop *loop) {
     const struct config *config = loop->node->config;
     return (struct dynamodb_options){
         .serves = config->listen_dynamodb[0] != '\0',
+        .has_encrypted_disks = config->has_encrypted_disks,
         .log_change = log_table_change,
         .driver = {.self = loop,
                    .wake = driver_wake,

@@ -68,7 +68,7 @@ struct table {
     bool is_protected; /* against deletion */
     uint64_t created_ms;
     struct attribute tags;   /* a map of strings */
-    struct attribute echoed; /* a map from fields of DescribeTable that Gramme does not act on to their JSON */
+    struct attribute echoed; /* a map from the settings that Gramme only reports to their JSON */
     struct view retired_ids; /* a u64 for each replaced index whose buckets have yet to be removed */
 };
 

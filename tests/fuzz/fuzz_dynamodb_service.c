@@ -109,7 +109,7 @@ static void replace_cluster(void) {
     }
     cluster = tiny_cluster_new();
     for (uint32_t i = 0; i < TINY_NODES; i++) {
-        services[i] = service_new(cluster->nodes[i].shard, NULL);
+        services[i] = service_new(cluster->nodes[i].shard, NULL, true);
     }
 }
 

@@ -1,6 +1,5 @@
 #include "cli/dynamodb/definition.h"
 
-#include "cli/dynamodb/requests.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 
@@ -16,18 +15,6 @@ static struct view end_request(struct json *json, struct arena *arena) {
     return arena_adopt(arena, json->output);
 }
 
-static void write_definitions(struct json *json, const struct table *table, struct arena *arena) {
-    const struct definitions definitions = definitions_of_table(table, arena);
-    json_begin(json, VIEW("AttributeDefinitions"), '[');
-    for (size_t i = 0; i < definitions.count; i++) {
-        json_begin(json, JSON_NO_NAME, '{');
-        json_text(json, VIEW("AttributeName"), definitions.all[i].name);
-        json_text(json, VIEW("AttributeType"), attribute_type_name(definitions.all[i].type));
-        json_end(json, '}');
-    }
-    json_end(json, ']');
-}
-
 static void write_throughput(struct json *json, const struct table *table, const struct table_index *index) {
     if (index->kind != INDEX_LOCAL && table_is_provisioned(table)) {
         const struct throughput units = index->throughput.reads > 0 ? index->throughput : table->indexes[0].throughput;
@@ -38,29 +25,20 @@ static void write_throughput(struct json *json, const struct table *table, const
     }
 }
 
-static void write_index(struct json *json, struct view name, const struct table *table,
-                        const struct table_index *index) {
-    struct attribute included;
+static void write_index(struct json *json, struct view name, const struct table *table, const struct table_index *index,
+                        struct arena *arena) {
     json_begin(json, name, '{');
     json_text(json, VIEW("IndexName"), index->name);
     write_key_schema(json, index);
-    json_begin(json, VIEW("Projection"), '{');
-    json_text(json, VIEW("ProjectionType"), view_of_string(projection_names[index->projection]));
-    if (index->projection == PROJECTS_INCLUDED) {
-        json_begin(json, VIEW("NonKeyAttributes"), '[');
-        for (struct reader reader = reader_of(index->included.bytes);
-             attribute_next_element(&reader, ATTRIBUTE_LIST, &included);) {
-            json_text(json, JSON_NO_NAME, included.bytes);
-        }
-        json_end(json, ']');
-    }
-    json_end(json, '}');
+    write_projection(json, index);
     write_throughput(json, table, index);
+    write_settings_request(json, table, index, arena);
     json_end(json, '}');
 }
 
 /* CreateTable refuses an empty list. */
-static void write_indexes(struct json *json, struct view name, const struct table *table, enum index_kind kind) {
+static void write_indexes(struct json *json, struct view name, const struct table *table, enum index_kind kind,
+                          struct arena *arena) {
     size_t count = 0;
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         if (index->kind != kind) {
@@ -69,7 +47,7 @@ static void write_indexes(struct json *json, struct view name, const struct tabl
         if (count++ == 0) {
             json_begin(json, name, '[');
         }
-        write_index(json, JSON_NO_NAME, table, index);
+        write_index(json, JSON_NO_NAME, table, index, arena);
     }
     if (count > 0) {
         json_end(json, ']');
@@ -88,18 +66,6 @@ static void write_tags(struct json *json, const struct table *table) {
     json_end(json, ']');
 }
 
-static void write_echoed_settings(struct json *json, const struct table *table, struct arena *arena) {
-    const struct attribute on_demand = attribute_get(table->echoed, VIEW("OnDemandThroughput"));
-    const struct attribute class = attribute_get(table->echoed, VIEW("TableClassSummary"));
-    const struct json_value *summary = NULL;
-    if (attribute_exists(on_demand)) {
-        json_as_is(json, VIEW("OnDemandThroughput"), on_demand.bytes);
-    }
-    if (attribute_exists(class) && json_value_parse(class.bytes, SIZE_MAX, arena, &summary) == NULL) {
-        json_text(json, VIEW("TableClass"), member_text(summary, "TableClass"));
-    }
-}
-
 struct view request_to_create(const struct table *table, struct arena *arena) {
     struct table initial = *table;
     initial.indexes = ARENA_ARRAY(arena, struct table_index, table->index_count);
@@ -116,10 +82,10 @@ struct view request_to_create(const struct table *table, struct arena *arena) {
     json_text(&json, VIEW("BillingMode"),
               view_of_string(billing_names[table_is_provisioned(table) ? BILLING_PROVISIONED : BILLING_BY_REQUEST]));
     write_throughput(&json, table, table_primary(table));
-    write_indexes(&json, VIEW("LocalSecondaryIndexes"), &initial, INDEX_LOCAL);
-    write_indexes(&json, VIEW("GlobalSecondaryIndexes"), &initial, INDEX_GLOBAL);
+    write_indexes(&json, VIEW("LocalSecondaryIndexes"), &initial, INDEX_LOCAL, arena);
+    write_indexes(&json, VIEW("GlobalSecondaryIndexes"), &initial, INDEX_GLOBAL, arena);
     write_tags(&json, table);
-    write_echoed_settings(&json, table, arena);
+    write_settings_request(&json, table, table_primary(table), arena);
     return end_request(&json, arena);
 }
 
@@ -140,7 +106,7 @@ struct view request_to_add_index(const struct table *table, const struct table_i
     write_definitions(&json, &(struct table){.indexes = &only, .index_count = 1}, arena);
     json_begin(&json, VIEW("GlobalSecondaryIndexUpdates"), '[');
     json_begin(&json, JSON_NO_NAME, '{');
-    write_index(&json, VIEW("Create"), table, index);
+    write_index(&json, VIEW("Create"), table, index, arena);
     json_end(&json, '}');
     json_end(&json, ']');
     return end_request(&json, arena);

@@ -46,6 +46,16 @@ static struct view ambiguity_of(const struct json_value *json, const struct json
     return VIEW("");
 }
 
+/* An item that is older than a global index can have an unsuitable value under that index's key. */
+static struct view put_problem(const struct table *table, struct attribute item, struct arena *arena) {
+    const struct view problem = item_problem(table, item, NO_ATTRIBUTE, arena);
+    return problem.size > 0 && item_problem(table, item, item, arena).size == 0
+               ? FORMAT(arena,
+                        "%; if the item is older than this index, delete the index, and add it again after the import",
+                        problem)
+               : problem;
+}
+
 /* A full export has `Item`. An incremental one has `Keys`, and `NewImage` unless the item was deleted. Returns what is
  * wrong with the line, or an empty text. The cluster checks the same, but could not say which line is at fault. */
 static struct view read_record(struct table_import *import, struct view line, struct record *ret_record) {
@@ -74,7 +84,7 @@ static struct view read_record(struct table_import *import, struct view line, st
                    ? FORMAT(&import->arena, "not DynamoDB JSON, such as {\"id\": {\"N\": \"7\"}} (%)", reader.problem)
                    : reader.problem;
     }
-    return image != NULL ? item_problem(&import->table, ret_record->item, NO_ATTRIBUTE, &import->arena)
+    return image != NULL ? put_problem(&import->table, ret_record->item, &import->arena)
                          : key_problem(&import->table, table_primary(&import->table), ret_record->item, &import->arena);
 }
 

@@ -3,7 +3,7 @@
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 
-enum { TTL_NAME_BYTES_MAX = 255, TAG_KEYS_MAX = 50 };
+enum { TTL_NAME_BYTES_MAX = 255 };
 
 /* An editor that changes the schema raises its version. */
 typedef void table_edit(struct api_call *call, struct table *table);
@@ -103,15 +103,16 @@ static void add_index(struct fields fields, struct definitions definitions, stru
     }
 }
 
-static struct table_index *named_global_index(struct fields fields, const struct table *table) {
-    const struct view name = field_resource_name(fields, "IndexName", REQUIRED);
-    struct table_index *index = table_find_index(table, name);
-    if (index == NULL || !index_is_live_global(index)) {
-        (void)api_fail(fields.call, API_NOT_FOUND,
-                       FORMAT(fields.call->arena, NOT_FOUND_MESSAGE ": Index: % not found", name));
-        return NULL;
+/* For a table that is billed by request, tools send back the zeros that DescribeTable has shown. */
+static void update_index(struct fields fields, struct table *table, struct table_index *index) {
+    const bool has_settings = read_capacity_settings(fields, table, index);
+    const struct fields units = field_object(fields, "ProvisionedThroughput", OPTIONAL);
+    if (table_is_provisioned(table) && (units.object != NULL || !has_settings)) {
+        index->throughput = read_throughput(fields, REQUIRED);
+    } else if (field_integer(units, "ReadCapacityUnits", OPTIONAL, AT_LEAST(0), 0) > 0 ||
+               field_integer(units, "WriteCapacityUnits", OPTIONAL, AT_LEAST(0), 0) > 0) {
+        (void)api_check(fields.call, VIEW(THROUGHPUT_BY_REQUEST_PROBLEM));
     }
-    return index;
 }
 
 static bool edit_indexes(struct fields fields, struct table *table) {
@@ -135,11 +136,11 @@ static bool edit_indexes(struct fields fields, struct table *table) {
                                 "simultaneously per table"));
         } else if (creation.object != NULL) {
             add_index(creation, definitions, table);
-        } else if (deletion.object != NULL && (index = named_global_index(deletion, table)) != NULL) {
+        } else if (deletion.object != NULL && (index = read_global_index_name(deletion, table)) != NULL) {
             index->deleted_in = ++table->version;
-        } else if (update.object != NULL && (index = named_global_index(update, table)) != NULL &&
-                   table_is_provisioned(table)) {
-            index->throughput = read_throughput(update, REQUIRED);
+            forget_capacity_settings(table, index, fields.call->arena);
+        } else if (update.object != NULL && (index = read_global_index_name(update, table)) != NULL) {
+            update_index(update, table, index);
         }
     }
     return list.count > 0;
@@ -245,18 +246,12 @@ static void add_tags(struct api_call *call, struct table *table) {
 }
 
 static void remove_tags(struct api_call *call, struct table *table) {
-    const struct attribute keys = field_strings(fields_of(call), "TagKeys", REQUIRED, BETWEEN(0, TAG_KEYS_MAX));
-    struct named_attribute *entries =
-        ARENA_ARRAY(call->arena, struct named_attribute, attribute_count(table->tags) + TAG_KEYS_MAX + 1);
-    struct attribute key;
-    size_t count = 0;
-    for (struct reader reader = reader_of(table->tags.bytes); attribute_next_entry(&reader, &entries[count]);) {
-        count++;
+    const struct field_list keys = field_list(fields_of(call), "TagKeys", REQUIRED, AT_LEAST(0), JSON_IS_STRING, "");
+    for (const struct json_value *key = keys.next; key != NULL; key = key->next) {
+        if (attribute_exists(attribute_get(table->tags, key->text))) {
+            table->tags = attribute_map_with(table->tags, key->text, NO_ATTRIBUTE, call->arena);
+        }
     }
-    for (struct reader reader = reader_of(keys.bytes); attribute_next_element(&reader, ATTRIBUTE_LIST, &key);) {
-        entries[count++] = (struct named_attribute){key.bytes, NO_ATTRIBUTE};
-    }
-    table->tags = attribute_map_of(entries, count, call->arena);
 }
 
 void api_tag_resource(struct api_call *call) {

@@ -1,7 +1,7 @@
-/* The operations about features that only AWS has. Tools such as Terraform describe them for every table, so those
- * calls say that the feature is off. */
+/* The operations about features that only AWS has. They behave as in an account that has never used those features,
+ * because tools such as Terraform describe, list and disable them for every table. Only enabling one is refused. */
 #include "dynamodb/operations/operations.h"
-#include "dynamodb/request/fields.h"
+#include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 
 void api_describe_endpoints(struct api_call *call) {
@@ -23,25 +23,98 @@ void api_describe_limits(struct api_call *call) {
 
 void api_describe_continuous_backups(struct api_call *call) {
     (void)call_latest_table(call, field_table_name(fields_of(call)));
+    if (call->attempt.error == API_NOT_FOUND) {
+        call->attempt.error = API_TABLE_NOT_FOUND;
+    }
     json_as_is(&call->output, VIEW("ContinuousBackupsDescription"),
                VIEW("{\"ContinuousBackupsStatus\":\"DISABLED\",\"PointInTimeRecoveryDescription\":{"
                     "\"PointInTimeRecoveryStatus\":\"DISABLED\"}}"));
 }
 
-static void describe_feature(struct api_call *call, struct view name, struct view json) {
+void api_update_continuous_backups(struct api_call *call) {
+    const struct fields recovery = field_object(fields_of(call), "PointInTimeRecoverySpecification", REQUIRED);
+    (void)field_of_kind(recovery, "PointInTimeRecoveryEnabled", REQUIRED, JSON_IS_BOOL);
+    api_describe_continuous_backups(call);
+    if (field_bool(recovery, "PointInTimeRecoveryEnabled", false)) {
+        api_refuse(call);
+    }
+}
+
+static const struct table *describe_feature(struct api_call *call, struct view name, struct view json) {
     const struct table *table = call_latest_table(call, field_table_name(fields_of(call)));
     if (table != NULL) {
         json_text(&call->output, VIEW("TableName"), table->name);
         json_as_is(&call->output, name, json);
     }
+    return table;
 }
 
 void api_describe_contributor_insights(struct api_call *call) {
-    describe_feature(call, VIEW("ContributorInsightsStatus"), VIEW("\"DISABLED\""));
+    const struct table *table = describe_feature(call, VIEW("ContributorInsightsStatus"), VIEW("\"DISABLED\""));
+    const struct table_index *index = table != NULL && field_is_present(fields_of(call), "IndexName")
+                                          ? read_global_index_name(fields_of(call), table)
+                                          : NULL;
+    if (index != NULL) {
+        json_text(&call->output, VIEW("IndexName"), index->name);
+    }
+}
+
+void api_update_contributor_insights(struct api_call *call) {
+    static const char *const actions[] = {"ENABLE", "DISABLE", NULL};
+    api_describe_contributor_insights(call);
+    if (field_choice(fields_of(call), "ContributorInsightsAction", REQUIRED, actions) == 0) {
+        api_refuse(call);
+    }
 }
 
 void api_describe_kinesis_streaming_destination(struct api_call *call) {
-    describe_feature(call, VIEW("KinesisDataStreamDestinations"), VIEW("[]"));
+    (void)describe_feature(call, VIEW("KinesisDataStreamDestinations"), VIEW("[]"));
+}
+
+void api_get_resource_policy(struct api_call *call) {
+    (void)call_latest_table(call, read_resource_table(call));
+    (void)api_fail(call, API_POLICY_NOT_FOUND, VIEW("The table has no resource policy; Gramme uses ACL rules"));
+}
+
+void api_delete_resource_policy(struct api_call *call) {
+    if (field_string(fields_of(call), "ExpectedRevisionId", OPTIONAL, AT_LEAST(1)).size > 0) {
+        api_get_resource_policy(call);
+    } else {
+        (void)call_latest_table(call, read_resource_table(call));
+    }
+}
+
+/* No parameter can change these answers. */
+void api_find_nothing(struct api_call *call) {
+    static const struct {
+        const char *operation;
+        const char *empty_list;
+        enum api_error error;
+    } answers[] = {
+        {"ListBackups", .empty_list = "BackupSummaries"},
+        {"ListBulkOperations", .empty_list = "BulkOperationsSummaryList"},
+        {"ListContributorInsights", .empty_list = "ContributorInsightsSummaries"},
+        {"ListExports", .empty_list = "ExportSummaries"},
+        {"ListGlobalTables", .empty_list = "GlobalTables"},
+        {"ListImports", .empty_list = "ImportSummaryList"},
+        {"DeleteBackup", .error = API_BACKUP_NOT_FOUND},
+        {"DescribeBackup", .error = API_BACKUP_NOT_FOUND},
+        {"DescribeExport", .error = API_EXPORT_NOT_FOUND},
+        {"DescribeGlobalTable", .error = API_GLOBAL_TABLE_NOT_FOUND},
+        {"DescribeGlobalTableSettings", .error = API_GLOBAL_TABLE_NOT_FOUND},
+        {"DescribeImport", .error = API_IMPORT_NOT_FOUND},
+    };
+    size_t i = 0;
+    while (!view_equal(view_of_string(answers[i].operation), view_of_string(call->operation->name))) {
+        i++;
+        ENSURE(i < sizeof(answers) / sizeof(answers[0]));
+    }
+    (void)call_may(call, call->operation->access, VIEW(""));
+    if (answers[i].empty_list != NULL) {
+        json_as_is(&call->output, view_of_string(answers[i].empty_list), VIEW("[]"));
+    } else {
+        (void)api_fail(call, answers[i].error, VIEW(NOT_FOUND_MESSAGE ": Gramme has no resources of this kind"));
+    }
 }
 
 void api_refuse(struct api_call *call) {

@@ -21,6 +21,18 @@ static void write_metrics(struct api_call *call, struct view name, const struct 
     json_end(&call->output, '}');
 }
 
+static bool is_first_write_of_collection(const struct item_request *requests, const struct item_request *request) {
+    const struct action *action = &request->action;
+    const struct view key = table_primary(action->table)->keys[0].name;
+    for (const struct item_request *earlier = requests; earlier < request; earlier++) {
+        if (earlier->action.table == action->table && earlier->action.kind < ACTION_CHECK &&
+            attribute_equal(attribute_get(earlier->action.item, key), attribute_get(action->item, key))) {
+            return false;
+        }
+    }
+    return action->kind < ACTION_CHECK;
+}
+
 void call_write_collection_metrics(struct api_call *call, const struct item_request *requests, size_t count,
                                    bool by_table) {
     if (!by_table) {
@@ -37,7 +49,7 @@ void call_write_collection_metrics(struct api_call *call, const struct item_requ
         }
         json_begin(&call->output, table->name, '[');
         for (const struct item_request *request = requests; request < requests + count; request++) {
-            if (request->action.table == table && request->action.kind < ACTION_CHECK) {
+            if (request->action.table == table && is_first_write_of_collection(requests, request)) {
                 write_metrics(call, JSON_NO_NAME, &request->action);
             }
         }

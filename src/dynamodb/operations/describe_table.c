@@ -103,7 +103,22 @@ void write_key_schema(struct json *output, const struct table_index *index) {
     json_end(output, ']');
 }
 
-/* What a table has in common with its indexes. Terraform waits for WarmThroughput to be active. */
+void write_projection(struct json *output, const struct table_index *index) {
+    struct attribute included;
+    json_begin(output, VIEW("Projection"), '{');
+    json_text(output, VIEW("ProjectionType"), view_of_string(projection_names[index->projection]));
+    if (index->projection == PROJECTS_INCLUDED) {
+        json_begin(output, VIEW("NonKeyAttributes"), '[');
+        for (struct reader reader = reader_of(index->included.bytes);
+             attribute_next_element(&reader, ATTRIBUTE_LIST, &included);) {
+            json_text(output, JSON_NO_NAME, included.bytes);
+        }
+        json_end(output, ']');
+    }
+    json_end(output, '}');
+}
+
+/* What a table has in common with its indexes. */
 static void write_shared_fields(struct api_call *call, const struct table *table, const struct table_index *index,
                                 bool measures) {
     struct json *output = &call->output;
@@ -117,29 +132,17 @@ static void write_shared_fields(struct api_call *call, const struct table *table
         json_number(output, VIEW("ReadCapacityUnits"), index->throughput.reads);
         json_number(output, VIEW("WriteCapacityUnits"), index->throughput.writes);
         json_end(output, '}');
-        json_as_is(output, VIEW("WarmThroughput"),
-                   VIEW("{\"ReadUnitsPerSecond\":12000,\"WriteUnitsPerSecond\":4000,\"Status\":\"ACTIVE\"}"));
+        write_settings_description(call, table, index);
     }
 }
 
 static void write_index(struct api_call *call, const struct table *table, const struct table_index *index,
                         struct view status) {
     struct json *output = &call->output;
-    struct attribute included;
     json_begin(output, JSON_NO_NAME, '{');
     json_text(output, VIEW("IndexName"), index->name);
     json_text(output, VIEW("IndexArn"), FORMAT(call->arena, "%/index/%", call_table_arn(call, table), index->name));
-    json_begin(output, VIEW("Projection"), '{');
-    json_text(output, VIEW("ProjectionType"), view_of_string(projection_names[index->projection]));
-    if (index->projection == PROJECTS_INCLUDED) {
-        json_begin(output, VIEW("NonKeyAttributes"), '[');
-        for (struct reader reader = reader_of(index->included.bytes);
-             attribute_next_element(&reader, ATTRIBUTE_LIST, &included);) {
-            json_text(output, JSON_NO_NAME, included.bytes);
-        }
-        json_end(output, ']');
-    }
-    json_end(output, '}');
+    write_projection(output, index);
     if (index->kind == INDEX_GLOBAL) {
         const bool is_new = index_is_building(table, index) || view_equal(status, VIEW("CREATING"));
         json_text(output, VIEW("IndexStatus"),
@@ -171,16 +174,16 @@ static void write_indexes(struct api_call *call, const struct table *table, enum
     }
 }
 
-static void write_definitions(struct api_call *call, const struct table *table) {
-    const struct definitions definitions = definitions_of_table(table, call->arena);
-    json_begin(&call->output, VIEW("AttributeDefinitions"), '[');
+void write_definitions(struct json *json, const struct table *table, struct arena *arena) {
+    const struct definitions definitions = definitions_of_table(table, arena);
+    json_begin(json, VIEW("AttributeDefinitions"), '[');
     for (size_t i = 0; i < definitions.count; i++) {
-        json_begin(&call->output, JSON_NO_NAME, '{');
-        json_text(&call->output, VIEW("AttributeName"), definitions.all[i].name);
-        json_text(&call->output, VIEW("AttributeType"), attribute_type_name(definitions.all[i].type));
-        json_end(&call->output, '}');
+        json_begin(json, JSON_NO_NAME, '{');
+        json_text(json, VIEW("AttributeName"), definitions.all[i].name);
+        json_text(json, VIEW("AttributeType"), attribute_type_name(definitions.all[i].type));
+        json_end(json, '}');
     }
-    json_end(&call->output, ']');
+    json_end(json, ']');
 }
 
 static struct view status_of(const struct table *table) {
@@ -193,7 +196,6 @@ static struct view status_of(const struct table *table) {
 
 void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status) {
     struct json *output = &call->output;
-    struct named_attribute echoed;
     json_begin(output, name, '{');
     json_text(output, VIEW("TableName"), table->name);
     json_text(output, VIEW("TableArn"), call_table_arn(call, table));
@@ -201,7 +203,7 @@ void write_table_description(struct api_call *call, struct view name, const stru
     json_text(output, VIEW("TableStatus"), status.size > 0 ? status : status_of(table));
     write_time(call, VIEW("CreationDateTime"), table->created_ms);
     json_bool(output, VIEW("DeletionProtectionEnabled"), table->is_protected);
-    write_definitions(call, table);
+    write_definitions(output, table, call->arena);
     write_shared_fields(call, table, table_primary(table), status.size == 0);
     write_indexes(call, table, INDEX_LOCAL, status);
     write_indexes(call, table, INDEX_GLOBAL, status);
@@ -216,9 +218,6 @@ void write_table_description(struct api_call *call, struct view name, const stru
     if (table->stream.began_ms != 0) {
         json_text(output, VIEW("LatestStreamArn"), stream_arn(call, table));
         json_text(output, VIEW("LatestStreamLabel"), stream_label(table, call->arena));
-    }
-    for (struct reader reader = reader_of(table->echoed.bytes); attribute_next_entry(&reader, &echoed);) {
-        json_as_is(output, echoed.name, echoed.value.bytes);
     }
     json_end(output, '}');
 }
@@ -266,6 +265,9 @@ void api_list_tables(struct api_call *call) {
 }
 
 void api_list_tags_of_resource(struct api_call *call) {
+    if (field_string(fields_of(call), "NextToken", OPTIONAL, AT_LEAST(0)).size > 0) {
+        (void)api_check(call, VIEW("Invalid NextToken: all tags are on the first page"));
+    }
     const struct table *table = call_latest_table(call, read_resource_table(call));
     struct named_attribute tag;
     json_begin(&call->output, VIEW("Tags"), '[');

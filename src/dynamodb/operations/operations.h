@@ -51,6 +51,11 @@ void api_describe_limits(struct api_call *call);
 void api_describe_continuous_backups(struct api_call *call);
 void api_describe_contributor_insights(struct api_call *call);
 void api_describe_kinesis_streaming_destination(struct api_call *call);
+void api_update_continuous_backups(struct api_call *call);
+void api_update_contributor_insights(struct api_call *call);
+void api_get_resource_policy(struct api_call *call);
+void api_delete_resource_policy(struct api_call *call);
+void api_find_nothing(struct api_call *call);
 void api_refuse(struct api_call *call);
 
 #endif

@@ -195,9 +195,23 @@ void read_index(struct fields fields, enum index_kind kind, struct definitions d
                                 .id = kind == INDEX_LOCAL ? table->index_count : new_index_id(fields.call)};
     read_key_schema(fields, definitions, &index);
     read_projection(fields, &index);
-    index.throughput = kind == INDEX_GLOBAL ? read_throughput(fields, OPTIONAL) : index.throughput;
+    if (kind == INDEX_GLOBAL) {
+        index.throughput = read_throughput(fields, OPTIONAL);
+        (void)read_capacity_settings(fields, table, &index);
+    }
     (void)api_check(fields.call, index_problem(table, &index, fields.call->arena));
     table->indexes[table->index_count++] = index;
+}
+
+struct table_index *read_global_index_name(struct fields fields, const struct table *table) {
+    const struct view name = field_resource_name(fields, "IndexName", REQUIRED);
+    struct table_index *index = table_find_index(table, name);
+    if (index == NULL || !index_is_live_global(index)) {
+        (void)api_fail(fields.call, API_NOT_FOUND,
+                       FORMAT(fields.call->arena, NOT_FOUND_MESSAGE ": Index: % not found", name));
+        return NULL;
+    }
+    return index;
 }
 
 /* ---- the rest ---- */
@@ -217,44 +231,6 @@ bool read_stream(struct fields fields, struct table_stream *ret_stream) {
     return stream.object != NULL;
 }
 
-static struct attribute map_with(struct attribute map, struct view name, struct view text, struct arena *arena) {
-    struct named_attribute *entries = ARENA_ARRAY(arena, struct named_attribute, attribute_count(map) + 2);
-    size_t count = 0;
-    for (struct reader reader = reader_of(map.bytes); attribute_next_entry(&reader, &entries[count]);) {
-        count++;
-    }
-    entries[count] = (struct named_attribute){name, {ATTRIBUTE_STRING, text}};
-    return attribute_map_of(entries, count + 1, arena);
-}
-
-/* SSESpecification and WarmThroughput are accepted, so that existing templates work, but have no effect. */
-bool read_settings(struct fields fields, struct table *table) {
-    static const char *const classes[] = {"STANDARD", "STANDARD_INFREQUENT_ACCESS", NULL};
-    struct arena *arena = fields.call->arena;
-    const int class = field_choice(fields, "TableClass", OPTIONAL, classes);
-    const struct fields on_demand = field_object(fields, "OnDemandThroughput", OPTIONAL);
-    if (class >= 0) {
-        table->echoed = map_with(table->echoed, VIEW("TableClassSummary"),
-                                 FORMAT(arena, "{\"TableClass\":\"%\"}", view_of_string(classes[class])), arena);
-    }
-    if (on_demand.object != NULL) {
-        const int64_t reads = field_integer(on_demand, "MaxReadRequestUnits", OPTIONAL, AT_LEAST(-1), -1);
-        const int64_t writes = field_integer(on_demand, "MaxWriteRequestUnits", OPTIONAL, AT_LEAST(-1), -1);
-        table->echoed = map_with(table->echoed, VIEW("OnDemandThroughput"),
-                                 FORMAT(arena, "{\"MaxReadRequestUnits\":%,\"MaxWriteRequestUnits\":%}",
-                                        text_of_integer(arena, reads), text_of_integer(arena, writes)),
-                                 arena);
-    }
-    if (field_is_present(fields, "ResourcePolicy") || field_is_present(fields, "ReplicaUpdates")) {
-        (void)api_check(fields.call,
-                        VIEW("Gramme supports neither ResourcePolicy nor ReplicaUpdates: use ACL rules for access, and "
-                             "every region of the cluster already has every table"));
-    }
-    table->is_protected = field_bool(fields, "DeletionProtectionEnabled", table->is_protected);
-    return class >= 0 || on_demand.object != NULL || field_is_present(fields, "DeletionProtectionEnabled") ||
-           field_is_present(fields, "SSESpecification") || field_is_present(fields, "WarmThroughput");
-}
-
 void read_tags(struct fields fields, enum presence presence, struct table *table) {
     struct field_list list = field_list(fields, "Tags", presence, BETWEEN(0, TAGS_MAX), JSON_IS_OBJECT, "Tag");
     struct fields element;
@@ -262,7 +238,8 @@ void read_tags(struct fields fields, enum presence presence, struct table *table
         const struct view key = field_characters(element, "Key", REQUIRED, BETWEEN(1, TAG_KEY_LENGTH_MAX));
         const struct view value = field_characters(element, "Value", REQUIRED, BETWEEN(0, TAG_VALUE_LENGTH_MAX));
         if (key.size + value.size <= TAG_BYTES_MAX) {
-            table->tags = map_with(table->tags, key, value, fields.call->arena);
+            table->tags =
+                attribute_map_with(table->tags, key, (struct attribute){ATTRIBUTE_STRING, value}, fields.call->arena);
         }
     }
     if (attribute_count(table->tags) > TAGS_MAX) {

@@ -35,19 +35,33 @@ void read_key_schema(struct fields fields, struct definitions definitions, struc
 struct throughput read_throughput(struct fields fields, enum presence presence);
 /* Appends a secondary index to the table, which must have room for it. */
 void read_index(struct fields fields, enum index_kind kind, struct definitions definitions, struct table *table);
+/* Reads IndexName. Returns NULL after an error. */
+struct table_index *read_global_index_name(struct fields fields, const struct table *table);
 /* Returns false if the request has no StreamSpecification. */
 bool read_stream(struct fields fields, struct table_stream *ret_stream);
-/* Reads DeletionProtectionEnabled and the settings that are only shown. Returns whether there was any. */
-bool read_settings(struct fields fields, struct table *table);
 /* Adds the tags of the list to the table's. */
 void read_tags(struct fields fields, enum presence presence, struct table *table);
 uint64_t new_index_id(const struct api_call *call);
+
+/* ---- settings that are only stored and reported (table_settings.c) ---- */
+
+/* Also reads DeletionProtectionEnabled, and refuses the features that Gramme lacks. Returns whether there was any. */
+bool read_settings(struct fields fields, struct table *table);
+/* Reads OnDemandThroughput and WarmThroughput, of the table or a global index. Returns whether there was any. */
+bool read_capacity_settings(struct fields fields, struct table *table, const struct table_index *index);
+void forget_capacity_settings(struct table *table, const struct table_index *index, struct arena *arena);
+/* Both write the settings of the whole table along with those of its primary index. */
+void write_settings_description(struct api_call *call, const struct table *table, const struct table_index *index);
+void write_settings_request(struct json *json, const struct table *table, const struct table_index *index,
+                            struct arena *arena);
 
 /* ---- showing (describe_table.c) ---- */
 
 /* `status` replaces the table's own, unless it is empty. The counts of items are then left at 0. */
 void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status);
 void write_key_schema(struct json *output, const struct table_index *index);
+void write_projection(struct json *output, const struct table_index *index);
+void write_definitions(struct json *json, const struct table *table, struct arena *arena);
 void write_time(struct api_call *call, struct view name, uint64_t ms);
 struct view stream_label(const struct table *table, struct arena *arena);
 struct view stream_arn(struct api_call *call, const struct table *table);

@@ -176,6 +176,11 @@ static const struct description network[] = {
              "(CORS). A page needs the same access key as any other client. There is no wildcard, because any site "
              "that you visit could then write to a cluster whose `default` user has no password. A browser remembers "
              "the permission for ten minutes."},
+    {"dynamodb-encrypted-disks",
+     .text = "Declares that you have encrypted the disks of all nodes, for example with LUKS. Gramme neither encrypts "
+             "nor checks them. Only with `yes-i-know` does `DescribeTable` report `SSEDescription`, for tables with an "
+             "`SSESpecification`. The KMS key in it is never used. Use the same value on all nodes. Terraform asks KMS "
+             "about such tables, so point its `kms` endpoint at Gramme too."},
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
              "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "

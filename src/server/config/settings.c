@@ -359,6 +359,7 @@ static const struct setting settings[] = {
     {"listen-dynamodb", .read = read_address, .show = show_text, .place = {PLACE(config.listen_dynamodb)}},
     {"dynamodb-cors-origins", .read = read_web_origins, .show = show_text,
      .place = {PLACE(config.dynamodb_cors_origins)}},
+    {"dynamodb-encrypted-disks", YES(config.has_encrypted_disks)},
     {"dynamodb-secret", SECRET(config.dynamodb_secret)},
     {"unix-socket", PATH(config.unix_socket)},
     {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 0)},

@@ -94,13 +94,14 @@ def create_orders(node):
            LocalSecondaryIndexes=[index("by-day", "id", "day", ProjectionType="KEYS_ONLY")],
            GlobalSecondaryIndexes=[index("by-shop", "shop", ProjectionType="INCLUDE", NonKeyAttributes=["day"])],
            StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}, DeletionProtectionEnabled=True,
-           TableClass="STANDARD_INFREQUENT_ACCESS")
+           TableClass="STANDARD_INFREQUENT_ACCESS", WarmThroughput={"ReadUnitsPerSecond": 15000})
     items = [item(n % 7, line=n, day=n % 3, shop=n % 5, late=n) for n in range(30)]
     items.append({**EVERY_TYPE, "line": {"S": "1"}, "late": {"N": "1"}})
     put(node, "orders", items)
     call(node, "UpdateTimeToLive", TableName="orders", TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
     call(node, "UpdateTable", TableName="orders", AttributeDefinitions=strings("late", "shop", "day"),
-         GlobalSecondaryIndexUpdates=[{"Create": index("by-late") | {"KeySchema": keys("shop") + keys("late", "day")}}])
+         GlobalSecondaryIndexUpdates=[{"Create": index("by-late") | {"KeySchema": keys("shop") + keys("late", "day"),
+                                                                     "WarmThroughput": {"ReadUnitsPerSecond": 5}}}])
     wait_until(lambda: describe(node, "orders")["TableStatus"] == "ACTIVE", "the index is built")
     return in_order(items)
 
@@ -238,6 +239,7 @@ def test_an_import_drops_nothing_silently():
         ({"a.json": a, "README": b"Orders"}, 0, "README"),
         *[({"a.json": a, name: b}, 1, name) for name in ("part-0001", ".b.json", "b.json.gz.6eF5b5da")],
         ({"a.json": a, "b.zip": b"PK"}, 1, "b.zip"),
+        ({"a.json": lines_of([{"Item": item("a", shop="")}])}, 1, "add it again after the import"),
         ({"a.json": a + a}, 0, "at least 1 item had the key"),
         ({"a.json": a[:-2] + b"," + b[1:]}, 1, 'unexpected "Item"'),
         ({"a.json": lines_of([{"Keys": item("a"), "newImage": item("a")}])}, 1, 'unexpected "newImage"'),
@@ -251,7 +253,8 @@ def test_an_import_drops_nothing_silently():
         ({**full_export(older, [item("a")], summary), **full_export(newer, [item("b")])}, 0, "1 item written"),
     ]
     with Folder() as name, Cluster(1, settings={**ALONE, "storage": "memory"}) as cluster:
-        create(cluster.nodes[0], "copy")
+        create(cluster.nodes[0], "copy", AttributeDefinitions=strings("id", "shop"),
+               GlobalSecondaryIndexes=[index("by-shop", "shop")])
         for number, (files, code, text) in enumerate(cases):
             folder = pathlib.Path(name, str(number))
             for path, data in files.items():

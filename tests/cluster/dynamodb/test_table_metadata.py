@@ -1,10 +1,10 @@
-"""Tags, item collection metrics, and the descriptions of features that only AWS has."""
+"""Tags, settings, item collection metrics, and the descriptions of features that only AWS has."""
 
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, run_tests_on
-from support.dynamodb_client import Client, index, item
+from support.dynamodb_client import Client, definitions, index, item
 
 CREATION_TAGS = {"gramme:buckets": "8"}
 
@@ -29,7 +29,7 @@ def test_tags_are_added_replaced_and_removed_through_any_node(cluster):
     second.TagResource(ResourceArn=arn, Tags=tag_list({"team": "a", "Team": "b", "empty": ""}))
     third.TagResource(ResourceArn=arn, Tags=tag_list({"team": "c"}))
     assert tags_of(first, arn) == {**CREATION_TAGS, "team": "c", "Team": "b", "empty": ""}
-    first.UntagResource(ResourceArn=arn, TagKeys=["team", "team", "unknown", *CREATION_TAGS])
+    first.UntagResource(ResourceArn=arn, TagKeys=["team", "team", *map(str, range(60)), *CREATION_TAGS])
     assert tags_of(second, arn) == {"Team": "b", "empty": ""}
     assert second.GetItem(TableName="tagged", Key=item(id="a")) == {"Item": item(id="a")}
     third.DeleteTable(TableName="tagged")
@@ -82,7 +82,7 @@ def test_item_collection_metrics_need_a_local_index(cluster):
         assert metrics(operation, TableName="local", **{field: a}) == of_a
         assert metrics(operation, TableName="global", **{field: a}) is None
         assert operation(TableName="local", ReturnItemCollectionMetrics="NONE", **{field: a}) == {}
-    writes = [{"PutRequest": {"Item": a}}, {"DeleteRequest": {"Key": b}}]
+    writes = [{"PutRequest": {"Item": a}}, {"DeleteRequest": {"Key": b}}, {"PutRequest": {"Item": a | item(at=2)}}]
     assert metrics(client.BatchWriteItem, RequestItems={"global": writes, "local": writes}) == {"local": [of_a, of_b]}
     assert metrics(client.TransactWriteItems, TransactItems=[
         {"ConditionCheck": {"TableName": "local", "Key": a, "ConditionExpression": "attribute_exists(id)"}},
@@ -103,7 +103,8 @@ def test_the_features_of_aws_are_described_as_off(cluster):
         "DescribeKinesisStreamingDestination": {"TableName": "plain", "KinesisDataStreamDestinations": []},
     }.items():
         assert [getattr(client, operation)(TableName=name) for name in ("plain", arn)] == [reply, reply]
-        assert client.error_of(operation, TableName="missing").name == "ResourceNotFoundException"
+        missing = "Table" if operation == "DescribeContinuousBackups" else "Resource"
+        assert client.error_of(operation, TableName="missing").name == f"{missing}NotFoundException"
         assert client.error_of(operation).name == "ValidationException"
     assert client.DescribeEndpoints()["Endpoints"][0]["Address"] == f"{node.host}:{node.dynamodb_port}"
     assert node.ask("GRAMME.DYNAMODB", "DescribeEndpoints", "{}")[0] == 200
@@ -112,5 +113,66 @@ def test_the_features_of_aws_are_described_as_off(cluster):
     assert error.name == "UnknownOperationException" and "does not support CreateBackup" in error.message
 
 
+def test_the_features_of_aws_can_be_turned_off_but_not_on(cluster):
+    client = Client(cluster.nodes[0])
+    arn = create(client, "off")
+    for feature, field, off, on in (
+        ("ContinuousBackups", "PointInTimeRecoverySpecification", {"PointInTimeRecoveryEnabled": False},
+         {"PointInTimeRecoveryEnabled": True}),
+        ("ContributorInsights", "ContributorInsightsAction", "DISABLE", "ENABLE"),
+    ):
+        described = getattr(client, f"Describe{feature}")(TableName="off")
+        assert getattr(client, f"Update{feature}")(TableName="off", **{field: off}) == described
+        assert "does not support" in client.error_of(f"Update{feature}", TableName="off", **{field: on}).message
+    for field, off, on in (("VectorIndexUpdates", [], [{"Delete": {"IndexName": "similar"}}]),
+                           ("GlobalTableSettingsReplicationMode", "DISABLED", "ENABLED")):
+        client.UpdateTable(TableName="off", **{field: off})
+        assert f"does not support {field}" in client.error_of("UpdateTable", TableName="off", **{field: on}).message
+    assert client.DeleteResourcePolicy(ResourceArn=arn) == {}
+    assert client.error_of("GetResourcePolicy", ResourceArn=arn).name == "PolicyNotFoundException"
+
+
+def test_capacity_settings_are_reported_back(cluster):
+    def settings(units):
+        return {"OnDemandThroughput": {"MaxReadRequestUnits": units, "MaxWriteRequestUnits": units + 1},
+                "WarmThroughput": {"ReadUnitsPerSecond": units + 2, "WriteUnitsPerSecond": units + 3}}
+
+    def reported():
+        table = client.DescribeTable(TableName="warm")["Table"]
+        return [[*part.get("OnDemandThroughput", {}).values(), *part["WarmThroughput"].values()]
+                for part in (table, *table["GlobalSecondaryIndexes"])]
+
+    client = Client(cluster.nodes[0])
+    client.create("warm", ["id"], {"id": "S"}, GlobalSecondaryIndexes=[index("same", "id") | settings(5)],
+                  **settings(1))
+    assert reported() == [[1, 2, 3, 4, "ACTIVE"], [5, 6, 7, 8, "ACTIVE"]]
+    client.UpdateTable(TableName="warm", OnDemandThroughput={"MaxReadRequestUnits": 9}, GlobalSecondaryIndexUpdates=[
+        {"Update": {"IndexName": "same", "WarmThroughput": {"WriteUnitsPerSecond": 9}}}])
+    assert reported() == [[9, 2, 3, 4, "ACTIVE"], [5, 6, 7, 9, "ACTIVE"]]
+    assert "PAY_PER_REQUEST" in client.error_of("UpdateTable", TableName="warm", GlobalSecondaryIndexUpdates=[
+        {"Update": {"IndexName": "same", "ProvisionedThroughput": {"ReadCapacityUnits": 1}}}]).message
+    for change in {"Delete": {"IndexName": "same"}}, {"Create": index("same", "id")}:
+        client.await_active("warm")
+        client.UpdateTable(TableName="warm", AttributeDefinitions=definitions(id="S"),
+                           GlobalSecondaryIndexUpdates=[change])
+    assert reported()[1] == [12000, 4000, "ACTIVE"]
+
+
+def test_encryption_is_reported_only_if_the_operator_has_declared_it(cluster):
+    def reported(client):
+        return client.DescribeTable(TableName="secret")["Table"].get("SSEDescription")
+
+    plain, _, declared = map(Client, cluster.nodes)
+    plain.create("secret", ["id"], {"id": "S"}, SSESpecification={"Enabled": True})
+    assert reported(plain) is None and reported(declared)["Status"] == "ENABLED"
+    arn = "arn:aws:kms:local:000000000000:key/7"
+    for key in arn, "7":
+        plain.UpdateTable(TableName="secret", SSESpecification={"Enabled": True, "KMSMasterKeyId": key})
+        assert reported(declared) == {"Status": "ENABLED", "SSEType": "KMS", "KMSMasterKeyArn": arn}
+    plain.UpdateTable(TableName="secret", SSESpecification={"Enabled": False})
+    assert reported(declared) is None
+
+
 if __name__ == "__main__":
-    sys.exit(run_tests_on(Cluster(3, dynamodb=True), globals()))
+    DECLARATION = {"dynamodb-encrypted-disks": "yes-i-know"}
+    sys.exit(run_tests_on(Cluster(3, dynamodb=True, node_settings={2: DECLARATION}), globals()))
