@@ -139,6 +139,11 @@
     X(HOLD_OUTLIVES_ITSELF, "hold-outlives-itself", "keys are written though another may have held them since")        \
     X(RIDERS_TOLD_EARLY, "riders-told-early", "who is written with another is answered before that is durable")        \
     X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \
+    X(EARLY_REPLY_UNSYNCED, "early-reply-unsynced", "a SET's sender replies before the coordinator's fsync")           \
+    X(EARLY_REPLY_AT_ANY_W, "early-reply-at-any-w", "a SET's sender replies with two copies when W is 3")              \
+    X(EARLY_REPLY_WITH_SIBLING, "early-reply-with-sibling", "a SET's sender ignores its own sibling")                  \
+    X(EARLY_REPLY_UNINFORMED, "early-reply-uninformed", "a wiped sender of a SET counts its own report")               \
+    X(SECOND_ROUND_AFTER_REPLY, "second-round-after-reply", "a SET is written again after an early reply")             \
     X(SET_ANYWHERE, "set-anywhere", "any replica coordinates a plain SET, even if the key is locked")                  \
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \

@@ -131,6 +131,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
     [MESSAGE_HANDED_OVER] = {.of_one = coordinator_on_handed_over},
     [MESSAGE_RENEW_LEASE] = {.of_one = write_lines_on_renewal},
+    [MESSAGE_LEASE_RETURNED] = {.of_one = write_lines_on_lease_returned},
     [MESSAGE_LEASE_RENEWED] = {.of_one = coordinator_on_lease_renewed},
     [MESSAGE_EVICTED] = {.of_one = eviction_on_notice},
     [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},

@@ -271,6 +271,7 @@ static struct shard_calls calls_up(void) {
                                 .is_proposing = coordinator_is_proposing,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
+                                .count_own_copy = write_lines_count_own_copy,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .serve = shard_dispatch,

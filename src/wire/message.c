@@ -144,7 +144,8 @@ void message_encode_leaving(struct buffer *buffer) {
     frame_end(buffer, frame_begin(buffer, MESSAGE_LEAVING));
 }
 
-static const int put_known_flags = PUT_NAME_KEPT | PUT_REPAIR | PUT_HINT | PUT_HANDOFF | PUT_CHANGE | PUT_PATIENT;
+static const int put_known_flags =
+    PUT_NAME_KEPT | PUT_REPAIR | PUT_HINT | PUT_HANDOFF | PUT_CHANGE | PUT_PATIENT | PUT_TO_SENDER;
 
 void message_add_put(struct buffer *buffer, const struct message_put *message) {
     write_varint(buffer, message->request);
@@ -157,6 +158,9 @@ void message_add_put(struct buffer *buffer, const struct message_put *message) {
     }
     if ((message->flags & PUT_CHANGE) != 0) {
         write_digest(buffer, message->before);
+    }
+    if ((message->flags & PUT_TO_SENDER) != 0) {
+        write_varint(buffer, message->operation);
     }
     write_sized(buffer, message->key);
     write_bytes(buffer, message->object);
@@ -182,6 +186,7 @@ bool message_decode_put(struct view body, struct message_put *ret_message) {
     if ((message.flags & PUT_CHANGE) != 0) {
         message.before = read_digest(&reader);
     }
+    message.operation = (message.flags & PUT_TO_SENDER) != 0 ? read_varint(&reader) : 0;
     message.key = read_sized(&reader);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || (message.flags & ~put_known_flags) != 0 || message.fence > FENCE_NUMBER_MOST ||
@@ -210,8 +215,8 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
     message.informed = informed == 1;
     message.kept = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || informed > 1 ||
-        (status != ANSWER_STORED && status != ANSWER_SAME && status != ANSWER_REFUSED && status != ANSWER_FAILED &&
-         status != ANSWER_OTHER)) {
+        (status != ANSWER_STORED && status != ANSWER_COUNTED && status != ANSWER_SAME && status != ANSWER_REFUSED &&
+         status != ANSWER_FAILED && status != ANSWER_OTHER)) {
         return false;
     }
     message.status = (enum answer_status)status;

@@ -109,6 +109,7 @@ enum put_flag {
     PUT_HANDOFF = 1 << 3,   /* a hint on its way home: the answer lets a copy be deleted, so it means fsynced */
     PUT_CHANGE = 1 << 4,    /* what a command changed of a collection: only for who holds what it was, `before` */
     PUT_PATIENT = 1 << 5,   /* the answer may leave with others */
+    PUT_TO_SENDER = 1 << 7, /* the receiver has forwarded this SET (coordinator/early_reply.h) */
 };
 
 struct message_put {
@@ -119,6 +120,7 @@ struct message_put {
     uint64_t fence;          /* under which the object was taken from an owner's store */
     struct node_id hint_for; /* with PUT_HINT */
     struct digest before;    /* with PUT_CHANGE */
+    uint64_t operation;      /* with PUT_TO_SENDER: the id in the OPERATION message */
     struct view key;
     struct view object; /* canonical encoding */
 };
@@ -136,6 +138,7 @@ enum answer_status {
     /* PUT of a change: what is here is not what was changed; send the whole object. PUT of a large collection's header:
      * this replica is fetching what it lacks; ask again. */
     ANSWER_OTHER = 7,
+    ANSWER_COUNTED = 8, /* PUT_TO_SENDER: stored, and the sender needs no RESULT after LEASE_RETURNED */
 };
 
 struct message_put_answer {

@@ -561,7 +561,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_compare(kind, body);
     } else if (kind == MESSAGE_HANDED_OVER) {
         (void)message_decode_handed_over(body, &(struct partition){0});
-    } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED) {
+    } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED || kind == MESSAGE_LEASE_RETURNED) {
         (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {
         check_eviction(kind, body);

@@ -531,6 +531,9 @@ static void print_coordination(struct rig *rig, const struct frame *frame) {
     case MESSAGE_HANDED_OVER:
         print_format(&rig->log, "handed over");
         break;
+    case MESSAGE_LEASE_RETURNED:
+        print_format(&rig->log, "lease returned");
+        break;
     case MESSAGE_RENEW_LEASE:
     case MESSAGE_LEASE_RENEWED:
         print_format(&rig->log, frame->kind == MESSAGE_RENEW_LEASE ? "renew lease" : "lease renewed");

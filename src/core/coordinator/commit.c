@@ -1,7 +1,9 @@
 #include "coordinator/commit.h"
 
+#include "base/mutant.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
+#include "coordinator/early_reply.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/optimistic.h"
@@ -131,7 +133,7 @@ static void trace_hint(struct shard *shard, const struct request *request, const
 
 /* ---- sending ---- */
 
-enum urgency { SEND_NOW, SEND_LATER };
+enum urgency { SEND_NOW, SEND_LATER, SEND_WITH_OFFER /* now, to the sender (early_reply.h) */ };
 
 /* How many other replicas get the write at once: N-1, or fewer if the partition is stable and healthy. */
 static uint32_t count_urgent(const struct shard *shard, const struct request *request) {
@@ -191,6 +193,10 @@ static void send_put(struct shard *shard, struct request *request, struct partic
     put.flags = second_round_check(request) != SIBLINGS_IGNORED ? PUT_NAME_KEPT : 0;
     if (urgency == SEND_LATER) {
         put.flags |= PUT_PATIENT;
+    } else if (urgency == SEND_WITH_OFFER) {
+        put.flags |= PUT_TO_SENDER;
+        put.operation = request->origin.token;
+        request->write.early_reply = EARLY_REPLY_OFFERED;
     }
     if (!quorum_is_replica(&request->quorum, participant)) {
         put.flags |= PUT_HINT;
@@ -244,8 +250,11 @@ static struct participant *most_urgent(struct shard *shard, struct request *requ
 void commit_send_to_replicas(struct shard *shard, struct request *request, struct view object,
                              const struct digest *base) {
     uint32_t urgent = count_urgent(shard, request);
-    struct participant *replica;
-    for (uint32_t count = 0; (replica = most_urgent(shard, request)) != NULL; count++) {
+    struct participant *replica = early_reply_candidate(shard, request, object.size);
+    if (replica != NULL) {
+        send_put(shard, request, replica, object, base, SEND_WITH_OFFER);
+    }
+    for (uint32_t count = replica != NULL ? 1 : 0; (replica = most_urgent(shard, request)) != NULL; count++) {
         send_put(shard, request, replica, object, base, count < urgent ? SEND_NOW : SEND_LATER);
     }
 }
@@ -576,6 +585,9 @@ void commit_advance(struct shard *shard, struct request *request) {
     }
     switch (quorum_judge_write(&request->quorum, second_round_check(request))) {
     case QUORUM_PENDING:
+        if (request->write.early_reply == EARLY_REPLY_OFFERED) {
+            early_reply_allow(shard, request);
+        }
         limit_wait_for_replicas(shard, request);
         break;
     case QUORUM_SUCCEEDED:
@@ -586,7 +598,11 @@ void commit_advance(struct shard *shard, struct request *request) {
         request_fail(shard, request);
         break;
     case QUORUM_RETRY:
-        begin_second_round(shard, request);
+        if (request->write.early_reply != EARLY_REPLY_ALLOWED || MUTANT(SECOND_ROUND_AFTER_REPLY)) {
+            begin_second_round(shard, request);
+        } else if (!source_is_heard(&request->origin.source)) {
+            request_fail(shard, request);
+        }
         break;
     }
 }
@@ -621,7 +637,8 @@ void commit_on_answer(struct shard *shard, struct peer *peer, const struct messa
         }
         return;
     }
-    if (answer->status == ANSWER_STORED) {
+    if (answer->status == ANSWER_STORED || answer->status == ANSWER_COUNTED) {
+        early_reply_take_answer(shard, request, peer, answer);
         progress_peer_moved(shard, peer);
         take_acknowledgement(shard, request, participant, answer);
         commit_advance(shard, request);

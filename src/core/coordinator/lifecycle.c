@@ -308,6 +308,11 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
 static void answer(struct shard *shard, const struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
+    if (request->write.early_reply == EARLY_REPLY_DONE) { /* its client has not waited for the last answer */
+        load_measured(shard,
+                      (request->queued_us + request->quorum.participants[request->quorum.self].took_us) * NS_PER_US);
+        return;
+    }
     if (result.reason == REASON_NOT_LEADER && request_is_local(request) && request->origin.kind != ORIGIN_NOBODY) {
         struct operation again = request->operation;
         again.deadline_ms = request_left_ms(shard, request, again.deadline_ms);

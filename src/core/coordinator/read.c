@@ -832,6 +832,7 @@ static enum take_outcome take_answer(struct shard *shard, struct request *reques
             quorum_count_copy(&request->quorum, participant, true);
         }
         break;
+    case ANSWER_COUNTED:
     case ANSWER_STORED:
     case ANSWER_REFUSED:
     case ANSWER_FAILED:

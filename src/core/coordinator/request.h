@@ -112,9 +112,13 @@ static inline bool local_actor_equal(const struct local_actor *a, const struct l
     return a->run == b->run && a->actor == b->actor && a->n == b->n;
 }
 
+/* See early_reply.h. */
+enum early_reply { EARLY_REPLY_NONE, EARLY_REPLY_OFFERED, EARLY_REPLY_ALLOWED, EARLY_REPLY_DONE };
+
 struct request_write {
     enum write_mode mode;
     enum write_length length;
+    enum early_reply early_reply;
     struct instant task_began;
     uint32_t task_ms; /* how long its tasks have taken; `begun` has moved on by as much */
     uint32_t round;   /* how often the write was sent: 0, 1 or 2 */

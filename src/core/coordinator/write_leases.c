@@ -1,5 +1,7 @@
 #include "coordinator/write_leases.h"
 
+#include "coordinator/commit.h"
+#include "coordinator/early_reply.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/router_choice.h"
@@ -8,6 +10,7 @@
 #include "wire/lease_message.h"
 
 enum { RENEW_AFTER_MS = 30 };
+_Static_assert((int)EARLY_REPLY_MS_MAX <= (int)RENEW_AFTER_MS, "a renewed lease is never returned");
 
 /* A lease detects failures, so it grows with the failure-detection timeout. */
 uint32_t write_lease_ms(const struct shard *shard, size_t bytes) {
@@ -116,5 +119,9 @@ void write_leases_on_renewed(struct shard *shard, const struct source *source, s
     struct instant until = instant_after_ms(lease.since, lease.lease_ms);
     if (until.ns > request->version_until.ns) {
         request->version_until = until;
+    }
+    if (request->write.early_reply == EARLY_REPLY_ALLOWED) {
+        request->write.early_reply = EARLY_REPLY_NONE;
+        commit_advance(shard, request);
     }
 }

@@ -172,7 +172,8 @@ struct waiting_write {
     bool is_proof;  /* `kept` is the whole answer, owed when it is durable */
     struct source source;
     uint64_t request;
-    size_t bytes; /* of the record */
+    uint64_t operation; /* the id under which this shard has forwarded the write, or 0 */
+    size_t bytes;       /* of the record */
     uint32_t round;
     bool informed;
     struct blob kept;

@@ -37,6 +37,13 @@ static void answer_put(struct shard *shard, const struct source *source, uint64_
     }
 }
 
+static void answer_written(struct shard *shard, const struct waiting_write *waiting, bool is_durable) {
+    if (!is_durable || waiting->operation == 0 || !shard->up.count_own_copy(shard, waiting)) {
+        answer_put(shard, &waiting->source, waiting->request, is_durable ? ANSWER_STORED : ANSWER_FAILED,
+                   waiting->informed, blob_view(&waiting->kept));
+    }
+}
+
 static void turn_down(struct shard *shard, const struct source *source, const struct message_put *put,
                       enum answer_status status) {
     answer_put(shard, source, put->request, status, false, (struct view){0});
@@ -276,6 +283,8 @@ static void put_store(struct shard *shard, const struct source *source, const st
         waiting = waiting_write_new(shard, put->request);
         waiting->source = *source;
         waiting->informed = informed;
+        /* A reply can start the client's next command, so this merge must have nothing left to do by then. */
+        waiting->operation = is_admitted || collections_are_involved(&copy->object, incoming) ? 0 : put->operation;
         waiting->kept = blob_copy(&shard->blobs, kept);
     }
     enum storage_status status;
@@ -290,8 +299,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
         status = storage->barrier(storage->self, put_durability(shard, put), (uint64_t)(uintptr_t)waiting);
     }
     if (waiting != NULL && (status != STORAGE_PENDING || MUTANT(ACK_BEFORE_DURABLE))) {
-        answer_put(shard, source, put->request, status == STORAGE_ERROR ? ANSWER_FAILED : ANSWER_STORED, informed,
-                   kept);
+        answer_written(shard, waiting, status != STORAGE_ERROR);
     } else if (waiting != NULL && answers_before_fsync(shard, source, put)) {
         answer_put(shard, source, put->request, ANSWER_SAME, informed, (struct view){0});
     }
@@ -543,8 +551,7 @@ struct waiting_write *replica_on_storage_written(struct shard *shard, uint64_t t
     } else if (waiting->is_proof) {
         answer_proof(shard, &waiting->source, blob_view(&waiting->kept), status);
     } else if (!MUTANT(ACK_BEFORE_DURABLE)) {
-        answer_put(shard, &waiting->source, waiting->request, status == STORAGE_FOUND ? ANSWER_STORED : ANSWER_FAILED,
-                   waiting->informed, blob_view(&waiting->kept));
+        answer_written(shard, waiting, status == STORAGE_FOUND);
     }
     waiting_write_free(shard, waiting);
     return NULL;

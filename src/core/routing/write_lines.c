@@ -1,5 +1,6 @@
 #include "routing/write_lines.h"
 
+#include "base/mutant.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
@@ -10,6 +11,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
+#include "replica/replica.h"
 #include "shared/kept_operation.h"
 #include "wire/lease_message.h"
 
@@ -30,6 +32,9 @@ enum line_write_state {
 
 enum write_verdict { WRITE_UNDECIDED, WRITE_SUCCEEDED, WRITE_FAILED };
 
+/* Which copies of the latest try are durable. This replica's copy is UNFIT if it does not count. */
+enum known_copies { COPY_HERE = 1 << 0, COPY_AT_COORDINATOR = 1 << 1, COPY_UNFIT = 1 << 2 };
+
 struct line_write {
     struct map_node node; /* its hash is the write's id */
     struct list_node link;
@@ -44,6 +49,7 @@ struct line_write {
 
     enum line_write_state state;
     int place;                /* of the latest try */
+    unsigned copies;          /* enum known_copies */
     struct instant news;      /* when the latest try was sent or renewed */
     struct instant lease_end; /* of the latest try, with the margin; 0 once that has been answered */
     uint64_t tried;           /* a bit for each place */
@@ -226,6 +232,7 @@ static void try_at(struct shard *shard, struct line_write *write, int place) {
     const struct member_index target = member_at(shard, write, place);
     shard->router->retried += write->state != WRITE_UNSENT ? 1 : 0;
     write->place = place;
+    write->copies = 0;
     write->tried |= bit_of(place);
     if (member_index_equal(target, shard->self)) {
         try_here(shard, write);
@@ -515,11 +522,60 @@ void write_lines_on_result(struct shard *shard, struct member_index from, uint64
     advance(shard, write->line);
 }
 
+/* The undecided write whose latest try is open at that node, or NULL. */
+static struct line_write *find_try(const struct shard *shard, const struct source *source, uint64_t id) {
+    struct line_write *write = find_write(shard, id);
+    const bool is_open = write != NULL && source->lane != NULL && write->verdict == WRITE_UNDECIDED &&
+                         (write->open & bit_of_member(write, source->lane->peer->member)) == bit_of(write->place);
+    return is_open ? write : NULL;
+}
+
+/* A coordinator whose lease has been renewed may write again, so only its result ends the try. */
+static void add_copy(struct shard *shard, struct line_write *write, enum known_copies copy) {
+    write->copies |= copy;
+    if (write->copies == (COPY_HERE | COPY_AT_COORDINATOR) && write->state == WRITE_SENT) {
+        write_lines_on_result(shard, member_at(shard, write, write->place), write->node.hash,
+                              &(struct result){.outcome = OUTCOME_DONE});
+    }
+}
+
+void write_lines_on_lease_returned(struct shard *shard, const struct source *source, struct view body) {
+    struct message_lease lease;
+    struct line_write *write = message_decode_lease(body, &lease) ? find_try(shard, source, lease.operation) : NULL;
+    if (write != NULL) {
+        add_copy(shard, write, COPY_AT_COORDINATOR);
+    }
+}
+
+/* Only the first answer decides, because a duplicate of the PUT can find the siblings replaced by a second round. A
+ * slow write waits for its result, which tells SLOWLOG where the time went. */
+bool write_lines_count_own_copy(struct shard *shard, const struct waiting_write *stored) {
+    struct line_write *write = find_try(shard, &stored->source, stored->operation);
+    if (write == NULL || (write->copies & (COPY_HERE | COPY_UNFIT)) != 0) {
+        return false;
+    }
+    const bool is_enough = (stored->informed || MUTANT(EARLY_REPLY_UNINFORMED)) &&
+                           (stored->kept.size == 0 || MUTANT(EARLY_REPLY_WITH_SIBLING));
+    if (!is_enough || write->state != WRITE_SENT || write->ring != shard->ring ||
+        (shard_now(shard).ns - write->news.ns) / NS_PER_US >= shard->slow_us) {
+        write->copies |= COPY_UNFIT;
+        return false;
+    }
+    struct source coordinator = stored->source;
+    coordinator.is_patient = true;
+    struct buffer *output = source_output(shard, &coordinator, 0);
+    if (output != NULL) {
+        message_encode_put_answer(output, &(struct message_put_answer){
+                                              .request = stored->request, .status = ANSWER_COUNTED, .informed = true});
+    }
+    add_copy(shard, write, COPY_HERE);
+    return true;
+}
+
 void write_lines_on_renewal(struct shard *shard, const struct source *source, struct view body) {
     struct message_lease lease;
-    struct line_write *write = message_decode_lease(body, &lease) ? find_write(shard, lease.operation) : NULL;
-    if (write == NULL || source->lane == NULL || write->verdict != WRITE_UNDECIDED ||
-        (write->open & bit_of_member(write, source->lane->peer->member)) != bit_of(write->place)) {
+    struct line_write *write = message_decode_lease(body, &lease) ? find_try(shard, source, lease.operation) : NULL;
+    if (write == NULL) {
         return;
     }
     const uint64_t wait_ms = (uint64_t)lease.lease_ms + WRITE_LEASE_MARGIN_MS + write->distance_ms;

@@ -25,6 +25,8 @@
 #include "shared/alarm.h"
 #include "shared/origin.h"
 
+struct waiting_write;
+
 struct write_lines {
     struct map by_key; /* the lines, by hash of key */
     struct map writes; /* by id */
@@ -45,6 +47,10 @@ void write_lines_add(struct shard *shard, const struct operation *operation, con
 /* Takes the result of a try at that node, which may be this one. Ignores an unknown id. */
 void write_lines_on_result(struct shard *shard, struct member_index from, uint64_t id, const struct result *result);
 void write_lines_on_renewal(struct shard *shard, const struct source *source, struct view body);
+/* A write also succeeds after both of these events, in either order (coordinator/early_reply.h). The second returns
+ * false if the copy does not count, and otherwise answers the PUT itself. */
+void write_lines_on_lease_returned(struct shard *shard, const struct source *source, struct view body);
+bool write_lines_count_own_copy(struct shard *shard, const struct waiting_write *stored);
 void write_lines_peer_lost(struct shard *shard, struct member_index member);
 
 #endif
