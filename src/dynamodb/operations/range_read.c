@@ -176,16 +176,55 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
     return true;
 }
 
-static bool read_together(struct api_call *call, const struct range_read *ranges, size_t count,
+/* Reads one page from the first range to the last, and gives each range its rows. One that the page does not cover gets
+ * fewer than its `total`. */
+static struct result read_span(struct api_call *call, const struct range_read *ranges, size_t count,
+                               const struct range_page *page, struct row_page *ret_rows) {
+    struct range_read span = *ranges;
+    struct row_page all = {0};
+    span.first = ranges[span.is_backwards ? count - 1 : 0].first;
+    span.end = ranges[span.is_backwards ? 0 : count - 1].end;
+    span.limit = UINT64_MAX;
+    const struct result result = rows_take_result(&read_window(call, &span, 1, page, 1)->result, call->arena, &all, 1);
+    for (size_t i = 0, at = 0; i < count && result.outcome == OUTCOME_DONE; i++) {
+        struct row_page *rows = &ret_rows[i];
+        for (*rows = (struct row_page){0}; at < all.count; at++) {
+            const bool is_below = view_compare(all.rows[at].name, ranges[i].first) < 0;
+            const bool is_above = view_compare(all.rows[at].name, ranges[i].end) >= 0;
+            if (span.is_backwards ? is_below : is_above) {
+                break;
+            }
+            if (!is_below && !is_above && rows->count++ == 0) {
+                rows->rows = &all.rows[at];
+            }
+        }
+        rows->total = rows->count + (at == all.count ? all.total - all.count : 0);
+    }
+    return result;
+}
+
+static bool is_cut_short(const struct range_read *range, struct row_page rows, const struct range_page *page) {
+    return rows.count < rows.total && rows.count < range->limit - page->scanned;
+}
+
+/* A snapshot must come from one read. If its ranges are too many or too large for that, it reads their span instead. */
+static bool read_together(struct api_call *call, const struct range_read *ranges, size_t count, bool is_snapshot,
                           struct range_page *page) {
-    struct row_page rows[RANGES_PER_READ];
-    const struct result result =
-        rows_take_result(&read_window(call, ranges, count, page, 1)->result, call->arena, rows, count);
+    struct row_page *rows = ARENA_ARRAY(call->arena, struct row_page, count);
+    struct result result = {.outcome = OUTCOME_DONE};
+    bool fits = count <= RANGES_PER_READ;
+    if (fits) {
+        result = rows_take_result(&read_window(call, ranges, count, page, 1)->result, call->arena, rows, count);
+    }
+    for (size_t i = 0; i < count && fits && is_snapshot && result.outcome == OUTCOME_DONE; i++) {
+        fits = !is_cut_short(&ranges[i], rows[i], page);
+    }
+    result = fits ? result : read_span(call, ranges, count, page, rows);
     bool works = api_check_result(call, &result);
     for (size_t i = 0; i < count && works && !attribute_exists(page->last); i++) {
         const size_t bytes_before = page->bytes;
-        if (rows[i].count < rows[i].total && rows[i].count < ranges->limit - page->scanned) {
-            works = range_read_page(call, &ranges[i], page); /* it needs more than its share of the page */
+        if (is_cut_short(&ranges[i], rows[i], page)) {
+            works = range_read_page(call, &ranges[i], page);
         } else {
             take_rows(call, &ranges[i], rows[i], page);
             call_count_read(call, ranges->table, ranges->index, page->bytes - bytes_before,
@@ -196,17 +235,20 @@ static bool read_together(struct api_call *call, const struct range_read *ranges
 }
 
 bool ranges_read_page(struct api_call *call, const struct range_read *ranges, size_t count, struct range_page *page) {
-    for (size_t first = 0, end = 0; first < count && !attribute_exists(page->last); first = end) {
+    bool works = true;
+    for (size_t first = 0, end = 0; first < count && works && !attribute_exists(page->last); first = end) {
         const struct range_read *range = &ranges[first];
         const struct view partition = view_slice(range->first, 0, range->partition_bytes);
-        while (end < count && end - first < RANGES_PER_READ && view_starts_with(ranges[end].first, partition)) {
+        const bool is_snapshot =
+            range->is_consistent && first == 0 && view_starts_with(ranges[count - 1].first, partition);
+        while (end < count && (is_snapshot || end - first < RANGES_PER_READ) &&
+               view_starts_with(ranges[end].first, partition)) {
             end++;
         }
-        if (!(end - first > 1 ? read_together(call, range, end - first, page) : range_read_page(call, range, page))) {
-            return false;
-        }
+        works = end - first > 1 ? read_together(call, range, end - first, is_snapshot, page)
+                                : range_read_page(call, range, page);
     }
-    return true;
+    return works;
 }
 
 /* ---- key conditions ---- */

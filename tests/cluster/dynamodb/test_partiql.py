@@ -4,6 +4,7 @@ import itertools
 import operator
 import random
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, run_tests_on, wait_until
 from support.dynamodb_client import Client, index, item, typed
@@ -92,9 +93,28 @@ def test_filters_long_lists_and_tokens(cluster):
 
 
 def test_a_range_can_exceed_its_share_of_a_page(cluster):
-    client = grid(cluster, "large", range(7), text="x" * 200_000)
-    found = selected(client, "SELECT sk FROM large WHERE pk = 'a' AND (sk < 5 OR sk IN [5, 6, 7])")
-    assert found == [item(sk=key) for key in range(7)]
+    client = grid(cluster, "large", range(10), text="x" * 200_000)
+    for is_consistent, order in itertools.product([False, True], ["ASC", "DESC"]):
+        statement = f"SELECT sk FROM large WHERE pk = 'a' AND (sk < 3 OR sk IN [6, 7, 9, 10]) ORDER BY sk {order}"
+        assert selected(client, statement, ConsistentRead=is_consistent) == [
+            item(sk=key) for key in sorted([0, 1, 2, 6, 7, 9], reverse=order == "DESC")]
+
+
+def test_a_consistent_select_of_one_partition_key_sees_whole_transactions(cluster):
+    def write():
+        writer = Client(cluster.nodes[0])
+        for number in range(150):
+            writer.TransactWriteItems(TransactItems=[
+                {"Put": {"TableName": "whole", "Item": item(pk="a", sk=key, v=number)}} for key in (0, 198)])
+
+    client = grid(cluster, "whole", [0, 1, 198], v=0)
+    statement = f"SELECT v FROM whole WHERE pk = 'a' AND sk IN {list(range(0, 200, 2))}"
+    with ThreadPoolExecutor(1) as pool:
+        writing = pool.submit(write)
+        while not writing.done():
+            first, last = selected(client, statement, ConsistentRead=True, Limit=2)
+            assert first == last
+        writing.result()
 
 
 def test_an_index_with_several_key_attributes(cluster):
@@ -133,4 +153,4 @@ def test_the_grammar(cluster):
 
 
 if __name__ == "__main__":
-    sys.exit(run_tests_on(Cluster(1, dynamodb=True), globals()))
+    sys.exit(run_tests_on(Cluster(3, dynamodb=True), globals()))
