@@ -91,6 +91,10 @@
     X(OLD_SCHEMA_ACCEPTED, "old-schema-accepted", "a table's bucket takes a write with an outdated schema")            \
     X(DELIVERY_REPEATED, "delivery-repeated", "an index applies an outbox entry that it has had before")               \
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
+    X(COPY_OVERWRITES, "copy-overwrites", "a backfilled row replaces a delivered one")                                 \
+    X(REMOVAL_UNMARKED, "removal-unmarked", "an index that is being built forgets a delivered removal")                \
+    X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
+    X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
     X(GROUP_SHARES_REFUSAL, "group-shares-refusal", "one member's refusal is the result of its whole group")           \

@@ -139,15 +139,13 @@ static void move_row(struct bucket *bucket, struct view from, struct view to, st
     }
 }
 
-struct view bucket_expiry_row(const struct bucket *bucket, struct attribute item) {
-    const struct table *table = bucket->table;
+struct view expiry_row_of_item(const struct table *table, struct attribute item, struct arena *arena) {
     const struct attribute time =
         table->ttl_attribute.size > 0 ? attribute_get(item, table->ttl_attribute) : NO_ATTRIBUTE;
     uint64_t seconds;
     if (time.type != ATTRIBUTE_NUMBER || !number_to_count(time.bytes, &seconds)) {
         return VIEW("");
     }
-    struct arena *arena = bucket->call->memory;
     return row_numbered(ROW_EXPIRY, seconds, row_of_item(table, table_primary(table), item, arena), arena);
 }
 
@@ -238,24 +236,12 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
         }
     }
     add_to_outbox(bucket, &draft, new);
-    const struct view expired_by = bucket_expiry_row(bucket, old);
-    const struct view expires_by = bucket_expiry_row(bucket, new);
+    const struct view expired_by = expiry_row_of_item(table, old, bucket->call->memory);
+    const struct view expires_by = expiry_row_of_item(table, new, bucket->call->memory);
     if (!view_equal(expired_by, expires_by)) {
-        move_row(bucket, expired_by, expires_by, VIEW("\1"));
+        move_row(bucket, expired_by, expires_by, ROW_PRESENT);
     }
     if (table->stream.is_enabled) {
         add_to_stream(bucket, old, new, has_expired);
     }
-}
-
-void bucket_build_item(struct bucket *bucket, struct attribute item) {
-    const struct table *table = bucket->table;
-    struct outbox_draft draft = {0};
-    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
-        if (index_is_live_global(index) && index->added_in > bucket->state.built_version) {
-            (void)change_index(bucket, index, NO_ATTRIBUTE, item, &draft);
-        }
-    }
-    add_to_outbox(bucket, &draft, item);
-    move_row(bucket, VIEW(""), bucket_expiry_row(bucket, item), VIEW("\1"));
 }

@@ -69,9 +69,7 @@ bool bucket_is_throttled(const struct bucket *bucket);
 /* Either item may be missing. Adds to `units` the write units of each index, unless it is NULL. */
 void bucket_change_item(struct bucket *bucket, struct attribute old, struct attribute new, bool has_expired,
                         uint32_t *units);
-/* Adds the rows that an existing item lacks since `built_version`. */
-void bucket_build_item(struct bucket *bucket, struct attribute item);
 /* Empty if the item does not expire. */
-struct view bucket_expiry_row(const struct bucket *bucket, struct attribute item);
+struct view expiry_row_of_item(const struct table *table, struct attribute item, struct arena *arena);
 
 #endif

@@ -28,12 +28,13 @@ static struct result remove_buckets(struct task *task, const struct table *table
     return done;
 }
 
-/* Returns OUTCOME_UNCHANGED if a later change has overtaken this one. `ret_states` has room for all buckets. */
-static struct result adopt_everywhere(struct task *task, const struct table *table, struct bucket_state *ret_states) {
+struct result upkeep_everywhere(struct task *task, const struct table *table, const struct upkeep_request *requests,
+                                struct bucket_state *ret_states) {
+    const struct upkeep_request adoption = {.scope = UPKEEP_ADOPTS};
     struct submission *steps = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
     for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
         steps[bucket].operation =
-            upkeep_operation(table, bucket, &(struct upkeep_request){.scope = UPKEEP_ADOPTS}, task->arena);
+            upkeep_operation(table, bucket, requests != NULL ? &requests[bucket] : &adoption, task->arena);
     }
     task_renew(task);
     task_submit(task, steps, table->bucket_count);
@@ -53,11 +54,11 @@ static struct result adopt_everywhere(struct task *task, const struct table *tab
 
 struct result tables_publish_schema(struct task *task, const struct table *table) {
     const struct result result =
-        adopt_everywhere(task, table, ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count));
+        upkeep_everywhere(task, table, NULL, ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count));
     return result.outcome == OUTCOME_UNCHANGED ? done : result;
 }
 
-/* A round asks every bucket, so rounds get rarer during a long backfill. */
+/* A round asks every bucket, so rounds get rarer while an index is far behind. */
 static bool pause_after(struct task *task, uint32_t round) {
     enum { ROUNDS_PER_SLEEP = 4, SLEEPS_MAX = 20 };
     bool goes_on = true;
@@ -68,36 +69,44 @@ static bool pause_after(struct task *task, uint32_t round) {
     return goes_on;
 }
 
-/* An outbox under load is never empty. It is enough that it has delivered what it had when its bucket was built. */
-static struct result await_rows(struct tables *tables, struct task *task, const struct table *table) {
+/* An outbox under load is never empty. It is enough that it has delivered what it had in the given state. */
+static bool await_outboxes(struct tables *tables, struct task *task, const struct table *table,
+                           const struct bucket_state *goals) {
     struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
-    uint64_t *built_at =
-        memset(ARENA_ARRAY(task->arena, uint64_t, table->bucket_count), 0xff, table->bucket_count * sizeof(uint64_t));
     struct arena *lasting = task->arena;
     struct arena of_round = {0};
-    struct result result = done;
-    bool waits = true;
-    for (uint32_t round = 0; waits && result.outcome == OUTCOME_DONE; round++) {
-        arena_reset(&of_round);
-        task->arena = &of_round;
-        result = adopt_everywhere(task, table, states);
-        task->arena = lasting;
+    bool goes_on = true;
+    uint32_t round = 0;
+    task->arena = &of_round;
+    for (bool waits = true; waits && goes_on; arena_reset(&of_round)) {
+        goes_on = upkeep_everywhere(task, table, NULL, states).outcome == OUTCOME_DONE;
         waits = false;
-        for (uint32_t bucket = 0; bucket < table->bucket_count && result.outcome == OUTCOME_DONE; bucket++) {
-            if (built_at[bucket] == UINT64_MAX && states[bucket].built_version >= table->rebuilt_in) {
-                built_at[bucket] =
-                    table->rebuilt_in > table->finished_version ? states[bucket].outbox_tail.sequence : 0;
-            }
-            if (states[bucket].outbox_head.sequence < built_at[bucket]) {
-                tables_start_bulk_upkeep(tables, table, bucket);
+        for (uint32_t bucket = 0; bucket < table->bucket_count && goes_on; bucket++) {
+            if (states[bucket].outbox_head.sequence < goals[bucket].outbox_tail.sequence) {
+                tables_start_upkeep(tables, table, bucket);
                 waits = true;
             }
         }
-        result = !waits || pause_after(task, round) ? result : (struct result){.outcome = OUTCOME_BUSY};
+        goes_on = goes_on && (!waits || pause_after(task, round++));
     }
-    result.detail = arena_copy(lasting, result.detail);
+    task->arena = lasting;
     arena_release(&of_round);
-    return result;
+    return goes_on;
+}
+
+/* A backfill that fails is left to the next sweep, unless a later change has overtaken it. */
+static struct result apply_schema(struct tables *tables, struct task *task, const struct table *table) {
+    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
+    const struct result result = upkeep_everywhere(task, table, NULL, states);
+    if (result.outcome != OUTCOME_DONE || table->rebuilt_in <= table->finished_version) {
+        return result;
+    }
+    if (backfill_table(tables, task, table, states) && await_outboxes(tables, task, table, states)) {
+        return done;
+    }
+    return upkeep_everywhere(task, table, NULL, states).outcome == OUTCOME_UNCHANGED
+               ? outdated
+               : (struct result){.outcome = OUTCOME_BUSY};
 }
 
 static struct result remove_retired(struct task *task, struct table *table) {
@@ -113,7 +122,7 @@ static struct result remove_retired(struct task *task, struct table *table) {
  * the catalogue says that their rebuild is finished, so a second pass removes them. */
 static struct result finish(struct tables *tables, struct task *task, struct table *table) {
     const struct view before = table_encode(table, task->arena);
-    struct result result = table->is_deleting ? done : await_rows(tables, task, table);
+    struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
         struct table_index index = table->indexes[i];

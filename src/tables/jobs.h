@@ -8,7 +8,7 @@
 struct upkeep_progress {
     bool has_failed;
     bool needs_step;    /* to remove what was delivered, or because the schema has changed */
-    bool has_bulk_work; /* rows to build, or expired items or stream records to delete */
+    bool has_bulk_work; /* expired items or stream records to delete */
 };
 
 /* One step of a bucket's upkeep, and the delivery that follows from it. It advances the request for the next step. */
@@ -17,5 +17,13 @@ struct upkeep_progress upkeep_step(struct tables *tables, struct task *task, con
 /* Takes the place of a step, with the outbox that the reply to a write has brought. */
 struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, const struct written_bucket *written,
                                       struct upkeep_request *request);
+
+/* Runs one request at each bucket, or UPKEEP_ADOPTS if there are none. Returns OUTCOME_UNCHANGED if a later change has
+ * overtaken the table's version. */
+struct result upkeep_everywhere(struct task *task, const struct table *table, const struct upkeep_request *requests,
+                                struct bucket_state *ret_states);
+/* Takes the states of buckets that have adopted the schema, and returns whether it has finished. The states then have
+ * the outboxes from after the scan. */
+bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states);
 
 #endif

@@ -9,6 +9,8 @@
  *     stream record      'R', time at which the stream began, sequence     tables/records.h
  *     outbox entry       'O', sequence                                     tables/records.h
  *     delivered          'D', source bucket                                the next sequence that it will take
+ *     copy               'C'                                               1 while open, then 2 (tables/copy.h)
+ *     marker             'M', the name of a removed row                    1
  *     state              'S'                                               tables/bucket.h
  *
  * A hash is a u32, and other numbers are u64, all big-endian. A number in a key keeps its encoding. A string or a
@@ -25,12 +27,15 @@ enum row_kind {
     ROW_EXPIRY = 'E',
     ROW_ITEM = 'I',
     ROW_LOCAL = 'L',
+    ROW_MARKER = 'M',
     ROW_OUTBOX = 'O',
     ROW_RECORD = 'R'
 };
 
-#define STATE_ROW VIEW("S")
-#define HASHES    (UINT64_C(1) << 32)
+#define STATE_ROW   VIEW("S")
+#define COPY_ROW    VIEW("C")
+#define ROW_PRESENT VIEW("\1") /* the value of a row whose name says everything */
+#define HASHES      (UINT64_C(1) << 32)
 
 /* ---- keys of the store ---- */
 

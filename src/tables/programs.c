@@ -15,6 +15,84 @@ struct operation program_operation(enum table_program program, struct view text,
                               .transaction.on_keys = key_count > 1};
 }
 
+/* ---- the target of a copy ---- */
+
+struct operation copy_operation(struct view target_key, enum copy_command command, struct view rows,
+                                struct arena *arena) {
+    const uint8_t byte = (uint8_t)command;
+    return program_operation(PROGRAM_COPY, FORMAT(arena, "%%", view_of(&byte, 1), rows), &target_key, 1, arena);
+}
+
+static struct view marker_of(struct view name, struct arena *arena) {
+    const uint8_t kind = ROW_MARKER;
+    return FORMAT(arena, "%%", view_of(&kind, 1), name);
+}
+
+/* The last of COPY_OPEN and COPY_CLOSE that has taken effect, or 0. */
+static uint8_t copy_phase_of(struct row_page copy_row) {
+    struct reader value = reader_of(row_page_value(copy_row));
+    return read_u8(&value);
+}
+
+/* Existing rows are only counted, because they can be large. */
+static void add_missing_rows(const struct program_call *call, struct reader reader, struct buffer *changes) {
+    struct row *rows = NULL;
+    size_t count = 0;
+    for (; reader_left(&reader) > 0; count++) {
+        rows = arena_grow(call->memory, rows, count, sizeof(*rows));
+        rows[count].name = read_sized(&reader);
+        rows[count].value = read_sized(&reader);
+    }
+    struct row_range *ranges = ARENA_ARRAY(call->memory, struct row_range, 2 * count);
+    struct row_page *pages = ARENA_ARRAY(call->memory, struct row_page, 2 * count);
+    for (size_t i = 0; i < count; i++) {
+        ranges[i] = (struct row_range){.first = rows[i].name, .end = row_after(rows[i].name, call->memory)};
+        ranges[count + i] = row_named(marker_of(rows[i].name, call->memory));
+    }
+    if (reader.failed || program_read_rows(call, call->operation->key, ranges, pages, 2 * count) != BUCKET_DONE) {
+        program_refuse_malformed(call);
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if ((pages[i].total == 0 || MUTANT(COPY_OVERWRITES)) && pages[count + i].total == 0) {
+            rows_add_change(changes, rows[i].name, rows[i].value);
+        }
+    }
+}
+
+static void run_copy(const struct program_call *call) {
+    enum { STEP_MARKERS = 256 };
+    struct reader reader = reader_of(call->message->text);
+    const uint8_t command = read_u8(&reader);
+    const struct row_range ranges[] = {row_named(COPY_ROW), rows_of_kind(ROW_MARKER, STEP_MARKERS, call->memory)};
+    struct row_page pages[2] = {0};
+    if (command > COPY_CLOSE) {
+        program_refuse_malformed(call);
+        return;
+    }
+    enum bucket_status status =
+        program_read_rows(call, call->operation->key, ranges, pages, command == COPY_CLOSE ? 2 : 1);
+    if (status != BUCKET_DONE) {
+        write_u8(call->reply, (uint8_t)status);
+        return;
+    }
+    const uint8_t phase = copy_phase_of(pages[0]);
+    struct buffer changes = {0};
+    if (command > phase) {
+        rows_add_change(&changes, COPY_ROW, view_of(&command, 1));
+    } else if (phase == 0) {
+        status = BUCKET_REJECTED;
+    } else if (command == COPY_ROWS && (phase == COPY_OPEN || MUTANT(COPY_AFTER_CLOSE))) {
+        add_missing_rows(call, reader, &changes);
+    }
+    for (uint32_t i = 0; i < pages[1].count; i++) {
+        rows_add_change(&changes, pages[1].rows[i].name, VIEW(""));
+    }
+    program_write_rows(call, call->operation->key, &changes);
+    write_u8(call->reply, (uint8_t)status);
+    write_u8(call->reply, pages[1].count < pages[1].total ? 1 : 0);
+}
+
 /* ---- delivery ---- */
 
 void delivery_add(struct buffer *changes, uint64_t sequence, struct view row, struct view value) {
@@ -33,13 +111,14 @@ struct operation delivery_operation(struct view target_key, uint32_t source_buck
 static void run_delivery(const struct program_call *call) {
     struct reader reader = reader_of(call->message->text);
     const struct row_range mark = row_named(row_numbered(ROW_DELIVERED, read_varint(&reader), VIEW(""), call->memory));
-    struct row_page page;
-    const enum bucket_status status = program_read_rows(call, call->operation->key, &mark, &page, 1);
+    const struct row_range ranges[] = {mark, row_named(COPY_ROW)};
+    struct row_page pages[2];
+    const enum bucket_status status = program_read_rows(call, call->operation->key, ranges, pages, 2);
     write_u8(call->reply, (uint8_t)status);
     if (status != BUCKET_DONE) {
         return;
     }
-    struct reader stored = reader_of(row_page_value(page));
+    struct reader stored = reader_of(row_page_value(pages[0]));
     const uint64_t first_new = read_u64(&stored);
     uint64_t next = first_new;
     struct buffer changes = {0};
@@ -49,6 +128,9 @@ static void run_delivery(const struct program_call *call) {
         const struct view value = read_sized(&reader);
         if (sequence >= first_new || MUTANT(DELIVERY_REPEATED)) {
             rows_add_change(&changes, row, value);
+            if (value.size == 0 && copy_phase_of(pages[1]) == COPY_OPEN && !MUTANT(REMOVAL_UNMARKED)) {
+                rows_add_change(&changes, marker_of(row, call->memory), ROW_PRESENT);
+            }
             next = sequence + 1;
         }
     }
@@ -102,6 +184,9 @@ static void run(void *marks, const struct program_call *call) {
     case PROGRAM_DELIVERY:
         run_delivery(call);
         break;
+    case PROGRAM_COPY:
+        run_copy(call);
+        break;
     case PROGRAM_SWAP:
         run_swap(call);
         break;
@@ -109,6 +194,7 @@ static void run(void *marks, const struct program_call *call) {
 }
 
 struct program table_programs(struct delivered_marks *marks) {
-    const uint32_t numbers = 1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY | 1U << PROGRAM_SWAP;
+    const uint32_t numbers =
+        1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY | 1U << PROGRAM_SWAP | 1U << PROGRAM_COPY;
     return (struct program){.numbers = numbers, .self = marks, .run = run};
 }

@@ -7,7 +7,7 @@
 #include "items/expression.h"
 #include "tables/outbox.h"
 
-enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP };
+enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP, PROGRAM_COPY };
 
 /* Every shard must register it. */
 struct program table_programs(struct delivered_marks *marks);
@@ -68,13 +68,15 @@ void actions_run(const struct program_call *call, struct delivered_marks *marks)
 enum upkeep_scope {
     UPKEEP_ALL,
     UPKEEP_ADOPTS,   /* the bucket takes the schema's version, and does nothing else */
-    UPKEEP_DELIVERS, /* it neither builds rows nor deletes expired items */
+    UPKEEP_DELIVERS, /* it deletes no expired items */
     UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
+    UPKEEP_BUILDS,   /* it only records the progress of a backfill */
 };
 
 struct upkeep_request {
     struct outbox_mark delivered; /* the entries before it are removed */
     enum upkeep_scope scope;
+    struct view built_until; /* UPKEEP_BUILDS: the first item that has not been copied; empty if all have */
 };
 
 struct upkeep_reply {
@@ -106,6 +108,20 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
 void delivery_add(struct buffer *changes, uint64_t sequence, struct view row, struct view value);
 struct operation delivery_operation(struct view target_key, uint32_t source_bucket, struct view changes,
                                     struct arena *arena);
+
+/* ---- the target of a copy (programs.c), as copy.h describes it ---- */
+
+/* The values are sent, and the last two are stored. */
+enum copy_command { COPY_ROWS, COPY_OPEN, COPY_CLOSE };
+
+/* The rows are encoded as changes (types/rows.h). An unopened target answers them with BUCKET_REJECTED. */
+struct operation copy_operation(struct view target_key, enum copy_command command, struct view rows,
+                                struct arena *arena);
+
+/* Whether a closed target has more markers to drop. */
+static inline bool copy_reply_has_more(struct view reply) {
+    return reply.size > 1 && reply.data[1] != 0;
+}
 
 /* ---- compare and swap of one row (programs.c) ---- */
 

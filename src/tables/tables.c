@@ -221,10 +221,6 @@ void tables_start_upkeep(struct tables *tables, const struct table *table, uint3
     }
 }
 
-void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket) {
-    (void)want_job(tables, (struct job_name){table_primary(table)->id, bucket, JOB_BULK_UPKEEP}, table->name);
-}
-
 static bool is_late(const struct job *job, struct instant now) {
     return now.ns >= instant_after_ms(job->step_began, DELIVERY_WAIT_MS).ns;
 }

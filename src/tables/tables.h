@@ -4,9 +4,9 @@
  * the same job, and any shard can take over from one that has failed.
  *
  *     upkeep   of a bucket: delivers its outbox and trims its stream
- *     bulk     upkeep that also builds new rows and deletes expired items. Only one runs at a time, because no client
- *              paces that work, and one step can write to every bucket of an index
- *     change   of a table: brings a new schema or the deletion to all buckets, and then records that in the catalogue
+ *     bulk     upkeep that also deletes expired items. Only one runs at a time, because no client paces that work
+ *     change   of a table: brings a new schema or the deletion to all buckets, backfills new rows, and then records
+ *              that in the catalogue
  *     sweep    every few seconds: starts the others for the buckets and the catalogue that this shard coordinates */
 #ifndef GRAMME_TABLES_TABLES_H
 #define GRAMME_TABLES_TABLES_H
@@ -35,6 +35,7 @@ struct tables {
     struct map jobs; /* running or queued */
     struct job_queue upkeeps;
     struct job_queue bulk_upkeeps;
+    size_t batch_bytes; /* reserved by backfills */
     struct instant next_sweep;
     struct sweep_schedule schedule;
     struct table_counts counts;
@@ -50,9 +51,8 @@ struct written_bucket {
 void tables_attach(struct tables *tables, struct shard *core);
 void tables_detach(struct tables *tables);
 
-/* Has the bucket's upkeep run soon, even if it is running now. Only a task may call these two. */
+/* Has the bucket's upkeep run soon, even if it is running now. Only a task may call it. */
 void tables_start_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
-void tables_start_bulk_upkeep(struct tables *tables, const struct table *table, uint32_t bucket);
 /* Starts the upkeep of buckets that the task has written, and waits for it if that is quick. A client then finds its
  * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);

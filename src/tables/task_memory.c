@@ -36,7 +36,8 @@ void task_memory_count(struct task *task) {
         return;
     }
     const size_t bytes = working_bytes(task);
-    hold(task, MEMORY_FOR_CLIENTS, task->input_bytes + (task->fiber != NULL ? TASK_FIBER_BYTES : 0) + bytes);
+    hold(task, MEMORY_FOR_CLIENTS,
+         task->input_bytes + task->batch_bytes + (task->fiber != NULL ? TASK_FIBER_BYTES : 0) + bytes);
     hold(task, MEMORY_FOR_TASKS, bytes > SMALL_ARENA_BYTES ? bytes : 0);
     /* A task without operations is asleep, and may stay so for the length of a backfill. */
     if (bytes <= SMALL_ARENA_BYTES || task->awaited == 0) {

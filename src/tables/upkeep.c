@@ -1,7 +1,7 @@
 /* The program that does one step of a bucket's background work. Every step is idempotent, so two nodes may run it for
- * one bucket. It has at most one kind of work on items, because its reads do not see its own changes.
+ * one bucket.
  *
- *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope
+ *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope, [built until]
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
@@ -23,6 +23,7 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
     write_varint(&text, request->delivered.sequence);
     write_varint(&text, request->delivered.offset);
     write_u8(&text, (uint8_t)request->scope);
+    write_bytes(&text, request->built_until);
     return program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
 }
 
@@ -64,7 +65,7 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
     const uint64_t record_ms = pages[2].count > 0 ? record_due_ms(pages[2].rows[0]) : UINT64_MAX;
     struct upkeep_outlook outlook = {.outbox_head = state.outbox_head.sequence,
                                      .outbox_tail = state.outbox_tail.sequence};
-    if (outlook.outbox_head == outlook.outbox_tail && table->rebuilt_in <= state.built_version) {
+    if (outlook.outbox_head == outlook.outbox_tail) {
         outlook.due_ms = expiry_ms < record_ms ? expiry_ms : record_ms;
     }
     return outlook;
@@ -90,19 +91,20 @@ static bool remove_abandoned_entries(struct bucket *bucket) {
     return page.count < page.total;
 }
 
-/* Returns whether it has finished. */
-static bool build_rows(struct bucket *bucket, uint32_t count_max) {
+/* A slower backfill must not set the position back. */
+static void note_built(struct bucket *bucket, struct view until) {
     struct bucket_state *state = &bucket->state;
-    struct row_range range = rows_of_kind(ROW_ITEM, count_max, bucket->call->memory);
-    range.first = state->built_until.size > 0 ? state->built_until : range.first;
-    const struct row_page page = read_page(bucket, range);
-    for (uint32_t i = 0; i < page.count; i++) {
-        bucket_build_item(bucket, item_of_row(page.rows[i].value));
+    if (state->built_version >= bucket->table->rebuilt_in) {
+        return;
     }
-    const bool has_finished = page.count == page.total || page.count == 0;
-    state->built_until = has_finished ? VIEW("") : row_after(page.rows[page.count - 1].name, bucket->call->memory);
-    state->built_version = has_finished ? state->version : state->built_version;
-    return has_finished;
+    if (until.size > 0) {
+        state->built_until = view_compare(until, state->built_until) > 0 ? until : state->built_until;
+    } else if (remove_abandoned_entries(bucket)) {
+        state->built_until = rows_of_kind(ROW_ITEM, 0, bucket->call->memory).end;
+    } else {
+        state->built_until = until;
+        state->built_version = state->version;
+    }
 }
 
 /* Stops early if the items are large. Returns how many it has read, or 0 after a failure. */
@@ -141,7 +143,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     for (size_t i = 0; i < count; i++) {
         const struct attribute item = item_of_row(row_page_value(items[i]));
         const struct view row = page.rows[i].name;
-        if (view_equal(bucket_expiry_row(bucket, item), row) &&
+        if (view_equal(expiry_row_of_item(bucket->table, item, call->memory), row) &&
             row_number(row, 0) + EXPIRY_AGE_MAX_S >= call->wall.ms / 1000) {
             bucket_change_item(bucket, item, NO_ATTRIBUTE, true, NULL);
             expired++;
@@ -167,18 +169,14 @@ static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) 
     return is_short ? STEP_ROWS : (uint32_t)(trimmed + SHARE_DIVISOR - 1) / SHARE_DIVISOR;
 }
 
-/* Expired items go first, because they are promised to go within seconds, and building can take hours. */
 static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row_page expiries,
                                 struct row_page records) {
     const struct wall_time now = bucket->call->wall;
-    const bool is_building = bucket->table->rebuilt_in > bucket->state.built_version;
     const bool has_expiries = expiries.count > 0 && expiry_due_ms(bucket->table, expiries.rows[0]) <= now.ms;
     const bool has_old_records = records.count > 0 && record_due_ms(records.rows[0]) <= now.ms;
-    struct upkeep_reply reply = {.has_more = has_expiries || has_old_records || is_building};
+    struct upkeep_reply reply = {.has_more = has_expiries || has_old_records};
     if (has_expiries && room > 0) {
         reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);
-    } else if (is_building && room > 0 && !remove_abandoned_entries(bucket)) {
-        reply.has_more = !build_rows(bucket, room) || has_old_records;
     }
     if (has_old_records) {
         trim_stream(bucket);
@@ -202,6 +200,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     request.delivered.sequence = read_varint(&reader);
     request.delivered.offset = read_varint(&reader);
     request.scope = (enum upkeep_scope)read_u8(&reader);
+    request.built_until = read_bytes(&reader, reader_left(&reader));
     if (table == NULL || !reader_finished(&reader)) {
         program_refuse_malformed(call);
         return;
@@ -212,7 +211,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     struct bucket bucket;
     struct upkeep_reply reply = {0};
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
-    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS;
+    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS && request.scope != UPKEEP_BUILDS;
     bool writes = status == BUCKET_DONE;
     if (works) {
         const uint64_t first = bucket.state.outbox_head.sequence;
@@ -220,6 +219,8 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
         const uint64_t trimmed = bucket.state.outbox_head.sequence - first;
         reply =
             work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
+    } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
+        note_built(&bucket, request.built_until);
     }
     bucket_close(&bucket, writes);
     write_u8(call->reply, (uint8_t)status);

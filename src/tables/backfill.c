@@ -1,0 +1,152 @@
+/* Gives the existing items of a table their rows in new global indexes, and their expiry rows. Each bucket of the table
+ * stores how far it has been copied, so another shard can go on from there. */
+#include "tables/jobs.h"
+
+#include "base/memory_budget.h"
+#include "base/mutant.h"
+#include "tables/copy.h"
+
+/* Batches start small and grow, so that a backfill that is often interrupted still advances. */
+enum {
+    FIRST_BYTES_PER_BUCKET = 512,
+    BATCH_GROWTH = 8,
+    SMALL_BATCH_BYTES = 1024 * 1024,
+    BATCHES_BYTES_MAX = 128 * 1024 * 1024
+};
+
+/* The targets are the buckets of each index in turn. Those of the primary index take the expiry rows. */
+struct backfill {
+    struct row_copy copy;
+    const struct table *table;
+    struct bucket_state *states;
+};
+
+static void derive_rows(struct row_copy *copy, size_t bucket, struct row row, struct arena *scratch) {
+    const struct backfill *backfill = CONTAINER_OF(copy, struct backfill, copy);
+    const struct table *table = backfill->table;
+    const struct attribute item = item_of_row(row.value);
+    const struct view expiry = copy->targets[bucket].key.size > 0 ? expiry_row_of_item(table, item, scratch) : VIEW("");
+    if (expiry.size > 0) {
+        copy_add(copy, bucket, (struct row){expiry, ROW_PRESENT});
+    }
+    for (size_t i = 1; i < table->index_count; i++) {
+        const struct table_index *index = &table->indexes[i];
+        const size_t first = i * table->bucket_count;
+        const bool needs_row =
+            copy->targets[first].key.size > 0 && index->added_in > backfill->states[bucket].built_version;
+        const struct view name = needs_row ? row_of_item(table, index, item, scratch) : VIEW("");
+        if (name.size > 0) {
+            copy_add(copy, first + bucket_of_item(table, index, item),
+                     (struct row){name, item_in_index(table, index, item, scratch).bytes});
+        }
+    }
+}
+
+/* The expiry rows are complete if an index is the only unfinished change that needs rows. */
+static bool needs_expiry_rows(const struct table *table) {
+    const uint64_t added_in = table->indexes[table->index_count - 1].added_in;
+    return table->ttl_attribute.size > 0 && (added_in != table->rebuilt_in || added_in != table->finished_version + 1);
+}
+
+/* Returns whether there are any. The change that needed rows may have been undone. */
+static bool set_targets(struct row_copy *copy, const struct table *table) {
+    bool has_targets = false;
+    copy->targets =
+        ARENA_ARRAY(copy->task->arena, struct copy_target, (size_t)table->index_count * table->bucket_count);
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        const bool is_primary = index->kind == INDEX_PRIMARY;
+        const bool is_used =
+            is_primary ? needs_expiry_rows(table) : index_is_live_global(index) && index_is_building(table, index);
+        for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+            copy->targets[copy->target_count++] =
+                (struct copy_target){.key = is_used ? bucket_key(table, index, bucket, copy->task->arena) : VIEW(""),
+                                     .takes_stale_rows = is_primary};
+        }
+        has_targets = has_targets || is_used;
+    }
+    return has_targets;
+}
+
+static bool is_built(const struct backfill *backfill) {
+    for (uint32_t bucket = 0; bucket < backfill->table->bucket_count; bucket++) {
+        if (backfill->states[bucket].built_version < backfill->table->rebuilt_in) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Copies one batch, and records that in the buckets. */
+static bool advance(struct backfill *backfill, bool has_targets) {
+    struct row_copy *copy = &backfill->copy;
+    struct arena *arena = copy->task->arena;
+    const struct table *table = backfill->table;
+    const struct row_range items = rows_of_kind(ROW_ITEM, 0, arena);
+    struct upkeep_request *requests = ARENA_ARRAY(arena, struct upkeep_request, table->bucket_count);
+    copy->sources = ARENA_ARRAY(arena, struct copy_source, table->bucket_count);
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        const struct bucket_state *state = &backfill->states[bucket];
+        const struct view first = state->built_until.size > 0 ? state->built_until : items.first;
+        const bool is_left = has_targets && state->built_version < table->rebuilt_in;
+        copy->sources[bucket] = (struct copy_source){bucket_key(table, table_primary(table), bucket, arena),
+                                                     is_left ? first : VIEW(""), items.end};
+    }
+    if (!copy_batch(copy)) {
+        return false;
+    }
+    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        requests[bucket] = (struct upkeep_request){
+            .scope = UPKEEP_BUILDS,
+            .built_until = MUTANT(BACKFILL_ENDS_EARLY) ? VIEW("") : copy->sources[bucket].first};
+    }
+    return upkeep_everywhere(copy->task, table, requests, backfill->states).outcome == OUTCOME_DONE;
+}
+
+/* A shard's batches share half of the memory that clients may hold without waiting. Each leaves some for the next. */
+static size_t free_batch_bytes(const struct tables *tables) {
+    enum { LEFT_DIVISOR = 8 };
+    const struct memory_budget *budget = tables->scheduler.budget;
+    const size_t share =
+        budget != NULL && budget->tight_bytes / 2 < BATCHES_BYTES_MAX ? budget->tight_bytes / 2 : BATCHES_BYTES_MAX;
+    const size_t left = share - tables->batch_bytes;
+    return left - left / LEFT_DIVISOR;
+}
+
+/* The catalogue's coordinator takes over at its next sweep, so any other shard only makes a start. Each batch has an
+ * arena of its own, which keeps the states for the next one. */
+static bool run_batches(struct tables *tables, struct backfill *backfill, bool has_targets) {
+    struct task *task = backfill->copy.task;
+    const struct view catalogue = catalogue_key(task->arena);
+    const struct instant takeover = instant_after_ms(task_moment(task).now, SWEEP_MS);
+    const size_t bytes_min = (size_t)FIRST_BYTES_PER_BUCKET * backfill->table->bucket_count;
+    struct arena *lasting = task->arena;
+    struct arena arenas[2] = {0};
+    bool goes_on = true;
+    for (size_t round = 0, wanted = bytes_min; goes_on && !is_built(backfill); round++) {
+        while (free_batch_bytes(tables) < bytes_min && tables->batch_bytes > 0 && task_sleep(task)) {
+        }
+        const bool is_in_charge = sweep_covers(task->scheduler->core, catalogue);
+        wanted = is_in_charge || wanted < SMALL_BATCH_BYTES ? wanted : SMALL_BATCH_BYTES;
+        const size_t bytes = wanted < free_batch_bytes(tables) ? wanted : free_batch_bytes(tables);
+        task->arena = &arenas[round % 2];
+        arena_reset(task->arena);
+        backfill->copy.bytes_max = bytes;
+        tables->batch_bytes += bytes;
+        goes_on =
+            bytes > 0 && (is_in_charge || task_moment(task).now.ns < takeover.ns) && advance(backfill, has_targets);
+        tables->batch_bytes -= bytes;
+        wanted = bytes * BATCH_GROWTH;
+    }
+    task->arena = lasting;
+    arena_release(&arenas[0]);
+    arena_release(&arenas[1]);
+    return goes_on;
+}
+
+bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states) {
+    struct backfill backfill = {.copy = {.task = task, .source_count = table->bucket_count, .derive = derive_rows},
+                                .table = table,
+                                .states = states};
+    const bool has_targets = set_targets(&backfill.copy, table);
+    return copy_open(&backfill.copy) && run_batches(tables, &backfill, has_targets) && copy_close(&backfill.copy);
+}
