@@ -70,6 +70,9 @@ WORKLOADS = {
     "1,000 `RPUSH`es to one list, pipelined": Workload(2, lambda key: [("RPUSH", queue_of(key), VALUE)] * 1000),
     "500 `HSET`s and `ZADD`s to one index, pipelined": Workload(1, lambda key: indexed_records(key, 500)),
     "A script that starts a job, five keys": Workload(100, start_job, add_job),
+    "`DEL` of 3,000 keys": Workload(1, lambda key: [("DEL", *(f"{key}:{number}" for number in range(3000)))],
+                                    lambda key: sets(key, 3000)),
+    "`KEYS` that matches ten keys": Workload(3, lambda key: [("KEYS", f"{key}:*")], lambda key: sets(key, 10), False),
 }
 
 ORDERING_WORKLOADS = {
