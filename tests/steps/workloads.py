@@ -89,6 +89,8 @@ WORKLOADS = {
     "such a job with a hash tag": job(FINISH_JOB + START_JOB, "{t}:", 14, scales=True),
     "a push like Sidekiq's": Workload(multi("SADD queues default", "LPUSH {t}q job@"), scales=True),
     "a fetch like Sidekiq's": Workload("BRPOP {t}q 2", (script(FILL_QUEUE, ["{t}q"], "@"),)),
+    "a fetch from three queues": Workload("BRPOP high {t}q low 2", (script(FILL_QUEUE, ["{t}q"], "@"),), scales=True),
+    "a blocking move": Workload("BLMOVE {t}q busy LEFT RIGHT 2", (script(FILL_QUEUE, ["{t}q"], "@"),), scales=True),
     "a job like Celery's": Workload(" | ".join([
         "LPUSH celery job@", "BRPOP celery celery3 celery6 celery9 1",
         multi("ZADD unacked_index 1 @", "HSET unacked @ job"), multi("SETEX result@ 600 ok", "PUBLISH result@ ok"),

@@ -12,7 +12,8 @@
  * lists and can be moved again, so delivery is at least once.
  *
  * LMOVE and RPOPLPUSH take the same steps inside a transaction (front/joint.h), which makes them atomic. So does each
- * attempt of a blocking move on linearizable keys. */
+ * attempt of a blocking move on linearizable keys. On other keys a transaction would be less available, because it
+ * needs a read quorum at the destination and is bound by script-memory-limit. */
 #include "front/call_apply.h"
 #include "front/commands/blocking.h"
 #include "front/commands/commands.h"
