@@ -105,7 +105,7 @@ def test_tables_are_listed():
         wait_until(lambda: page.texts("#table-rows tr > *") == ["orders", "active", "2", "by-shop"], "it is listed")
         assert page.texts("#keyspaces th") == ["all other keys", "DynamoDB tables"]
         put(node, "orders", [item(3)])
-        wait_until(lambda: page.texts("#table-requests tr > *")[:2] == ["orders", "BatchWriteItem"], "its requests are shown")
+        wait_until(lambda: page.texts("#table-requests tr > *")[:2] == ["orders", "BatchWriteItem"], "requests show")
         assert not page.complaints(), page.complaints()
 
 

@@ -104,7 +104,8 @@ def test_http():
         with socket.create_connection(address, WAIT_SECONDS) as client:
             client.sendall(raw_request(node.dynamodb_port, b" " * (6 << 20), length=20 << 20))
             wait_until(lambda: probe() == b"HTTP/1.1 503", "the memory is taken")
-            assert call(connection, body=gzip.compress(b" " * (20 << 20), 1), sent_headers=GZIP)[0] == "ThrottlingException"
+            packed = gzip.compress(b" " * (20 << 20), 1)
+            assert call(connection, body=packed, sent_headers=GZIP)[0] == "ThrottlingException"
         wait_until(lambda: probe() == b"HTTP/1.1 100", "the memory is free")
         for mebibytes, expected in ((20, SERVED), (1000, "RequestEntityTooLargeException")):
             assert call(connection, body=gzip.compress(b" " * (1 << 20)) * mebibytes, sent_headers=GZIP)[0] == expected
@@ -150,7 +151,8 @@ def test_access_keys():
 
 
 def test_targets_gzip_and_web_pages():
-    settings = {"replicas": 1, "storage": "memory", "dynamodb-cors-origins": "https://Shop.example,http://localhost:3000"}
+    settings = {"replicas": 1, "storage": "memory",
+                "dynamodb-cors-origins": "https://Shop.example,http://localhost:3000"}
     with Cluster(1, dynamodb=True, settings=settings) as cluster:
         node = cluster.nodes[0]
         key = [word.decode() for word in node.ask("GRAMME.ACCESSKEY", "CREATE", "default")]
@@ -173,7 +175,8 @@ def test_targets_gzip_and_web_pages():
         assert call(connection, key, packed, sent_headers=GZIP)[0] == SERVED
         listing = {**signed_headers(connection.port), "X-Amz-Target": "DynamoDB_20120810.ListTables"}
         for name in ("GZIP", "identity, x-gzip"):
-            assert "TableNames" in send("POST", "/", iter([packed[:9], packed[9:]]), {**listing, "Content-Encoding": name})[1]
+            chunks = iter([packed[:9], packed[9:]])
+            assert "TableNames" in send("POST", "/", chunks, {**listing, "Content-Encoding": name})[1]
         for damaged in (packed[:-1], packed + b"\n", packed[:-8] + bytes(8), zlib.compress(b"{}")):
             assert "not valid gzip" in call(connection, key, damaged, sent_headers=GZIP)[1]
 
@@ -183,7 +186,8 @@ def test_targets_gzip_and_web_pages():
             assert headers["Access-Control-Allow-Origin"] == origin
             assert headers["Access-Control-Allow-Headers"] == "authorization,x-amz-target"
             for request in (listing, {}):  # a page can read errors too
-                assert send("POST", "/", b"{}", {**request, "Origin": origin})[0]["Access-Control-Allow-Origin"] == origin
+                headers, _ = send("POST", "/", b"{}", {**request, "Origin": origin})
+                assert headers["Access-Control-Allow-Origin"] == origin
         for origin in ("http://shop.example", "http://localhost:30000", "http://localhost", "null", ""):
             headers, text = send("OPTIONS", "/", None, {**asks, "Origin": origin})
             assert "Access-Control-Allow-Origin" not in headers and "CORS" in text

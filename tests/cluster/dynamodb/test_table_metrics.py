@@ -27,7 +27,7 @@ def get(node, path):
 
 def series(node, name):
     """Returns the values other than 0 by their labels, once every shard has reported."""
-    text = wait_until(lambda: "\ngramme_silent_shards 0" in (read := get(node, "/metrics")) and read, "all shards report")
+    text = wait_until(lambda: "\ngramme_silent_shards 0" in (read := get(node, "/metrics")) and read, "shards report")
     return {" ".join(re.findall('"(.*?)"', labels)): int(value)
             for labels, value in re.findall(name + r"{(.*)} ([1-9]\d*)", text)}
 
@@ -49,7 +49,8 @@ def test_requests_count_for_their_tables():
         node.ask("CONFIG", "SET", "slowlog-log-slower-than", 0)
         send(client, "BatchGetItem", RequestItems={name: {"Keys": [item(1), item(2)]} for name in ("orders", "prices")})
         expected = {"orders CreateTable": 1, "prices CreateTable": 1, "orders PutItem": 5, "(none) PutItem": 1,
-                    "prices ExecuteStatement": 1, "(none) (unknown)": 1, "orders BatchGetItem": 1, "prices BatchGetItem": 1}
+                    "prices ExecuteStatement": 1, "(none) (unknown)": 1,
+                    "orders BatchGetItem": 1, "prices BatchGetItem": 1}
         assert series(node, REQUESTS) == expected
         assert series(node, ERRORS) == {"orders PutItem condition": 3, "orders PutItem client": 1,
                                         "(none) PutItem client": 1, "(none) (unknown) client": 1}
