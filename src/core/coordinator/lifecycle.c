@@ -6,7 +6,6 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
-#include "coordinator/merge_write.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
@@ -474,7 +473,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     const struct hybrid_time locked_at = {has_merged ? request->operation.merge.locked_at : 0};
     struct view key = release(shard, request);
     if (locked_at.value != 0) {
-        merge_write_unlock(shard, key, locked_at);
+        locks_release_granted(shard, key, locked_at);
     }
     if (arrivals > 0 && !wakes_first) {
         waits_wake(shard, key, arrivals);

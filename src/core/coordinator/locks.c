@@ -216,6 +216,22 @@ void locks_end(struct shard *shard, struct request *request) {
                                shard->load.locked_bytes);
 }
 
+/* A lock that has joined an atomic batch is left to that batch, which may be waiting for another key. */
+struct request *locks_find_granted(const struct shard *shard, struct view key, struct hybrid_time locked_at) {
+    struct request *holder = key_lock_holder(shard, key);
+    const bool is_that_lock = holder != NULL && holder->state == REQUEST_LOCKED &&
+                              !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
+                              holder->write.version.stamp.time.value == locked_at.value;
+    return is_that_lock ? holder : NULL;
+}
+
+void locks_release_granted(struct shard *shard, struct view key, struct hybrid_time locked_at) {
+    struct request *holder = locks_find_granted(shard, key, locked_at);
+    if (holder != NULL) {
+        request_leave(shard, holder);
+    }
+}
+
 void locks_linger(struct shard *shard, struct request *request) {
     ENSURE(request->wait == WAIT_NONE && request->write.round == 0);
     if (request->state != REQUEST_LOCKED) {

@@ -24,6 +24,10 @@ enum { LOCK_OVERHEAD_BYTES = 2048 };
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy);
 /* The request with that id if it has locked that key, or NULL. */
 struct request *locks_find(const struct shard *shard, uint64_t id, struct view key);
+/* The key's lock if it was granted with that timestamp, or NULL. */
+struct request *locks_find_granted(const struct shard *shard, struct view key, struct hybrid_time locked_at);
+/* Ends the key's lock if it was granted with that timestamp. */
+void locks_release_granted(struct shard *shard, struct view key, struct hybrid_time locked_at);
 /* Keeps the lock for `lease_ms` from now. Queued writes that would otherwise time out are answered BUSY. */
 void locks_extend(struct shard *shard, struct request *request, uint32_t lease_ms);
 /* For a holder that keeps its key for long. The requests in its queue wait longer, or get BUSY in time. */

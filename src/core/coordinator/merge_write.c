@@ -2,7 +2,6 @@
 
 #include "coordinator/bundle.h"
 #include "coordinator/commit.h"
-#include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
 #include "coordinator/participants.h"
@@ -42,22 +41,6 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
         status = collections_merge_completely(shard, partition, key, copy, delta, result);
     }
     return status;
-}
-
-/* A lock that has joined an atomic batch is left to that batch, which may be waiting for another key. */
-static struct request *find_lock(const struct shard *shard, struct view key, struct hybrid_time locked_at) {
-    struct request *holder = key_lock_holder(shard, key);
-    const bool is_that_lock = holder != NULL && holder->state == REQUEST_LOCKED &&
-                              !origin_has(&holder->origin, REQUESTER_COMMITS_LOCKS) &&
-                              holder->write.version.stamp.time.value == locked_at.value;
-    return is_that_lock ? holder : NULL;
-}
-
-void merge_write_unlock(struct shard *shard, struct view key, struct hybrid_time locked_at) {
-    struct request *holder = find_lock(shard, key, locked_at);
-    if (holder != NULL) {
-        request_leave(shard, holder);
-    }
 }
 
 /* Makes the delta the lock's own write. Returns false if the key's record has changed under the lock, whose actor must
@@ -126,7 +109,7 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     const struct hybrid_time locked_at = {request->operation.merge.locked_at};
     request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
     replica_trace_stored(shard, key, merged, false);
-    struct request *holder = find_lock(shard, key, locked_at);
+    struct request *holder = locks_find_granted(shard, key, locked_at);
     const bool keeps_actor =
         holder != NULL && lock != NULL && !locks_is_broken(shard, holder) && continue_actor(holder, lock, &merge.copy);
     const uint32_t arrivals = lock != NULL ? lock->arrivals : UINT32_MAX;
@@ -139,7 +122,7 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     }
     commit_advance(shard, request);
     if (lock == NULL) {
-        merge_write_unlock(shard, key, locked_at);
+        locks_release_granted(shard, key, locked_at);
     }
 }
 
@@ -171,7 +154,8 @@ void merge_write_begin(struct shard *shard, struct request *request) {
         if (origin_has(&request->origin, REQUESTER_MERGES_INTENTS)) {
             request->origin.requester->resume(shard, request->origin.token, false);
         } else {
-            merge_write_unlock(shard, request->operation.key, (struct hybrid_time){request->operation.merge.locked_at});
+            locks_release_granted(shard, request->operation.key,
+                                  (struct hybrid_time){request->operation.merge.locked_at});
         }
         request_finish_with(shard, request, OUTCOME_DONE, "");
     } else if (label_refuses(shard, label, is_hint) || !label_is_learnt(shard) ||
@@ -234,7 +218,7 @@ static bool grows(const struct delta_merge *merge) {
  * regions in the holder's place. */
 enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
                                         const struct redo_lock *lock, uint64_t label) {
-    struct request *request = find_lock(shard, entry->key, entry->locked_at);
+    struct request *request = locks_find_granted(shard, entry->key, entry->locked_at);
     struct member_index holder;
     struct object sent;
     struct object delta;

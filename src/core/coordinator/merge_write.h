@@ -18,7 +18,5 @@ void merge_write_begin(struct shard *shard, struct request *request);
  * record's epoch. Returns FOUND without waiting for the disk, PENDING if the caller must park on the key, or ERROR. */
 enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
                                         const struct redo_lock *lock, uint64_t label);
-/* Ends the key's lock, if it is the one that was granted with that timestamp. */
-void merge_write_unlock(struct shard *shard, struct view key, struct hybrid_time locked_at);
 
 #endif

@@ -388,6 +388,19 @@ static void count_new_cache_key(struct shard *shard, struct partition partition,
     }
 }
 
+/* Updates what memory knows about the key, after its object was written over the copy. */
+static void index_written(struct shard *shard, struct partition partition, struct view key, const struct copy *copy,
+                          const struct object *object, struct tree_change change) {
+    struct view written = replica_written(shard, partition);
+    change.after = trees_entry(shard, key, written);
+    trees_changed(shard, partition, key, &change);
+    heads_stored(shard, key, &copy->record.local, object, written.size, change.after);
+    cache_index_stored(shard, key, object, buffer_size(&shard->record));
+    if (shard->expiry_queue != NULL) {
+        shard->up.expiry_changed(shard, partition, key, &copy->object, written);
+    }
+}
+
 static enum storage_status write_record(struct shard *shard, struct partition partition, struct view key,
                                         const struct copy *copy, const struct object *object,
                                         enum durability durability, struct waiting_write *waiting) {
@@ -446,14 +459,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         due_replaced(shard, partition, change.was, change.is);
     }
     if (family == STORAGE_OBJECTS && status != STORAGE_ERROR && !forgets) {
-        struct view written = replica_written(shard, partition);
-        change.after = trees_entry(shard, key, written);
-        trees_changed(shard, partition, key, &change);
-        heads_stored(shard, key, &copy->record.local, object, written.size, change.after);
-        cache_index_stored(shard, key, object, buffer_size(&shard->record));
-        if (shard->expiry_queue != NULL) {
-            shard->up.expiry_changed(shard, partition, key, &copy->object, written);
-        }
+        index_written(shard, partition, key, copy, object, change);
     } else {
         heads_drop(shard, key);
     }

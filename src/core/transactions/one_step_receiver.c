@@ -1,5 +1,6 @@
 #include "transactions/one_step_receiver.h"
 
+#include "coordinator/locks.h"
 #include "coordinator/merge_write.h"
 #include "replica/collection_work.h"
 #include "replica/missed_writes.h"
@@ -134,7 +135,7 @@ static void drop_and_unlock(struct shard *shard, struct redo_id id) {
         reader_of(may_have_locks ? arena_copy(&shard->scratch, redo_log_piece(kept, 0).entries) : VIEW(""));
     redo_log_drop(shard, id);
     for (struct redo_entry entry; redo_entry_read(&entries, &entry);) {
-        merge_write_unlock(shard, entry.key, entry.locked_at);
+        locks_release_granted(shard, entry.key, entry.locked_at);
     }
 }
 
