@@ -59,6 +59,7 @@ const struct object *collections_before_store(struct shard *shard, const struct 
 
 void collections_after_store(struct shard *shard, struct partition partition, struct view key,
                              const struct collection_part *part, enum durability durability) {
+    listeners_collection_stored(shard, key);
     uint32_t count;
     const struct forest_change *changes = part_node_changes(part, &shard->scratch, &count);
     if (part->generation != 0) {

@@ -445,7 +445,6 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     }
     if (object->collection != NULL && status != STORAGE_ERROR) {
         collections_after_store(shard, partition, key, object->collection, durability);
-        listeners_collection_stored(shard, key);
     }
     if (family == STORAGE_HINTS && status != STORAGE_ERROR) {
         hint_count_stored(shard, partition, &owners, is_new);
