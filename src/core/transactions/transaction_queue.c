@@ -382,10 +382,11 @@ static void begin_waiting(struct shard *shard, struct group_member *member, cons
     scan_later(shard);
 }
 
-/* WATCH compares committed versions. A single command may need a transfer, or be a step of a blocked client. */
+/* WATCH compares committed versions. A blocked client's move must not wait for a push that is waiting for it. */
 static bool passes_queue(const struct operation *operation, const struct script_message *message) {
-    return !operation->transaction.is_throttled && (message->watched_count > 0 || message->kind == SCRIPT_COMMAND ||
-                                                    message->key_count == 0 || message->key_count > GROUP_KEYS_MAX);
+    return !operation->transaction.is_throttled &&
+           (message->watched_count > 0 || (operation->flags & OPERATION_FOR_MOVE) != 0 || message->key_count == 0 ||
+            message->key_count > GROUP_KEYS_MAX);
 }
 
 /* Rivals in different shards could only take turns, so a node gathers them in the shard of their first key. A large
