@@ -472,7 +472,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     const bool has_merged = request->operation.kind == OPERATION_MERGE && request->write.round > 0;
     const struct hybrid_time locked_at = {has_merged ? request->operation.merge.locked_at : 0};
     struct view key = release(shard, request);
-    if (locked_at.value != 0) {
+    if (locked_at.value != 0 && shard->notify_flags == 0) {
         locks_release_granted(shard, key, locked_at);
     }
     if (arrivals > 0 && !wakes_first) {

@@ -56,11 +56,14 @@ static bool continue_actor(const struct request *holder, const struct redo_lock 
 }
 
 /* Blocked clients are woken when the lock ends, before the requests in its queue. */
-static void note_merged(struct request *holder, bool keeps_actor, uint32_t arrivals) {
+static void note_merged(struct shard *shard, struct request *holder, bool keeps_actor, uint32_t arrivals) {
     if (!holder->lock.is_merged) {
         holder->lock.is_merged = true;
         holder->lock.may_be_in_record = !keeps_actor;
         holder->write.arrivals = arrivals;
+        /* If the end of the commit is lost, the writes that wait for the key must still have time to succeed. */
+        timers_schedule(&shard->timers, &holder->deadline.timer,
+                        instant_after_ms(shard_now(shard), shard->options.deadline_ms / 2));
     }
 }
 
@@ -118,7 +121,7 @@ static void write_delta(struct shard *shard, struct request *request, const stru
         return;
     }
     if (holder != NULL) {
-        note_merged(holder, keeps_actor, arrivals);
+        note_merged(shard, holder, keeps_actor, arrivals);
     }
     commit_advance(shard, request);
     if (lock == NULL) {
@@ -188,10 +191,7 @@ static enum storage_status store_at_holder(struct shard *shard, struct request *
     }
     shard->coordinator->puts++;
     versioning_forget_retired(shard, key, merge->copy.record.local.actor);
-    note_merged(request, keeps_actor, lock->arrivals);
-    /* If the drop is lost, the writes that wait for the key must still have time to succeed. */
-    timers_schedule(&shard->timers, &request->deadline.timer,
-                    instant_after_ms(shard_now(shard), shard->options.deadline_ms / 2));
+    note_merged(shard, request, keeps_actor, lock->arrivals);
     return STORAGE_FOUND;
 }
 

@@ -2,7 +2,8 @@
  * already, so the request reads nothing, takes no lock, and can be repeated at any coordinator.
  *
  * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
- * with the request, or in a replay as soon as the delta is in this node's copy.
+ * with the request, or in a replay as soon as the delta is in this node's copy. With keyspace events, it lasts until
+ * the transaction has raised them, so that they come before those of the key's next write.
  *
  * A leader stores the deltas of its committed intents in the same way (intents.h). */
 #ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H

@@ -82,7 +82,9 @@ static bool has_delta(const struct settle_part *part) {
 }
 
 static void unlock(struct shard *shard, struct request *request, const struct settle_part *part, bool is_decided) {
-    if (is_decided && request->wait == WAIT_NONE && has_delta(part)) {
+    if (request->lock.is_merged) {
+        request_leave(shard, request);
+    } else if (is_decided && request->wait == WAIT_NONE && has_delta(part)) {
         locks_await_delta(shard, request);
     } else if (is_decided && request->wait == WAIT_NONE) {
         locks_linger(shard, request);
