@@ -134,6 +134,7 @@ enum {
     STORAGE,
     DURABILITY,
     CONSISTENCY,
+    REDIS_MODE,
     SHARDS,
     REPLICAS,
     READ_QUORUM,
@@ -143,27 +144,14 @@ enum {
     OPTION_COUNT
 };
 
-static bool one_of(const struct command *command, const struct option *option, const char *const *choices,
-                   const char *expected) {
-    if (option->value == NULL) {
-        return true;
-    }
-    for (size_t i = 0; choices[i] != NULL; i++) {
-        if (strcmp(option->value, choices[i]) == 0) {
-            return true;
-        }
-    }
-    command_usage_error(command, "%s must be %s, not '%s'", option->name, expected, option->value);
-    return false;
-}
-
 static bool read_shape(const struct command *command, const struct option *options, struct dev_shape *shape) {
     static const char *const storages[] = {"rocksdb", "memory", NULL};
     const uint32_t last_port = UINT16_MAX - DEV_PEER_PORT_STEP - DEV_NODES_MOST;
     *shape = (struct dev_shape){.has_dynamodb_port = options[DYNAMODB_PORT].value != NULL,
                                 .storage = options[STORAGE].value,
                                 .durability = options[DURABILITY].value,
-                                .consistency = options[CONSISTENCY].value};
+                                .consistency = options[CONSISTENCY].value,
+                                .redis_mode = options[REDIS_MODE].value};
     if (options[DATA].value == NULL || options[DATA].value[0] == '\0') {
         command_usage_error(command, "--data DIR is missing");
         return false;
@@ -176,9 +164,10 @@ static bool read_shape(const struct command *command, const struct option *optio
            option_number(command, &options[REPLICAS], 1, LIMIT_REPLICAS, &shape->replicas) &&
            option_number(command, &options[READ_QUORUM], 1, LIMIT_REPLICAS, &shape->read_quorum) &&
            option_number(command, &options[WRITE_QUORUM], 1, LIMIT_REPLICAS, &shape->write_quorum) &&
-           one_of(command, &options[STORAGE], storages, "rocksdb or memory") &&
-           one_of(command, &options[DURABILITY], durability_names, "sync, interval or none") &&
-           one_of(command, &options[CONSISTENCY], consistency_names, "eventual or linearizable");
+           option_choice(command, &options[STORAGE], storages, "rocksdb or memory") &&
+           option_choice(command, &options[DURABILITY], durability_names, "sync, interval or none") &&
+           option_choice(command, &options[CONSISTENCY], consistency_names, "eventual or linearizable") &&
+           option_choice(command, &options[REDIS_MODE], redis_mode_names, "standalone, single or cluster");
 }
 
 static int run_cluster(const struct command *command, const char *folder, const struct dev_shape *shape,
@@ -222,6 +211,9 @@ static int run_dev(const struct command *command, int argc, char **argv) {
     if (argc > 1 && (strcmp(argv[1], "separate") == 0 || strcmp(argv[1], "heal") == 0)) {
         return switch_network(command, argc - 1, argv + 1);
     }
+    const char *variable = getenv("GRAMME_REDIS_MODE");
+    char default_mode[32];
+    (void)snprintf(default_mode, sizeof(default_mode), "%s", variable != NULL ? variable : "");
     config_clear_environment(); /* one node's folder or port must not apply to all of them */
     struct option options[OPTION_COUNT + 1] = {
         [NODES] = {"--nodes", NULL},
@@ -231,6 +223,7 @@ static int run_dev(const struct command *command, int argc, char **argv) {
         [STORAGE] = {"--storage", NULL},
         [DURABILITY] = {"--durability", NULL},
         [CONSISTENCY] = {"--consistency", NULL},
+        [REDIS_MODE] = {"--redis-mode", NULL},
         [SHARDS] = {"--shards", NULL},
         [REPLICAS] = {"--replicas", NULL},
         [READ_QUORUM] = {"--read-quorum", NULL},
@@ -253,6 +246,9 @@ static int run_dev(const struct command *command, int argc, char **argv) {
     }
     if (options[REGIONS].value != NULL && options[DATA].value == NULL) {
         options[DATA].value = REGIONS_FOLDER;
+    }
+    if (options[REDIS_MODE].value == NULL && default_mode[0] != '\0') {
+        options[REDIS_MODE].value = default_mode;
     }
     struct dev_shape shape;
     if (!read_shape(command, options, &shape)) {
@@ -294,6 +290,8 @@ const struct command command_dev = {
             "  --consistency C   eventual (default), or linearizable, which makes locks and\n"
             "                    counters safe but needs a majority of a key's replicas. With\n"
             "                    --regions, east is then the home region of all keys.\n"
+            "  --redis-mode M    standalone (default), cluster, or single for clients such\n"
+            "                    as rueidis that must see no sign of a cluster\n"
             "  --shards S        shards (threads) per node (default: 1)\n"
             "  --replicas N      copies of each key (default: 3)\n"
             "  --read-quorum R   replicas that must answer a read (default: N/2+1)\n"

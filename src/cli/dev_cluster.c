@@ -221,7 +221,8 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
     fprintf(file, "object-buffer %llumb\n",
             (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
     fprintf(file, "empty-folder stop\n");
-    fprintf(file, "redis-mode standalone\nanswers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
+    fprintf(file, "redis-mode %s\n", shape->redis_mode != NULL ? shape->redis_mode : "standalone");
+    fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         fprintf(file, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i], cluster->nodes[i].region,
                 cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port, cluster->nodes[i].peer_port);
@@ -404,6 +405,7 @@ static int compare_shape(struct dev_cluster *cluster, const struct config *confi
                      config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb"),
         compare_text(cluster, "durability", shape->durability, durability_names[defaults->durability]),
         compare_text(cluster, "consistency", shape->consistency, consistency_names[defaults->consistency]),
+        compare_text(cluster, "redis-mode", shape->redis_mode, redis_mode_names[config->redis_mode]),
     };
     return first_failure(codes, sizeof(codes) / sizeof(codes[0]));
 }

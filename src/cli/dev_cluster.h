@@ -31,6 +31,7 @@ struct dev_shape {
     const char *storage;
     const char *durability;
     const char *consistency;
+    const char *redis_mode;
 };
 
 struct dev_node {

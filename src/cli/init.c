@@ -9,7 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, DYNAMODB_PORT, OPTION_COUNT };
+enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, REDIS_MODE, DYNAMODB_PORT, OPTION_COUNT };
 
 /* --- What to do next --------------------------------------------------------------------------------------------- */
 
@@ -210,6 +210,10 @@ static int check_combination(const struct command *command, const struct option 
         return command_usage_error(command, "%s can only be used with a single ADDRESS",
                                    options[JOIN].value != NULL ? "--join" : "--data");
     }
+    const struct option *shared = &options[options[CONSISTENCY].value != NULL ? CONSISTENCY : REDIS_MODE];
+    if (shared->value != NULL && options[JOIN].value != NULL) {
+        return command_usage_error(command, "%s cannot be used with --join, which copies the cluster's", shared->name);
+    }
     if (is_service && options[DATA].value != NULL) {
         return command_usage_error(command,
                                    "--data cannot be used with --service, which keeps its data in " SERVICE_DATA
@@ -227,6 +231,7 @@ static int run_init(const struct command *command, int argc, char **argv) {
         [JOIN] = {"--join", NULL},
         [AUTHORITY] = {"--authority", NULL},
         [CONSISTENCY] = {"--consistency", NULL},
+        [REDIS_MODE] = {"--redis-mode", NULL},
         [DYNAMODB_PORT] = {"--dynamodb-port", NULL},
     };
     const char *words[NEW_NODES_MOST];
@@ -242,16 +247,10 @@ static int run_init(const struct command *command, int argc, char **argv) {
     if (is_insecure && speaks_tls) {
         return command_usage_error(command, "--insecure and --tls cannot be used together");
     }
-    if (check_combination(command, options, count, is_service) != EXIT_CODE_OK) {
+    if (check_combination(command, options, count, is_service) != EXIT_CODE_OK ||
+        !option_choice(command, &options[CONSISTENCY], consistency_names, "eventual or linearizable") ||
+        !option_choice(command, &options[REDIS_MODE], redis_mode_names, "standalone, single or cluster")) {
         return EXIT_CODE_USAGE;
-    }
-    const char *consistency = options[CONSISTENCY].value != NULL ? options[CONSISTENCY].value : "eventual";
-    const bool is_linearizable = strcmp(consistency, "linearizable") == 0;
-    if (!is_linearizable && strcmp(consistency, "eventual") != 0) {
-        return command_usage_error(command, "--consistency must be eventual or linearizable, not '%s'", consistency);
-    }
-    if (options[CONSISTENCY].value != NULL && options[JOIN].value != NULL) {
-        return command_usage_error(command, "--consistency cannot be used with --join, which copies the cluster's");
     }
     if (options[AUTHORITY].value != NULL && options[JOIN].value == NULL) {
         command_complain(command, "warning: --authority has no effect without --join; this creates a new cluster");
@@ -264,7 +263,9 @@ static int run_init(const struct command *command, int argc, char **argv) {
     nodes->data = options[DATA].value;
     nodes->member = options[JOIN].value;
     nodes->authority = options[AUTHORITY].value;
-    nodes->is_linearizable = is_linearizable;
+    nodes->is_linearizable =
+        options[CONSISTENCY].value != NULL && strcmp(options[CONSISTENCY].value, "linearizable") == 0;
+    nodes->redis_mode = options[REDIS_MODE].value;
     nodes->is_service = is_service;
     nodes->is_insecure = is_insecure;
     nodes->speaks_tls = speaks_tls;
@@ -322,6 +323,8 @@ const struct command command_init = {
             "  --consistency C  eventual (default), or linearizable, which makes locks and\n"
             "                   counters safe but needs a majority of a key's replicas. The\n"
             "                   first address's region is then the home region of all keys.\n"
+            "  --redis-mode M   standalone (default), cluster, or single for clients such\n"
+            "                   as rueidis that must see no sign of a cluster\n"
             "  --tls            use TLS even on loopback\n"
             "  --insecure       serve other machines without passwords or encryption. Anyone\n"
             "                   who can reach the ports has full access and can become a\n"

@@ -232,7 +232,8 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
         return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
     (void)fprintf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
-    (void)fprintf(to, "redis-mode standalone\nanswers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
+    (void)fprintf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
+    (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
     if (nodes->speaks_tls) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);

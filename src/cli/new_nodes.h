@@ -34,6 +34,7 @@ struct new_nodes {
     const char *data;       /* of a single one; NULL: in its folder */
     const char *member;     /* configuration of a member of the cluster that it is to join; NULL: it is a new one */
     const char *authority;  /* folder of the one that signs for it; NULL: to be found beside the member's */
+    const char *redis_mode; /* of a new cluster; NULL: standalone */
     uint32_t dynamodb_port; /* of the first node on each machine; 0: none */
     bool has_dynamodb_port; /* false: none, or with `member` the same distance from the client port as there */
     bool is_linearizable;   /* the default keyspace of a new cluster */

@@ -93,6 +93,20 @@ bool options_take_flag(int *argc, char **argv, const char *name) {
     return is_there;
 }
 
+bool option_choice(const struct command *command, const struct option *option, const char *const *choices,
+                   const char *expected) {
+    if (option->value == NULL) {
+        return true;
+    }
+    for (size_t i = 0; choices[i] != NULL; i++) {
+        if (strcmp(option->value, choices[i]) == 0) {
+            return true;
+        }
+    }
+    command_usage_error(command, "%s must be %s, not '%s'", option->name, expected, option->value);
+    return false;
+}
+
 bool option_number(const struct command *command, const struct option *option, uint32_t low, uint32_t high,
                    uint32_t *ret) {
     if (option->value == NULL) {

@@ -32,6 +32,10 @@ bool options_take_flag(int *argc, char **argv, const char *name);
 bool option_number(const struct command *command, const struct option *option, uint32_t low, uint32_t high,
                    uint32_t *ret);
 
+/* Prints an error and returns false if the option has a value that is not among `choices`, which ends with NULL. */
+bool option_choice(const struct command *command, const struct option *option, const char *const *choices,
+                   const char *expected);
+
 /* Where to ask, in either of the ways that all commands take: HOST:PORT as `word`, or --host and --port, where one may
  * be left out. `*ret_address` is left alone when nothing was told. False, and said so, when it is no address, or was
  * told in both ways. */

@@ -8,6 +8,7 @@
 #include "front/reports.h"
 #include "front/scripted.h"
 #include "front/secrets.h"
+#include "front/threads.h"
 #include "wire/text.h"
 #include "front/tracking/accesses.h"
 #include "front/users.h"
@@ -305,6 +306,12 @@ static bool is_http_word(struct view word) {
     return view_equal_ignoring_case(word, VIEW("post")) || view_equal_ignoring_case(word, VIEW("host:"));
 }
 
+/* READONLY and READWRITE work in every mode, because they choose the read quorum. */
+static bool lacks_cluster_support(const struct call *call) {
+    return call_redis_mode(call) == REDIS_MODE_SINGLE &&
+           (call_is(call, 0, VIEW("cluster")) || call_is(call, 0, VIEW("asking")));
+}
+
 /* The command that the arguments name, with its subcommand; false, with an error written, when it cannot run. */
 static bool call_resolve(struct call *call) {
     const struct refusal *refusal = NULL;
@@ -325,7 +332,9 @@ static bool call_resolve(struct call *call) {
     }
     if (call->command->subcommand_count > 0 && call->count > 1) {
         const struct command *subcommand = command_find_subcommand(call->command, call->arguments[1]);
-        refusal = subcommand == NULL ? refusal_of_subcommand(call->command, call->arguments[1]) : NULL;
+        refusal = subcommand == NULL && !lacks_cluster_support(call)
+                      ? refusal_of_subcommand(call->command, call->arguments[1])
+                      : NULL;
         if (refusal != NULL) {
             call_refuse(call, refusal);
             return false;
@@ -377,13 +386,14 @@ static void batch_queue(struct call *call) {
         write_sized(&batch->commands, call->arguments[i]);
     }
     batch->count++;
+    batch->subscribes |= command_subscribes_to(call->command) != CHANNEL_KINDS;
     batch->has_writes |= call_counts_as_write(call);
     resp_write_raw(call->reply, VIEW("+QUEUED\r\n"));
 }
 
-/* In RESP2 a message of a channel and a reply look alike. */
+/* In RESP2 a message of a channel and a reply look alike. Messages wait until the end of an EXEC. */
 static bool may_run_beside_channels(struct call *call) {
-    bool listens = listening_count(&call->session->listening) > 0;
+    bool listens = listening_count(&call->session->listening) > 0 && call->session->batch == NULL;
     if (!listens || call_protocol(call) > 2 || (call->command->flags & COMMAND_LISTENER) != 0) {
         return true;
     }
@@ -442,6 +452,10 @@ static void run_handler(struct call *call) {
     if (call->command->keys.first != 0 || call->command->group == GROUP_TRANSACTIONS ||
         call->command->group == GROUP_PUBSUB) {
         command_handler_of(call->command)(call);
+        return;
+    }
+    if (lacks_cluster_support(call)) {
+        call_error(call, VIEW("ERR This instance has cluster support disabled"));
         return;
     }
     struct resp_limit limit = resp_limit_begin(call->reply, call->front->options.reply_bytes);

@@ -8,6 +8,13 @@
 
 enum { SESSIONS_PER_SLAB = 64, PENDING_PER_SLAB = 128, BATCHES_PER_SLAB = 16 };
 
+/* Like a table of client-side caching, each part of the script cache may take a shard's share of 1/16 of the memory. */
+static size_t script_cache_bytes(const struct front_options *options) {
+    enum { BYTES_MIN = 2 * SCRIPT_TEXT_BYTES_MOST, BYTES_MAX = 64 * 1024 * 1024 };
+    const size_t bytes = options->tracking_bytes < BYTES_MAX ? options->tracking_bytes : BYTES_MAX;
+    return bytes > BYTES_MIN ? bytes : BYTES_MIN;
+}
+
 struct front *front_new(struct front_options options, struct front_port port) {
     ENSURE(options.max_pipelined > 0);
     struct pool memory;
@@ -33,7 +40,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     blobs_init(&front->blobs);
     flights_init(&front->flights);
     busy_keys_init(&front->busy_keys);
-    texts_init(&front->texts);
+    texts_init(&front->texts, script_cache_bytes(&options));
     map_init(&front->blocked, 16);
     subscriptions_init(&front->subscriptions);
     buffer_init(&front->scratch);
@@ -83,6 +90,7 @@ void front_free(struct front *front) {
     resp_parser_release(&front->lookahead);
     buffer_release(&front->line);
     buffer_release(&front->sentinel.asked_names);
+    buffer_release(&front->sentinel.members);
     buffer_release(&front->report.entries);
     struct pool memory = front->memory;
     pool_release(&memory);

@@ -19,6 +19,7 @@
 #include "version/token.h"
 #include "wire/operation.h"
 #include "wire/ordering.h"
+#include "wire/redis_mode.h"
 #include "wire/script_message.h"
 
 struct front;
@@ -132,7 +133,7 @@ struct front_options {
     uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
     bool answers_for_cluster;      /* other sessions are told of all that the cluster has, and CLUSTER tells them of
                                       those ports */
-    bool is_standalone;            /* redis-mode: those other sessions see the cluster as one standalone server */
+    enum redis_mode redis_mode;    /* of sessions that do not redirect */
     const char *sentinel_names;    /* separated by commas, and borrowed; NULL or empty: the default */
     int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
     uint32_t slow_most;            /* entries that are kept */

@@ -14,7 +14,8 @@ static void gather_text(struct answer *answer) {
     struct view of_thread;
     while (threads_read(&threads, &of_thread)) {
         if (of_thread.size > 0) {
-            lookup_keep(answer->front, view_slice(of_thread, 1, of_thread.size - 1));
+            lookup_keep(answer->front, view_slice(of_thread, 1, of_thread.size - 1),
+                        of_thread.data[0] == TEXT_LOADED ? TEXT_LOADED : TEXT_EVICTABLE);
             return;
         }
     }
@@ -80,17 +81,17 @@ bool lookup_texts(struct call *call, const struct view *names, size_t count) {
 
 /* ---- answering ---- */
 
-void lookup_keep(struct front *front, struct view text) {
-    char name[SCRIPT_NAME_BYTES];
-    if (text.size <= SCRIPT_TEXT_BYTES_MOST) {
-        texts_add(&front->texts, &front->blobs, text, name);
+void lookup_keep(struct front *front, struct view text, enum text_kind kind) {
+    if (text.size <= SCRIPT_TEXT_BYTES_MOST && !texts_add(&front->texts, &front->blobs, text, kind)) {
+        (void)texts_add(&front->texts, &front->blobs, text, TEXT_EVICTABLE); /* another node has more memory */
     }
 }
 
 void lookup_tell(struct front *front, struct reader *question, struct buffer *answer) {
-    struct view text = texts_find(&front->texts, read_bytes(question, reader_left(question)));
+    const struct view name = read_bytes(question, reader_left(question));
+    const struct view text = texts_find(&front->texts, name);
     if (text.data != NULL) {
-        write_u8(answer, 1);
+        write_u8(answer, (uint8_t)texts_kind(&front->texts, name));
         write_bytes(answer, text);
     }
 }

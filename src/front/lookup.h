@@ -22,7 +22,7 @@ bool lookup_texts(struct call *call, const struct view *names, size_t count);
 
 /* ---- what a thread is told and asked (threads.h) ---- */
 
-void lookup_keep(struct front *front, struct view text);
+void lookup_keep(struct front *front, struct view text, enum text_kind kind);
 void lookup_tell(struct front *front, struct reader *question, struct buffer *answer);
 void lookup_tell_known(struct front *front, struct reader *question, struct buffer *answer);
 

@@ -85,7 +85,7 @@ void front_describe_node_as(struct front *front, const struct front *of_clients)
     front->node_port = &of_clients->port;
     front->options.shard_index = of_clients->options.shard_index;
     front->options.shard_count = of_clients->options.shard_count;
-    front->options.is_standalone = of_clients->options.is_standalone;
+    front->options.redis_mode = of_clients->options.redis_mode;
     front->options.moved_port_offset =
         of_clients->options.answers_for_cluster ? of_clients->options.moved_port_offset : 0;
 }

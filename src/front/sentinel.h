@@ -1,4 +1,5 @@
-/* Announces a new entry node (core_entry_node()) as Redis Sentinel announces a new master.
+/* Announces a new entry node (core_entry_node()) as Redis Sentinel announces a new master, and the failure and return
+ * of the region's other nodes as those of replicas.
  *
  * Every master name stands for the entry node. Most clients ignore an announcement that has another name than theirs,
  * so a thread announces the configured names, and those that clients have lately asked any node of the region for. */
@@ -6,16 +7,29 @@
 #define GRAMME_FRONT_SENTINEL_H
 
 #include "base/buffer.h"
+#include "core/api.h"
 #include "ring/ring.h"
 
 struct front;
 
-struct sentinel {
-    struct buffer asked_names;                   /* each with a comma after it, the latest last */
-    struct instant announce_at;                  /* 0: the entry node has not changed */
-    char announced_address[MEMBER_ADDRESS_SIZE]; /* empty until there is an entry node */
+enum sentinel_role { SENTINEL_UNLISTED, SENTINEL_MASTER, SENTINEL_REPLICA, SENTINEL_REPLICA_DOWN };
+
+/* What this thread last announced about a node. */
+struct announced_node {
+    enum sentinel_role role;
+    char address[MEMBER_ADDRESS_SIZE];
+    struct instant announce_at; /* 0: nothing has changed since */
 };
 
+struct sentinel {
+    struct buffer asked_names; /* each with a comma after it, the latest last */
+    struct announced_node master;
+    struct buffer members; /* a struct announced_node for each member */
+};
+
+enum sentinel_role sentinel_role_of(const struct shard *core, struct member_index member);
+/* Whether names are configured, or a client has asked a node of the region for a master or its replicas. */
+bool sentinel_is_in_use(const struct front *front);
 /* The setting `sentinel-names`, or its default. */
 struct view sentinel_configured_names(const struct front *front);
 /* Takes the next name off a list with commas. Returns false after the last. */

@@ -89,6 +89,9 @@ static bool session_has_work(const struct session *session, struct view input) {
 
 void session_end_batch(struct front *front, struct session *session) {
     if (session->batch != NULL) {
+        if (session->batch->subscribes) {
+            subscriptions_end_tentative(front, session);
+        }
         buffer_release(&session->batch->commands);
         buffer_release(&session->batch->segment.places);
         buffer_release(&session->batch->segment.replies);

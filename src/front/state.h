@@ -21,6 +21,7 @@
 #include "front/front.h"
 #include "front/latency.h"
 #include "front/reservations.h"
+#include "front/script_copy.h"
 #include "front/sentinel.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
@@ -146,6 +147,7 @@ struct batch {
     uint32_t left;     /* running: commands still to begin */
     uint8_t exec[4];   /* the word EXEC as the client typed it, for MONITOR */
     bool has_writes;   /* among its commands */
+    bool subscribes;   /* likewise */
     bool is_running;   /* EXEC came */
     bool is_submitted; /* EXEC came, and waits for a result that decides whether the commands run one by one */
     bool is_aborted;   /* a command could not be queued */
@@ -380,6 +382,7 @@ struct front {
     struct rights *rights_of_default;  /* ... and of `default` */
     struct rights *rights_of_operator; /* of no user */
     struct sentinel sentinel;
+    struct script_copy script_copy;
     struct denials denials;
     struct report report;
     struct client_caches *caches; /* tracking/state.h; NULL until it is needed */

@@ -73,11 +73,11 @@ static struct subscription *of_node(struct list_node *node) {
 }
 
 static struct subscription *find(const struct session *session, const struct channel *channel) {
-    if (channel == NULL || session->listening.counts[channel->kind] == 0) {
+    if (channel == NULL) {
         return NULL;
     }
-    /* One of the two lists is mostly short. */
-    bool by_session = listening_count(&session->listening) < channel->count;
+    /* One of the two lists is mostly short. A batch may have added many subscriptions that are not counted yet. */
+    bool by_session = session->batch == NULL && listening_count(&session->listening) < channel->count;
     const struct list *list = by_session ? &session->listening.subscriptions : &channel->subscriptions;
     for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
         struct subscription *at = by_session ? of_node(node) : CONTAINER_OF(node, struct subscription, of_channel);
@@ -88,23 +88,31 @@ static struct subscription *find(const struct session *session, const struct cha
     return NULL;
 }
 
-void subscription_begin(struct front *front, struct session *session, enum channel_kind kind, struct view name) {
+struct subscription *subscription_prepare(struct front *front, struct session *session, enum channel_kind kind,
+                                          struct view name) {
     struct channel *channel = channel_find(&front->subscriptions, kind, name);
-    if (find(session, channel) != NULL) {
-        return;
+    struct subscription *subscription = find(session, channel);
+    if (subscription != NULL) {
+        return subscription;
     }
     channel = channel != NULL ? channel : channel_new(front, kind, name);
-    struct subscription *subscription = pool_take(&front->subscriptions.pool);
-    *subscription = (struct subscription){.channel = channel, .session = session};
+    subscription = pool_take(&front->subscriptions.pool);
+    *subscription = (struct subscription){.channel = channel, .session = session, .is_tentative = true};
     list_push_back(&channel->subscriptions, &subscription->of_channel);
     list_push_back(&session->listening.subscriptions, &subscription->of_session);
     channel->count++;
-    session->listening.counts[kind]++;
+    return subscription;
+}
+
+void subscription_begin(struct front *front, struct session *session, enum channel_kind kind, struct view name) {
+    struct subscription *subscription = subscription_prepare(front, session, kind, name);
+    session->listening.counts[kind] += subscription->is_tentative ? 1 : 0;
+    subscription->is_tentative = false;
 }
 
 static void end(struct front *front, struct subscription *subscription) {
     struct channel *channel = subscription->channel;
-    subscription->session->listening.counts[channel->kind]--;
+    subscription->session->listening.counts[channel->kind] -= subscription->is_tentative ? 0 : 1;
     list_remove(&subscription->of_channel);
     list_remove(&subscription->of_session);
     pool_give(&front->subscriptions.pool, subscription);
@@ -116,8 +124,19 @@ static void end(struct front *front, struct subscription *subscription) {
 
 void subscription_end(struct front *front, struct session *session, enum channel_kind kind, struct view name) {
     struct subscription *subscription = find(session, channel_find(&front->subscriptions, kind, name));
-    if (subscription != NULL) {
+    if (subscription != NULL && !subscription->is_tentative) {
         end(front, subscription);
+    }
+}
+
+void subscriptions_end_tentative(struct front *front, struct session *session) {
+    const struct list *list = &session->listening.subscriptions;
+    for (struct list_node *node = list_first(list); node != NULL;) {
+        struct subscription *subscription = of_node(node);
+        node = list_next(list, node);
+        if (subscription->is_tentative) {
+            end(front, subscription);
+        }
     }
 }
 
@@ -131,7 +150,7 @@ void subscriptions_end_all(struct front *front, struct session *session) {
 const struct channel *subscription_first(const struct session *session, enum channel_kind kind) {
     const struct list *list = &session->listening.subscriptions;
     for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
-        if (of_node(node)->channel->kind == kind) {
+        if (of_node(node)->channel->kind == kind && !of_node(node)->is_tentative) {
             return of_node(node)->channel;
         }
     }
@@ -225,13 +244,15 @@ static bool is_publishing(const struct session *session) {
     return session->in_flight > 0 && session->order.overlap == OVERLAP_MESSAGES;
 }
 
-static void tell_session(struct front *front, struct session *session, const struct told *told) {
+static void tell_session(struct front *front, const struct subscription *subscription, const struct told *told) {
+    struct session *session = subscription->session;
     if (is_in_the_middle(session) && session->is_running) {
         keep_own(session, told);
     } else if (session->is_running || ((!session->has_more || is_publishing(session)) && !is_in_the_middle(session))) {
         put_in_line(front, session, told);
     } else {
-        write_told(&session->told, told, session->received_bytes);
+        /* What an EXEC has collected, such as its own messages, directly follows its reply. */
+        write_told(&session->told, told, subscription->is_tentative ? 0 : session->received_bytes);
     }
 }
 
@@ -259,10 +280,11 @@ static uint32_t tell(struct front *front, const struct channel *channel, struct 
     told.pattern = channel->kind == CHANNEL_PATTERN ? blob_view(&channel->name) : (struct view){0};
     for (struct list_node *node = list_first(&channel->subscriptions); node != NULL;
          node = list_next(&channel->subscriptions, node)) {
-        struct session *session = CONTAINER_OF(node, struct subscription, of_channel)->session;
+        const struct subscription *subscription = CONTAINER_OF(node, struct subscription, of_channel);
+        struct session *session = subscription->session;
         if (!session->is_closing && !(told.skips_cluster_clients && session->redirects)) {
             bool had_output = buffer_size(&session->output) > 0;
-            tell_session(front, session, &told);
+            tell_session(front, subscription, &told);
             session_told(front, session, had_output);
             count++;
         }

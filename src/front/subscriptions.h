@@ -37,6 +37,7 @@ struct subscription {
     struct list_node of_session;
     struct channel *channel;
     struct session *session;
+    bool is_tentative; /* subscription_prepare() */
 };
 
 struct subscriptions {
@@ -66,6 +67,11 @@ struct channel *channel_find(const struct subscriptions *subscriptions, enum cha
 /* Nothing when it listens already, or not. */
 void subscription_begin(struct front *front, struct session *session, enum channel_kind kind, struct view name);
 void subscription_end(struct front *front, struct session *session, enum channel_kind kind, struct view name);
+/* Collects the channel's messages while an EXEC runs, so that none is lost between its reads and its SUBSCRIBE. The
+ * session does not count the subscription until subscription_begin() confirms it. */
+struct subscription *subscription_prepare(struct front *front, struct session *session, enum channel_kind kind,
+                                          struct view name);
+void subscriptions_end_tentative(struct front *front, struct session *session);
 void subscriptions_end_all(struct front *front, struct session *session);
 /* The first that the session listens to, of that kind; NULL: none. */
 const struct channel *subscription_first(const struct session *session, enum channel_kind kind);

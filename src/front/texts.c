@@ -4,23 +4,40 @@
 #include "base/hash.h"
 #include "base/limits.h"
 
-enum { TEXTS_BYTES_MOST = 64 * 1024 * 1024 };
+enum { EVICTABLE_COUNT_MAX = 1000, TEXT_PAGE_BYTES = 256 * 1024 };
 
 struct text {
     struct map_node node;
     struct list_node used;
     char name[SCRIPT_NAME_BYTES];
     struct blob bytes;
+    enum text_kind kind;
 };
 
-void texts_init(struct texts *texts) {
+void texts_init(struct texts *texts, size_t bytes_max) {
     map_init(&texts->map, 16);
-    list_init(&texts->used);
+    list_init(&texts->evictable.texts);
+    list_init(&texts->loaded.texts);
     pool_init(&texts->pool, sizeof(struct text), 16);
+    texts->bytes_max = bytes_max;
+}
+
+static size_t cost_of(size_t text_bytes) {
+    return sizeof(struct text) + text_bytes;
+}
+
+static struct text_list *list_of_kind(struct texts *texts, enum text_kind kind) {
+    return kind == TEXT_LOADED ? &texts->loaded : &texts->evictable;
+}
+
+static struct text *first_of(const struct text_list *list) {
+    return CONTAINER_OF(list_first(&list->texts), struct text, used);
 }
 
 static void forget(struct texts *texts, struct blobs *blobs, struct text *text) {
-    texts->bytes -= text->bytes.size;
+    struct text_list *list = list_of_kind(texts, text->kind);
+    list->count--;
+    list->bytes -= cost_of(text->bytes.size);
     map_remove(&texts->map, &text->node);
     list_remove(&text->used);
     blob_give(blobs, &text->bytes);
@@ -28,8 +45,8 @@ static void forget(struct texts *texts, struct blobs *blobs, struct text *text) 
 }
 
 void texts_clear(struct texts *texts, struct blobs *blobs) {
-    while (!list_empty(&texts->used)) {
-        forget(texts, blobs, CONTAINER_OF(list_first(&texts->used), struct text, used));
+    while (texts->map.size > 0) {
+        forget(texts, blobs, first_of(texts->loaded.count > 0 ? &texts->loaded : &texts->evictable));
     }
 }
 
@@ -50,28 +67,34 @@ static struct text *find(const struct texts *texts, const char name[SCRIPT_NAME_
     return NULL;
 }
 
-static void use(struct texts *texts, struct text *text) {
-    list_remove(&text->used);
-    list_push_back(&texts->used, &text->used);
-}
-
-void texts_add(struct texts *texts, struct blobs *blobs, struct view bytes, char ret_name[SCRIPT_NAME_BYTES]) {
-    script_name(bytes, ret_name);
-    struct text *text = find(texts, ret_name);
-    if (text != NULL) {
-        use(texts, text);
-        return;
+bool texts_add(struct texts *texts, struct blobs *blobs, struct view bytes, enum text_kind kind) {
+    const size_t cost = cost_of(bytes.size);
+    char name[SCRIPT_NAME_BYTES];
+    script_name(bytes, name);
+    struct text *text = find(texts, name);
+    if (text != NULL && text->kind == TEXT_LOADED) {
+        return true;
     }
-    while (!list_empty(&texts->used) &&
-           (texts->map.size >= TEXTS_MOST || texts->bytes + bytes.size > TEXTS_BYTES_MOST)) {
-        forget(texts, blobs, CONTAINER_OF(list_first(&texts->used), struct text, used));
+    if (kind == TEXT_LOADED && texts->loaded.bytes + cost > texts->bytes_max) {
+        return false;
+    }
+    if (text != NULL) {
+        forget(texts, blobs, text);
+    }
+    struct text_list *list = list_of_kind(texts, kind);
+    while (kind == TEXT_EVICTABLE && list->count > 0 &&
+           (list->count >= EVICTABLE_COUNT_MAX || list->bytes + cost > texts->bytes_max)) {
+        forget(texts, blobs, first_of(list));
     }
     text = pool_take(&texts->pool);
-    memcpy(text->name, ret_name, SCRIPT_NAME_BYTES);
+    memcpy(text->name, name, SCRIPT_NAME_BYTES);
     text->bytes = blob_copy(blobs, bytes);
-    texts->bytes += bytes.size;
+    text->kind = kind;
     map_insert(&texts->map, &text->node, hash64(view_of(text->name, SCRIPT_NAME_BYTES), 0));
-    list_push_back(&texts->used, &text->used);
+    list_push_back(&list->texts, &text->used);
+    list->count++;
+    list->bytes += cost;
+    return true;
 }
 
 bool texts_name(struct view typed, char ret_name[SCRIPT_NAME_BYTES]) {
@@ -94,13 +117,39 @@ struct view texts_find(struct texts *texts, struct view typed) {
     if (text == NULL) {
         return (struct view){0};
     }
-    use(texts, text);
+    if (text->kind == TEXT_EVICTABLE) {
+        list_remove(&text->used);
+        list_push_back(&texts->evictable.texts, &text->used);
+    }
     return text->bytes.size == 0 ? VIEW("") : blob_view(&text->bytes);
 }
 
+enum text_kind texts_kind(const struct texts *texts, struct view typed) {
+    char name[SCRIPT_NAME_BYTES];
+    const struct text *text = texts_name(typed, name) ? find(texts, name) : NULL;
+    return text != NULL ? text->kind : TEXT_MISSING;
+}
+
+void texts_write_page(const struct texts *texts, uint32_t page, struct buffer *to) {
+    const struct list *list = &texts->loaded.texts;
+    if ((uint64_t)page * TEXT_PAGE_BYTES >= texts->loaded.bytes) {
+        return;
+    }
+    write_u8(to, 1);
+    size_t offset = 0;
+    for (const struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
+        const struct text *text = CONTAINER_OF(node, const struct text, used);
+        if (offset / TEXT_PAGE_BYTES == page) {
+            write_sized(to, blob_view(&text->bytes));
+        }
+        offset += cost_of(text->bytes.size);
+    }
+}
+
 void texts_tell(const struct texts *texts, struct buffer *to) {
+    struct map_cursor cursor = {0};
     write_u32(to, (uint32_t)texts->map.size);
-    for (const struct list_node *node = list_first(&texts->used); node != NULL; node = list_next(&texts->used, node)) {
-        write_u64(to, CONTAINER_OF(node, const struct text, used)->node.hash);
+    for (const struct map_node *node; (node = map_each(&texts->map, &cursor)) != NULL;) {
+        write_u64(to, node->hash);
     }
 }

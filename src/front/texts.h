@@ -1,5 +1,5 @@
-/* Texts of scripts, by the names that EVALSHA calls them by. Each thread has its own; SCRIPT LOAD tells all, and what
- * one lacks it asks the others for (lookup.h). */
+/* A thread's script cache: the texts of scripts by their SHA-1 names. A *loaded* script, one from SCRIPT LOAD, stays
+ * until SCRIPT FLUSH. The others are evicted, the least recently used first. lookup.h fetches missing scripts. */
 #ifndef GRAMME_FRONT_TEXTS_H
 #define GRAMME_FRONT_TEXTS_H
 
@@ -9,19 +9,30 @@
 #include "base/pool.h"
 #include "script/script.h"
 
-enum { TEXTS_MOST = 1000 };
+/* Other nodes get these numbers. */
+enum text_kind { TEXT_MISSING, TEXT_EVICTABLE, TEXT_LOADED };
 
-struct texts {
-    struct map map;
-    struct list used; /* the one first that was not asked for longest */
-    struct pool pool;
+struct text_list {
+    struct list texts;
+    size_t count;
     size_t bytes;
 };
 
-void texts_init(struct texts *texts);
+struct texts {
+    struct map map;
+    struct text_list evictable; /* the least recently used first */
+    struct text_list loaded;    /* in the order of their arrival */
+    struct pool pool;
+    size_t bytes_max; /* of each list */
+};
+
+void texts_init(struct texts *texts, size_t bytes_max);
 void texts_release(struct texts *texts, struct blobs *blobs);
-/* Keeps it, and tells its name. What nobody has asked for longest makes room. */
-void texts_add(struct texts *texts, struct blobs *blobs, struct view text, char ret_name[SCRIPT_NAME_BYTES]);
+/* Returns false if there is no room for another loaded script. */
+bool texts_add(struct texts *texts, struct blobs *blobs, struct view bytes, enum text_kind kind);
+enum text_kind texts_kind(const struct texts *texts, struct view typed);
+/* Appends a page of the loaded scripts: u8 1, then sized texts. Appends nothing beyond the last page. */
+void texts_write_page(const struct texts *texts, uint32_t page, struct buffer *to);
 /* The name as it is kept, of one in capital letters or small ones; false when it can be the name of no script. */
 bool texts_name(struct view typed, char ret_name[SCRIPT_NAME_BYTES]);
 /* By either; without data: it is not known. */

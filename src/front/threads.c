@@ -20,8 +20,8 @@ bool call_is_for_cluster(const struct call *call) {
     return call->front->options.answers_for_cluster && !call->session->redirects;
 }
 
-bool call_is_standalone(const struct call *call) {
-    return call->front->options.is_standalone && !call->session->redirects;
+enum redis_mode call_redis_mode(const struct call *call) {
+    return call->session->redirects ? REDIS_MODE_CLUSTER : call->front->options.redis_mode;
 }
 
 void call_ask_threads(struct call *call, const struct pending_kind *kind, struct view question) {
@@ -39,13 +39,17 @@ void call_ask_threads_with(struct call *call, const struct pending_kind *kind, u
     pending_submit(call->front, pending, 0, &operation);
 }
 
-void threads_submit_to_all(struct front *front, struct pending *pending, uint32_t part, uint32_t most_ms,
-                           struct view question) {
+struct operation threads_operation_for_all(struct front *front, uint32_t deadline_ms, struct view question) {
     struct listing_ask ask = {.question = LISTING_THREADS, .is_of_cluster = true, .text = question};
     buffer_clear(&front->encoding);
     listing_ask_encode(&front->encoding, &ask);
-    struct operation operation = {
-        .kind = OPERATION_LIST, .deadline_ms = most_ms, .value = buffer_view(&front->encoding)};
+    return (struct operation){
+        .kind = OPERATION_LIST, .deadline_ms = deadline_ms, .value = buffer_view(&front->encoding)};
+}
+
+void threads_submit_to_all(struct front *front, struct pending *pending, uint32_t part, uint32_t most_ms,
+                           struct view question) {
+    const struct operation operation = threads_operation_for_all(front, most_ms, question);
     pending_submit(front, pending, part, &operation);
 }
 
@@ -109,10 +113,16 @@ static void reset_statistics(struct front *front) {
 static bool asked_of_scripts(struct front *front, uint8_t kind, struct reader *question, struct buffer *answer) {
     switch (kind) {
     case THREAD_TEXT:
-        lookup_keep(front, read_bytes(question, reader_left(question)));
+        lookup_keep(front, read_bytes(question, reader_left(question)), TEXT_LOADED);
         return true;
     case THREAD_NO_TEXTS:
         texts_clear(&front->texts, &front->blobs);
+        front->script_copy.state = SCRIPT_COPY_FLUSHED;
+        return true;
+    case THREAD_LOADED_TEXTS:
+        if (front->options.shard_index == 0) {
+            texts_write_page(&front->texts, read_u32(question), answer);
+        }
         return true;
     case THREAD_TEXT_WANTED:
         lookup_tell(front, question, answer);

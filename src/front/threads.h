@@ -10,8 +10,8 @@
 /* The session came by the port whose clients know one address: what it asks is answered for the whole cluster. The
  * clients of the other port ask every node. */
 bool call_is_for_cluster(const struct call *call);
-/* The session came by the ordinary port of a node with `redis-mode standalone`. */
-bool call_is_standalone(const struct call *call);
+/* The mode of the port that the session came by. */
+enum redis_mode call_redis_mode(const struct call *call);
 
 /* A kind of pending command that asks, with its own finish(). */
 #define ASKS_THREADS(own_finish)                                                                                       \
@@ -30,6 +30,8 @@ void call_ask_all_threads(struct call *call, const struct pending_kind *kind, ui
 /* Submits that question as a part of a pending command. */
 void threads_submit_to_all(struct front *front, struct pending *pending, uint32_t part, uint32_t most_ms,
                            struct view question);
+/* The operation that asks all threads. It borrows the front's `encoding`. */
+struct operation threads_operation_for_all(struct front *front, uint32_t deadline_ms, struct view question);
 void threads_gather(struct answer *answer);
 void threads_gather_all(struct answer *answer);
 bool threads_next(struct answer *answer, struct operation *ret_operation);

@@ -196,7 +196,7 @@ void machine_begin(struct machine *machine, const struct script_run *run, const 
     machine->collect_at_bytes = machine->most_bytes / 2;
     machine->protocol = 2;
     machine->named = 0;
-    rng_init(&machine->rng, run->seed);
+    machine->random_state = run->seed;
     lua_sethook(machine->lua, on_hook, LUA_MASKCOUNT, STEPS_PER_POLL);
 }
 

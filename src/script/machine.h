@@ -6,7 +6,6 @@
 #define GRAMME_SCRIPT_MACHINE_H
 
 #include "base/arena.h"
-#include "base/rng.h"
 #include "script/script.h"
 
 #include <lauxlib.h>
@@ -48,10 +47,10 @@ struct machine {
     int protocol;              /* of what commands answer: redis.setresp() */
     bool is_at_top_level;      /* of a function library */
     struct buffer *registered; /* gets the functions that the library registers; may be NULL */
-    struct rng rng;
-    uint64_t named;       /* tables and functions whose names the script has seen */
-    struct buffer answer; /* of the last command */
-    struct arena arena;   /* its arguments */
+    uint64_t random_state;     /* of math.random() */
+    uint64_t named;            /* tables and functions whose names the script has seen */
+    struct buffer answer;      /* of the last command */
+    struct arena arena;        /* its arguments */
 };
 
 /* The name under which the run's own text was compiled. */

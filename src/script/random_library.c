@@ -1,10 +1,12 @@
 #include "script/machine.h"
 #include "script/own_libraries.h"
 
-/* Numbers that follow from the run's seed alone. */
+/* The generator is that of POSIX's lrand48(), as in Redis, so that a seed gives the same numbers as there. */
 
 static double draw(lua_State *lua) {
-    return (double)(rng_next(&machine_of(lua)->rng) >> 11) * 0x1p-53;
+    uint64_t *state = &machine_of(lua)->random_state;
+    *state = (*state * UINT64_C(0x5DEECE66D) + 0xB) & ((UINT64_C(1) << 48) - 1);
+    return (double)((*state >> 17) % INT32_MAX) / INT32_MAX;
 }
 
 static int random_number(lua_State *lua) {
@@ -26,7 +28,7 @@ static int random_number(lua_State *lua) {
 }
 
 static int seed_random_numbers(lua_State *lua) {
-    rng_init(&machine_of(lua)->rng, (uint64_t)(int64_t)luaL_checkint(lua, 1));
+    machine_of(lua)->random_state = (uint64_t)(uint32_t)luaL_checkint(lua, 1) << 16 | 0x330E;
     return 0;
 }
 

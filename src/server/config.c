@@ -46,7 +46,12 @@ static bool take_shape(struct parser *parser) {
 }
 
 /* Clients of Redis Cluster ask every node and add up: they need ports where each tells of its own. */
-static bool check_answers(struct parser *parser) {
+static bool finish_answers(struct parser *parser) {
+    if (parser->config.redis_mode == REDIS_MODE_SINGLE) {
+        /* A single server lists all its keys, and has no cluster clients. */
+        return settings_line_of(parser, "answers-for") != 0 ||
+               settings_read_value(parser, "answers-for", VIEW("cluster"));
+    }
     if (parser->config.answers_for == CONFIG_ANSWERS_FOR_NODE || parser->config.moved_port_offset != 0) {
         return true;
     }
@@ -68,7 +73,7 @@ static bool parse_all(struct parser *parser, struct view text) {
         return false;
     }
     parser->config.has_dynamodb_secret = settings_line_of(parser, "dynamodb-secret") != 0;
-    return settings_check_presence(parser) && check_answers(parser) && finish_regions(parser) && take_shape(parser) &&
+    return settings_check_presence(parser) && finish_answers(parser) && finish_regions(parser) && take_shape(parser) &&
            finish_tls(parser) && finish_members(parser) && finish_keyspaces(parser) && parser_settle_doubt(parser);
 }
 

@@ -18,6 +18,7 @@
 #include "ring/ring.h"
 #include "version/token.h"
 #include "wire/ordering.h"
+#include "wire/redis_mode.h"
 
 /* In a data folder: it was made for a new node (`empty-folder stop`). */
 #define CONFIG_NEW_NODE_FILE "new-node"
@@ -26,7 +27,7 @@ enum config_empty_folder { CONFIG_EMPTY_FOLDER_REFILL, CONFIG_EMPTY_FOLDER_STOP,
 
 enum config_answers { CONFIG_ANSWERS_FOR_NODE, CONFIG_ANSWERS_FOR_CLUSTER };
 
-enum config_mode { CONFIG_MODE_CLUSTER, CONFIG_MODE_STANDALONE };
+extern const char *const redis_mode_names[]; /* ends with NULL */
 
 enum config_storage { CONFIG_STORAGE_ROCKSDB, CONFIG_STORAGE_MEMORY };
 
@@ -128,7 +129,7 @@ struct config {
     uint32_t background_latency_ms;
     uint32_t moved_port_offset;
     enum config_answers answers_for;
-    enum config_mode redis_mode;
+    enum redis_mode redis_mode;
     char sentinel_names[CONFIG_PATH_SIZE]; /* separated by commas; empty: the default */
     enum ordering ordering;
     int64_t slow_us; /* negative: none is slow */

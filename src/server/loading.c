@@ -63,14 +63,15 @@ static bool inform(const struct loading *loading, const struct visitor *visitor)
     char text[INFORMATION_SIZE];
     char reply[INFORMATION_SIZE + 16];
     long long seconds = (long long)(clock_now_ms() - loading->since_ms) / 1000;
-    bool is_standalone = loading->node->config->redis_mode == CONFIG_MODE_STANDALONE && !visitor->arrival->redirects;
+    const enum redis_mode mode = visitor->arrival->redirects ? REDIS_MODE_CLUSTER : loading->node->config->redis_mode;
     int size = snprintf(text, sizeof(text),
                         "# Server\r\nredis_version:" REDIS_VERSION "\r\ngramme_version:" GRAMME_VERSION "\r\n"
                         "redis_mode:%s\r\nprocess_id:%d\r\nuptime_in_seconds:%lld\r\n\r\n"
                         "# Persistence\r\nloading:1\r\nasync_loading:0\r\nloading_start_time:%lld\r\n"
-                        "loading_eta_seconds:1\r\n\r\n# Cluster\r\ncluster_enabled:1\r\ngramme_ready:0\r\n\r\n"
+                        "loading_eta_seconds:1\r\n\r\n# Cluster\r\ncluster_enabled:%d\r\ngramme_ready:0\r\n\r\n"
                         "# Health\r\ngramme_health_ready:0\r\ngramme_health_loading:1\r\n",
-                        is_standalone ? "standalone" : "cluster", (int)getpid(), seconds, (long long)loading->since);
+                        mode == REDIS_MODE_CLUSTER ? "cluster" : "standalone", (int)getpid(), seconds,
+                        (long long)loading->since, mode == REDIS_MODE_SINGLE ? 0 : 1);
     (void)snprintf(reply, sizeof(reply), "$%d\r\n%s\r\n", size, text);
     return say(visitor, reply);
 }

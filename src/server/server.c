@@ -390,7 +390,7 @@ static struct front_options front_options_of(const struct node *node, const stru
         .max_strangers = node->max_clients / STRANGERS_DIVISOR / node->shard_count + 1,
         .moved_port_offset = config->moved_port_offset,
         .answers_for_cluster = config->answers_for == CONFIG_ANSWERS_FOR_CLUSTER,
-        .is_standalone = config->redis_mode == CONFIG_MODE_STANDALONE,
+        .redis_mode = config->redis_mode,
         .sentinel_names = config->sentinel_names,
         .slow_us = config->slow_us,
         .slow_most = config->slow_most,

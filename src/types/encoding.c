@@ -108,3 +108,22 @@ static const struct type_command rows[] = {
 };
 
 const struct type_table encoding_commands = TYPE_TABLE(rows);
+
+/* Integers have no leading zeros, so they need not be parsed. */
+static int compare_integers(const struct item *a, const struct item *b) {
+    const int sign = a->name.data[0] == '-' ? -1 : 1;
+    if ((b->name.data[0] == '-') != (sign < 0) || a->name.size > b->name.size) {
+        return sign;
+    }
+    return a->name.size < b->name.size ? -sign : sign * item_compare_names(a, b);
+}
+
+struct item_list encoding_sorted(enum value_type kind, struct item_list list, struct arena *arena) {
+    bool has_order = kind != VALUE_FIELD && list.count <= encoding_compact_count_max(kind);
+    for (uint32_t i = 0; has_order && kind == VALUE_MEMBER && i < list.count; i++) {
+        int64_t number;
+        has_order = view_to_int64(list.items[i]->name, &number);
+    }
+    return has_order ? item_list_sorted(list, kind == VALUE_SCORE ? item_compare_scores : compare_integers, arena)
+                     : list;
+}

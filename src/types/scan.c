@@ -1,6 +1,7 @@
 #include "types/scan.h"
 
 #include "base/pattern.h"
+#include "types/encoding.h"
 
 enum { SCAN_COUNT_DEFAULT = 10 };
 
@@ -78,6 +79,7 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
     }
     uint64_t next;
     struct item_list batch = collection_scan(collection, cursor, (uint64_t)options.count, &next);
+    batch = encoding_sorted(kind, batch, collection->arena);
     const struct item **items = batch.items;
     struct pattern_budget budget = pattern_budget_for(options.pattern);
     uint32_t count = 0;

@@ -2,6 +2,7 @@
  * concurrent removal: a set is an add-wins observed-remove set. */
 #include "base/mutant.h"
 #include "types/commands.h"
+#include "types/encoding.h"
 #include "types/random.h"
 #include "types/scan.h"
 #include "types/set.h"
@@ -22,7 +23,7 @@ static void write_members(struct type_call *call, struct item_list members) {
 }
 
 void set_write(struct type_call *call, const struct collection *set) {
-    write_members(call, type_list_for_reply(call, set));
+    write_members(call, encoding_sorted(VALUE_MEMBER, type_list_for_reply(call, set), set->arena));
 }
 
 static void write_chosen(struct type_call *call, const struct item *member, bool with_value) {

@@ -23,7 +23,7 @@ enum thread_question {
     THREAD_NO_TEXTS, /* SCRIPT FLUSH */
     THREAD_MONITOR,  /* u8 thread: it has a connection that monitors */
     /* Other nodes ask these too, and those of texts above: the numbers stay. */
-    THREAD_TEXT_WANTED, /* a script's name (texts.h): nothing, or u8 1 and its text */
+    THREAD_TEXT_WANTED, /* a script's name (texts.h): nothing, or u8 enum text_kind and its text */
     THREAD_TEXTS_KNOWN, /* names: a byte for each, 1 if the text is there */
     THREAD_DENIALS,     /* what users were refused (denials.h) */
     THREAD_DENIALS_RESET,
@@ -35,7 +35,10 @@ enum thread_question {
     THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
     THREAD_MASTER_NAME,    /* a name that a Sentinel client has asked for (front/sentinel.h) */
     THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
+    THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
 };
+
+enum { PROTOCOL_WITH_LOADED_TEXTS = 12 };
 
 /* Reads the next shard's answer. Returns false after the last. */
 static inline bool threads_read(struct reader *answers, struct view *ret_answer) {

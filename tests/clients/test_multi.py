@@ -82,6 +82,22 @@ def test_any_command_in_a_transaction(pair):
     assert all(node.info()["gramme_transactions_unisolated"] == "0" for node in pair.gramme.nodes)
 
 
+SUBSCRIPTIONS = """
+MULTI; SUBSCRIBE c1; EXEC; GET a
+MULTI; SET a 1; SUBSCRIBE c2; GET a; PSUBSCRIBE p*; SUBSCRIBE c2; EXEC; PING
+MULTI; SUBSCRIBE c3; INCR a; EXEC
+MULTI; UNSUBSCRIBE; UNSUBSCRIBE c4; SUBSCRIBE c4; UNSUBSCRIBE; PUNSUBSCRIBE; EXEC; GET a
+MULTI; SUBSCRIBE c6 c7; EXEC; PING
+MULTI; SUBSCRIBE c8; DISCARD; PUBLISH c8 x; MULTI; SUBSCRIBE c8; EXEC; PING
+"""
+
+
+def test_subscriptions_in_a_transaction(pair):
+    for line in SUBSCRIPTIONS.strip().splitlines():
+        ours, theirs = (ask(node.port, words(line)) for node in (pair.gramme.nodes[0], pair.redis.nodes[0]))
+        assert repr(ours) == repr(theirs), (line, ours, theirs)
+
+
 def test_publish_counts_listeners(pair):
     publishers = [[["EVAL", "return redis.call('publish', 'news', 'x')", "0"]],
                   [["EVAL", "redis.call('incr',KEYS[1]) return redis.call(ARGV[1], 'news', 'x')", "1", "n", "PUBLISH"]],

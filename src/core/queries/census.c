@@ -255,6 +255,7 @@ static const struct thread_rule thread_rules[] = {
     {.question = THREAD_NO_TEXTS, .reaches_all_regions = true},
     {.question = THREAD_TEXT_WANTED, .takes_first = true},
     {.question = THREAD_TEXTS_KNOWN},
+    {.question = THREAD_LOADED_TEXTS},
     {.question = THREAD_KILL_SCRIPTS},
     {.question = THREAD_KILL_FUNCTIONS},
     {.question = THREAD_LONG_FUNCTION, .takes_first = true},

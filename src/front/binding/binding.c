@@ -54,6 +54,7 @@ static const struct client_memory client_memory = {reserve_read, reserve_write, 
 static void on_tick(void *self) {
     front_beat(front_of(self), moment_of(self).now);
     figures_tick(front_of(self), moment_of(self).now);
+    script_copy_tick(front_of(self));
     sentinel_tick(front_of(self), moment_of(self).now);
 }
 

@@ -386,7 +386,7 @@ static const struct script_message *find_script(struct front *of_clients, const 
     script->kind = SCRIPT_IN_LUA;
     script->text = read_bytes(&sent, reader_left(&sent));
     if (script->text.size > 0) {
-        lookup_keep(of_clients, script->text);
+        lookup_keep(of_clients, script->text, TEXT_EVICTABLE);
     } else {
         script->text = arena_copy(call->memory, texts_find(&of_clients->texts, name));
     }

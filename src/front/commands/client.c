@@ -129,7 +129,7 @@ struct client_question {
 
 /* A standalone server has all the clients, whichever node they are connected to. */
 static void ask_about_clients(struct call *call, const struct client_question *kinds, struct view question) {
-    if (call_is_standalone(call)) {
+    if (call_redis_mode(call) != REDIS_MODE_CLUSTER) {
         call_ask_all_threads(call, &kinds->of_region, 0, question);
     } else {
         call_ask_threads(call, &kinds->of_node, question);

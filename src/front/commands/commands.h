@@ -307,4 +307,7 @@ void run_command_getkeys(struct call *call);
 void run_command_getkeysandflags(struct call *call);
 void run_help(struct call *call); /* of every command with subcommands */
 
+/* CHANNEL_KINDS if the command does not subscribe. */
+enum channel_kind command_subscribes_to(const struct command *command);
+
 #endif

@@ -50,8 +50,8 @@ enum {
     SECTIONS_OF_THREADS = 1 << SECTION_CLIENTS | 1 << SECTION_MEMORY | 1 << SECTION_STATS | 1 << SECTION_COMMANDSTATS |
                           1 << SECTION_ERRORSTATS | 1 << SECTION_LATENCYSTATS | 1 << SECTION_CLUSTER |
                           1 << SECTION_KEYSPACE,
-    /* Accompanies the sections that a client has asked for. */
-    AS_STANDALONE = 1 << SECTION_COUNT,
+    /* The session's enum redis_mode accompanies the sections that it has asked for. */
+    MODE_SHIFT = SECTION_COUNT,
 };
 
 /* ---- lines of each section ---- */
@@ -150,14 +150,15 @@ static void describe_keyspace(const struct figures *figures, struct buffer *text
     }
 }
 
-static void describe(const struct front *front, enum section section, bool is_standalone, const struct figures *figures,
-                     struct buffer *text) {
+static void describe(const struct front *front, enum section section, enum redis_mode mode,
+                     const struct figures *figures, struct buffer *text) {
     struct figure_list lines = text_figures(text);
     switch (section) {
     case SECTION_SERVER:
         buffer_append_view(text, VIEW("redis_version:" REDIS_VERSION "\r\n"
                                       "gramme_version:" GRAMME_VERSION "\r\n"));
-        buffer_append_view(text, is_standalone ? VIEW("redis_mode:standalone\r\n") : VIEW("redis_mode:cluster\r\n"));
+        buffer_append_view(text, mode != REDIS_MODE_CLUSTER ? VIEW("redis_mode:standalone\r\n")
+                                                            : VIEW("redis_mode:cluster\r\n"));
         buffer_append_view(text, VIEW("arch_bits:64\r\n"));
         break;
     case SECTION_CLIENTS:
@@ -194,7 +195,7 @@ static void describe(const struct front *front, enum section section, bool is_st
         describe_latencies(figures, text);
         break;
     case SECTION_CLUSTER:
-        text_append_line(text, VIEW("cluster_enabled"), 1);
+        text_append_line(text, VIEW("cluster_enabled"), mode == REDIS_MODE_SINGLE ? 0 : 1);
         figures_list_shards(figures, &lines);
         break;
     case SECTION_KEYSPACE:
@@ -233,7 +234,7 @@ static void write_sections(struct front *front, uint32_t sections, const struct 
             buffer_append_view(text, buffer_size(text) > 0 ? VIEW("\r\n# ") : VIEW("# "));
             buffer_append_view(text, view_of_string(section_names[section]));
             buffer_append_view(text, VIEW("\r\n"));
-            describe(front, section, (sections & AS_STANDALONE) != 0, figures, text);
+            describe(front, section, sections >> MODE_SHIFT, figures, text);
         }
     }
     resp_write_verbatim(reply, "txt", buffer_view(text), protocol);
@@ -266,7 +267,7 @@ static const struct pending_kind info_kind = {
 
 void run_info(struct call *call) {
     struct front *front = call->front;
-    uint32_t sections = sections_asked(call) | (call_is_standalone(call) ? AS_STANDALONE : 0);
+    uint32_t sections = sections_asked(call) | (uint32_t)call_redis_mode(call) << MODE_SHIFT;
     /* A script's commands have a front of their own, which counts nothing of the clients. */
     if ((sections & SECTIONS_OF_THREADS) != 0 && (front->options.shard_count > 1 || call->session->is_script)) {
         uint8_t question = THREAD_FIGURES;
@@ -304,7 +305,7 @@ static void finish_memory_stats(struct answer *answer) {
     const struct figures *figures = sum_of_threads(answer);
     struct buffer *text = &answer->front->encoding;
     buffer_clear(text);
-    describe(answer->front, SECTION_MEMORY, false, figures, text);
+    describe(answer->front, SECTION_MEMORY, REDIS_MODE_CLUSTER, figures, text);
     const int64_t allocated = number_in(buffer_view(text), VIEW("\nused_memory:"));
     const int64_t resident = number_in(buffer_view(text), VIEW("\nused_memory_rss:"));
     int64_t keys = 0;

@@ -32,7 +32,8 @@ static void emit_setting(void *context, struct view name, struct view value) {
 
 /* The driver knows only the configuration file. Without a budget, its maxmemory is the node's memory-limit. */
 static void emit_current(void *context, struct view name, struct view value) {
-    const struct front_port *port = &((struct settings *)context)->call->front->port;
+    const struct call *call = ((struct settings *)context)->call;
+    const struct front_port *port = &call->front->port;
     uint8_t digits[DECIMAL_BYTES_MOST];
     if (port->core != NULL && is_budget_setting(name)) {
         const struct keyspace *keyspace = &core_cluster(port->core).keyspaces->keyspaces[0];
@@ -41,6 +42,8 @@ static void emit_current(void *context, struct view name, struct view value) {
         } else if (keyspace->max_bytes != 0) {
             value = view_of(digits, (size_t)(decimal_store(digits, keyspace->max_bytes) - digits));
         }
+    } else if (view_equal(name, VIEW("cluster-enabled")) && call_redis_mode(call) == REDIS_MODE_SINGLE) {
+        value = VIEW("no");
     }
     emit_setting(context, name, value);
 }
@@ -309,7 +312,7 @@ void run_time(struct call *call) {
 
 /* StackExchange.Redis takes any server that answers for a cluster, whatever mode it reports. */
 void run_cluster_nodes(struct call *call) {
-    if (call_is_standalone(call)) {
+    if (call_redis_mode(call) != REDIS_MODE_CLUSTER) {
         call_error(call, VIEW("ERR CLUSTER NODES is not available on this port with redis-mode standalone; connect to "
                               "the port for Redis Cluster clients, which CLUSTER SLOTS names"));
     } else {

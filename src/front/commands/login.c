@@ -84,7 +84,7 @@ static void hello_reply(struct call *call) {
     resp_write_bulk(reply, VIEW("id"));
     resp_write_integer(reply, (int64_t)call->session->id);
     resp_write_bulk(reply, VIEW("mode"));
-    resp_write_bulk(reply, call_is_standalone(call) ? VIEW("standalone") : VIEW("cluster"));
+    resp_write_bulk(reply, call_redis_mode(call) != REDIS_MODE_CLUSTER ? VIEW("standalone") : VIEW("cluster"));
     resp_write_bulk(reply, VIEW("role"));
     resp_write_bulk(reply, VIEW("master"));
     resp_write_bulk(reply, VIEW("modules"));

@@ -42,13 +42,11 @@ static void write_change(struct call *call, struct view word, const struct view 
     resp_write_integer(call->reply, count_of(call->session, kind));
 }
 
-/* In a batch their many answers would be taken for those of the commands behind. */
-static bool is_refused(struct call *call) {
-    if (call->session->batch != NULL) {
-        call_error(call, VIEW("ERR Command not allowed inside a transaction"));
-        return true;
-    }
-    return false;
+enum channel_kind command_subscribes_to(const struct command *command) {
+    return command->run == run_subscribe    ? CHANNEL_PLAIN
+           : command->run == run_psubscribe ? CHANNEL_PATTERN
+           : command->run == run_ssubscribe ? CHANNEL_SHARDED
+                                            : CHANNEL_KINDS;
 }
 
 static void begin(struct call *call, enum channel_kind kind) {
@@ -56,9 +54,6 @@ static void begin(struct call *call, enum channel_kind kind) {
         if (!call_key_fits(call, call->arguments[i])) {
             return;
         }
-    }
-    if (is_refused(call)) {
-        return;
     }
     for (size_t i = 1; i < call->count; i++) {
         subscription_begin(call->front, call->session, kind, call->arguments[i]);
@@ -70,9 +65,6 @@ static void end(struct call *call, enum channel_kind kind) {
     struct session *session = call->session;
     struct view word = verb_of(kind).ends;
     const struct channel *channel;
-    if (is_refused(call)) {
-        return;
-    }
     for (size_t i = 1; i < call->count; i++) {
         subscription_end(call->front, session, kind, call->arguments[i]);
         write_change(call, word, &call->arguments[i], kind);

@@ -165,10 +165,43 @@ static bool may_send_hash(const struct call *call, struct view text, const struc
            core_all_support(core, PROTOCOL_WITH_SCRIPT_HASHES);
 }
 
+/* Writes the error if the script does not compile. Scripts run in other Lua states, so this one is kept small. */
+static bool compiles(struct call *call, struct view text) {
+    enum { IDLE_BYTES_MAX = 512 * 1024 };
+    struct front *front = call->front;
+    front->scripts = front->scripts == NULL ? scripts_new() : front->scripts;
+    const bool is_valid = script_compile(front->scripts, text, call->reply);
+    if (scripts_bytes(front->scripts) > IDLE_BYTES_MAX) {
+        scripts_free(front->scripts);
+        front->scripts = NULL;
+    }
+    if (!is_valid) {
+        latency_error(front, VIEW("ERR"));
+    }
+    return is_valid;
+}
+
+/* Caches the script of an EVAL. Returns false, with an error written, if the script does not compile. */
+static bool cache_script(struct call *call, struct view text) {
+    char name[SCRIPT_NAME_BYTES];
+    if (calls_function(call) || calls_by_name(call)) {
+        return true;
+    }
+    script_name(text, name);
+    if (texts_find(&call->front->texts, view_of(name, sizeof(name))).data != NULL) {
+        return true;
+    }
+    if (!compiles(call, text)) {
+        return false;
+    }
+    lookup_keep(call->front, text, TEXT_EVICTABLE);
+    return true;
+}
+
 /* A script without keys runs where those of the empty key do. */
 static void eval(struct call *call, struct view text, bool is_read_only) {
     struct script_message message;
-    if (!read_script(call, text, is_read_only, &message) || call_must_wait_alone(call)) {
+    if (!read_script(call, text, is_read_only, &message) || call_must_wait_alone(call) || !cache_script(call, text)) {
         return;
     }
     struct transaction_request request = {
@@ -203,9 +236,7 @@ static bool text_fits(struct call *call, struct view text) {
 }
 
 static void eval_text(struct call *call, bool is_read_only) {
-    char name[SCRIPT_NAME_BYTES];
     if (text_fits(call, call->arguments[1])) {
-        texts_add(&call->front->texts, &call->front->blobs, call->arguments[1], name);
         eval(call, call->arguments[1], is_read_only);
     }
 }
@@ -258,14 +289,10 @@ void script_add_to_batch(struct call *call, struct buffer *batch) {
     call->reply = &told;
     if (text.data == NULL && calls_by_name(call)) {
         call_error(call, VIEW(NO_SCRIPT_ERROR));
-    } else if (text_fits(call, text) && read_script(call, text, is_read_only, &message)) {
+    } else if (text_fits(call, text) && read_script(call, text, is_read_only, &message) && cache_script(call, text)) {
         struct buffer encoded;
-        char name[SCRIPT_NAME_BYTES];
         buffer_init(&encoded);
         script_message_encode(&encoded, &message);
-        if (!calls_function(call) && !calls_by_name(call)) {
-            texts_add(&call->front->texts, &call->front->blobs, text, name);
-        }
         batch_add_bytes(batch, BATCH_SCRIPT, buffer_view(&encoded));
         buffer_release(&encoded);
     }
@@ -334,11 +361,12 @@ static const struct pending_kind exists_kind = ASKS_ALL_THREADS(finish_exists);
 void run_script_load(struct call *call) {
     struct front *front = call->front;
     struct view text = call->arguments[2];
-    if (!text_fits(call, text)) {
+    if (!text_fits(call, text) || !compiles(call, text) || call_must_wait_alone(call)) {
         return;
     }
-    front->scripts = front->scripts == NULL ? scripts_new() : front->scripts;
-    if (!script_compile(front->scripts, text, call->reply)) {
+    if (!texts_add(&front->texts, &front->blobs, text, TEXT_LOADED)) {
+        call_error(call, VIEW("OOM loaded scripts have filled their share of memory-limit; run SCRIPT FLUSH, and pass "
+                              "values to scripts as arguments"));
         return;
     }
     buffer_clear(&front->encoding);

@@ -5,7 +5,6 @@
 #include "front/node_names.h"
 #include "front/table_parts.h"
 #include "front/threads.h"
-#include "ring/regions.h"
 #include "wire/text.h"
 
 /* A client that looks for a new node must not wait long for the one that has failed. */
@@ -14,8 +13,7 @@ enum { SHARE_NAME_MS = 100 };
 /* ---- the region's nodes ---- */
 
 static bool is_in_region(const struct shard *core, struct member_index member) {
-    const struct ring *ring = core_cluster(core).ring;
-    return ring_is_awaited(ring, member) && ring_is_local(ring, member);
+    return sentinel_role_of(core, member) != SENTINEL_UNLISTED;
 }
 
 struct node_counts {
@@ -74,7 +72,8 @@ static void describe(const struct shard *core, struct description node, int prot
     const size_t zero_count = sizeof(zeros) / sizeof(zeros[0]);
     const struct node_address address = address_of(core, node.member);
     char id[NODE_NAME_BYTES];
-    resp_write_map(reply, 5 + zero_count + node.more_fields, protocol);
+    const bool is_down = view_starts_with(view_of_string(node.flags), VIEW("s_down"));
+    resp_write_map(reply, (is_down ? 6 : 5) + zero_count + node.more_fields, protocol);
     write_field(reply, "name", node.name);
     write_field(reply, "ip", address.host);
     write_number_field(reply, "port", address.port);
@@ -82,6 +81,9 @@ static void describe(const struct shard *core, struct description node, int prot
     write_field(reply, "flags", view_of_string(node.flags));
     for (size_t i = 0; i < zero_count; i++) {
         write_number_field(reply, zeros[i], 0);
+    }
+    if (is_down) {
+        write_number_field(reply, "s-down-time", 0); /* rueidis looks for this field and ignores the flags */
     }
 }
 
@@ -121,69 +123,66 @@ static void describe_sentinel(const struct shard *core, struct member_index memb
 
 typedef void describer(const struct shard *core, struct member_index member, int protocol, struct buffer *reply);
 
-static void list_all_but(struct call *call, struct member_index omitted, describer *describe_one) {
-    const struct shard *core = call->front->port.core;
-    resp_write_array(call->reply, count_nodes(core).all - (is_in_region(core, omitted) ? 1 : 0));
+static void list_all_but(const struct shard *core, struct member_index omitted, describer *describe_one, int protocol,
+                         struct buffer *reply) {
+    resp_write_array(reply, count_nodes(core).all - (is_in_region(core, omitted) ? 1 : 0));
     const uint16_t members = (uint16_t)ring_member_count(core_cluster(core).ring);
     for (struct member_index member = {0}; member.value < members; member.value++) {
         if (is_in_region(core, member) && !member_index_equal(member, omitted)) {
-            describe_one(core, member, call_protocol(call), call->reply);
+            describe_one(core, member, protocol, reply);
         }
     }
 }
 
 /* ---- the master ---- */
 
-/* Without a usable node the reply is null, so the client asks its next Sentinel. */
-static void write_address(const struct shard *core, int protocol, struct buffer *reply) {
-    const struct entry_node entry = core_entry_node(core);
-    if (!entry.is_usable) {
-        resp_write_null_array(reply, protocol);
-        return;
-    }
-    const struct node_address address = address_of(core, entry.member);
-    resp_write_array(reply, 2);
-    resp_write_bulk(reply, address.host);
-    write_number(reply, address.port);
-}
-
 static struct view shared_name(const struct pending *pending) {
     const struct view question = blob_view(&pending->extra);
     return view_slice(question, 1, question.size - 1);
 }
 
-/* These two reply even if some threads have not learned the name. */
+/* These three reply even if some threads have not learned the name. */
 static void finish_address(struct answer *answer) {
-    write_address(answer->front->port.core, answer->pending->protocol, answer->reply);
+    const struct entry_node entry = core_entry_node(answer->front->port.core);
+    if (!entry.is_usable) {
+        resp_write_null_array(answer->reply, answer->pending->protocol); /* the client asks its next Sentinel */
+        return;
+    }
+    const struct node_address address = address_of(answer->front->port.core, entry.member);
+    resp_write_array(answer->reply, 2);
+    resp_write_bulk(answer->reply, address.host);
+    write_number(answer->reply, address.port);
 }
 
 static void finish_master(struct answer *answer) {
     describe_master(answer->front->port.core, shared_name(answer->pending), answer->pending->protocol, answer->reply);
 }
 
-/* The client may listen for announcements on any node. Returns false if the name cannot be announced. */
-static bool share_name(struct call *call, const struct pending_kind *kind) {
+static void finish_replicas(struct answer *answer) {
+    const struct shard *core = answer->front->port.core;
+    list_all_but(core, master_of(core).member, describe_replica, answer->pending->protocol, answer->reply);
+}
+
+/* The client may listen for announcements on any node, and check the ROLE of any node. The default stands in for a name
+ * that cannot be announced. */
+static void share_name(struct call *call, const struct pending_kind *kind) {
     struct buffer *question = &call->front->encoding;
-    if (!sentinel_name_is_plain(call->arguments[2])) {
-        return false;
-    }
     buffer_clear(question);
     write_u8(question, THREAD_MASTER_NAME);
-    buffer_append_view(question, call->arguments[2]);
+    buffer_append_view(question, sentinel_name_is_plain(call->arguments[2]) ? call->arguments[2] : VIEW("mymaster"));
     call_ask_all_threads(call, kind, SHARE_NAME_MS, buffer_view(question));
-    return true;
 }
 
 static void run_get_master_address(struct call *call) {
     static const struct pending_kind kind = ASKS_ALL_THREADS(finish_address);
-    if (!share_name(call, &kind)) {
-        write_address(call->front->port.core, call_protocol(call), call->reply);
-    }
+    share_name(call, &kind);
 }
 
 static void run_master(struct call *call) {
     static const struct pending_kind kind = ASKS_ALL_THREADS(finish_master);
-    if (!share_name(call, &kind)) {
+    if (sentinel_name_is_plain(call->arguments[2])) {
+        share_name(call, &kind);
+    } else {
         describe_master(call->front->port.core, call->arguments[2], call_protocol(call), call->reply);
     }
 }
@@ -203,11 +202,13 @@ static void run_masters(struct call *call) {
 /* ---- the other commands ---- */
 
 static void run_replicas(struct call *call) {
-    list_all_but(call, master_of(call->front->port.core).member, describe_replica);
+    static const struct pending_kind kind = ASKS_ALL_THREADS(finish_replicas);
+    share_name(call, &kind);
 }
 
 static void run_sentinels(struct call *call) {
-    list_all_but(call, core_cluster(call->front->port.core).self, describe_sentinel);
+    const struct shard *core = call->front->port.core;
+    list_all_but(core, core_cluster(core).self, describe_sentinel, call_protocol(call), call->reply);
 }
 
 static void run_myid(struct call *call) {
@@ -226,7 +227,23 @@ static void run_check_quorum(struct call *call) {
     buffer_append_view(call->reply, VIEW(" usable Sentinels. Quorum and failover authorization can be reached\r\n"));
 }
 
+/* Sentinel clients check that ROLE agrees with what Sentinel has told them. Other clients and health checks use the
+ * role to learn whether a node accepts writes, so INFO and HELLO always report a master. */
 static void run_role(struct call *call) {
+    const struct shard *core = call->front->port.core;
+    const bool follows_sentinel = sentinel_is_in_use(call->front) && !call->session->redirects;
+    const enum sentinel_role role =
+        follows_sentinel ? sentinel_role_of(core, core_cluster(core).self) : SENTINEL_UNLISTED;
+    if (role == SENTINEL_REPLICA || role == SENTINEL_REPLICA_DOWN) {
+        const struct node_address master = address_of(core, master_of(core).member);
+        resp_write_array(call->reply, 5);
+        resp_write_bulk(call->reply, VIEW("slave"));
+        resp_write_bulk(call->reply, master.host);
+        resp_write_integer(call->reply, (int64_t)master.port);
+        resp_write_bulk(call->reply, role == SENTINEL_REPLICA ? VIEW("connected") : VIEW("connect"));
+        resp_write_integer(call->reply, 0);
+        return;
+    }
     resp_write_array(call->reply, 3);
     resp_write_bulk(call->reply, VIEW("master"));
     resp_write_integer(call->reply, 0);
@@ -234,7 +251,7 @@ static void run_role(struct call *call) {
 }
 
 #define ANY_NAME     "Accepts any name."
-#define ALL_OTHERS   "Lists the region's other nodes. They accept writes too, and their `ROLE` is `master`."
+#define ALL_OTHERS   "Lists the region's other nodes. Their `ROLE` is `slave`, but they accept writes too."
 #define SENTINEL_ROW SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL
 
 static const struct command sentinel_table[] = {
@@ -261,7 +278,10 @@ static const struct command sentinel_rows[] = {
     {"sentinel", NULL, -2, 0, GROUP_CONNECTION, NO_KEYS, NULL, "2.8.4", "Commands for Redis Sentinel clients",
      UNDOCUMENTED, PARENT_OF(sentinel_table)},
     {"role", run_role, 1, SETUP_FLAGS | COMMAND_FAST | COMMAND_ACL_ADMIN, GROUP_SERVER, NO_KEYS, NULL, "2.8.12",
-     "Reports that this node accepts writes", COST_CONSTANT, "Every node is a `master` without replicas.", LEAF},
+     "Reports the role that Sentinel clients expect of this node", COST_CONSTANT,
+     "Every node is a `master` until the region has [Sentinel clients](../guide/sentinel.md#reading-from-replicas). "
+     "All but the entry node then report `slave` on their ordinary port, and still accept writes.",
+     LEAF},
 };
 
 const struct command_part sentinel_command_part = PART_OF_ROWS(sentinel_rows);

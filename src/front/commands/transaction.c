@@ -4,6 +4,7 @@
 #include "front/monitors.h"
 #include "front/replies.h"
 #include "front/reports.h"
+#include "front/scripted.h"
 #include "front/watched.h"
 
 void run_multi(struct call *call) {
@@ -125,16 +126,31 @@ static void submit(struct call *call, const struct transaction_plan *plan) {
     pending_submit(front, pending, 0, &plan->operation);
 }
 
+static void prepare_subscriptions(struct call *exec) {
+    for (struct reader reader = reader_of(buffer_view(&exec->session->batch->commands)); reader_left(&reader) > 0;) {
+        struct view *arguments;
+        const size_t count = batch_read_queued(&reader, exec->turn->arena, &arguments);
+        const enum channel_kind kind = command_subscribes_to(command_named(exec->front, arguments, count));
+        for (size_t i = 1; kind != CHANNEL_KINDS && i < count && arguments[i].size <= LIMIT_KEY_BYTES; i++) {
+            (void)subscription_prepare(exec->front, exec->session, kind, arguments[i]);
+        }
+    }
+}
+
 /* Sets `has_to_wait` if nothing has begun. */
 static void begin_segment(struct call *call) {
     struct front *front = call->front;
     struct session *session = call->session;
     struct segment *segment = &session->batch->segment;
+    const bool subscribes = session->batch->subscribes && !session->batch->is_running;
     struct batch_plan plan;
-    if (!batch_plan(call, &plan) || (plan.has_transaction && call_must_wait_alone(call))) {
+    if (!batch_plan(call, &plan) || ((plan.has_transaction || subscribes) && call_must_wait_alone(call))) {
         buffer_clear(&segment->places);
         buffer_release(&plan.encoded);
         return;
+    }
+    if (subscribes) {
+        prepare_subscriptions(call);
     }
     bool has_commands = view_find(buffer_view(&segment->places), PLACE_TRANSACTION) < buffer_size(&segment->places);
     front->statistics.unisolated_reads += segment->reads_several_keys && !has_commands ? 1 : 0;

@@ -4,7 +4,8 @@
 #define COST_CLIENTS "O(N) for N connections"
 
 #define OF_REGION                                                                                                      \
-    "With `redis-mode standalone`, covers the reachable nodes of the region. Otherwise, and on the port for Redis "    \
+    "With `redis-mode standalone` or `single`, covers the reachable nodes of the region. Otherwise, and on the port "  \
+    "for Redis "                                                                                                       \
     "Cluster clients, covers only this node."
 #define PASSWORDS "The first time a node is given a password, checking it takes about 50 ms. This slows down guessing."
 

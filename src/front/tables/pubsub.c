@@ -3,7 +3,8 @@
 
 #define COST_CHANNELS "O(N) for N channels"
 
-#define SUBSCRIBES    "Receives messages published on any node. Not allowed inside `MULTI`."
+#define SUBSCRIBES                                                                                                     \
+    "Receives messages published on any node. Inside `MULTI`, it receives those since the start of `EXEC`."
 #define PUBLISHES                                                                                                      \
     "Delivery is at most once: the message goes to subscribers on the nodes that are reachable now, and is not "       \
     "stored. The reply counts the subscribers in this region."

@@ -198,7 +198,9 @@ static const struct description network[] = {
     {"redis-mode",
      .text = "What kind of Redis server the ordinary client port appears to be. With `standalone`, `INFO` and `HELLO` "
              "report that mode, `CLUSTER NODES` fails, and `CLIENT LIST`, `KILL` and `UNBLOCK` cover all nodes of the "
-             "region. `gramme init` and `gramme dev` set `standalone`. Use the same value on all nodes. See "
+             "region. With `single`, all cluster commands fail too, `cluster_enabled` is 0, and `answers-for` defaults "
+             "to `cluster` even without `moved-port-offset`. `gramme init` and `gramme dev` set `standalone` unless "
+             "you pass `--redis-mode`. Use the same value on all nodes. See "
              "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
@@ -435,7 +437,7 @@ static void append_environment(struct buffer *page) {
         "the file's lines of that name. `GRAMME_MEMBER`, `GRAMME_SEED`, `GRAMME_KEYSPACE` and `GRAMME_USER` take one "
         "entry on each line, and seeds may also be separated by commas. An empty variable is ignored, except that "
         "an empty password is an error. With `GRAMME_DISCOVERY` or `GRAMME_NODE_ID`, no command needs a file. "
-        "`gramme dev` ignores these variables.\n"
+        "`gramme dev` ignores these variables, except that `GRAMME_REDIS_MODE` stands for `--redis-mode`.\n"
         "`true`, `on` and `1` mean `yes`, and `false`, `off` and `0` mean `no`. A port variable that Kubernetes sets "
         "for a Service, such as `GRAMME_HTTP_PORT=tcp://10.96.0.6:8001`, is ignored.\n"
         "A value can refer to any variable as `${NAME}` or `${NAME:-default}`, as in `user shop on >${SHOP_PASSWORD}`. "

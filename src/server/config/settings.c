@@ -16,7 +16,7 @@
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
 static const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
 static const char *const answers_for_names[] = {"node", "cluster", NULL};
-static const char *const mode_names[] = {"cluster", "standalone", NULL};
+const char *const redis_mode_names[] = {"cluster", "standalone", "single", NULL};
 static const char *const ordering_names[] = {"bulk", "strict", "per-key", NULL};
 static const char *const empty_folder_names[] = {"refill", "stop", "recover", NULL};
 static const char *const demand_names[] = {"no", "optional", "yes", NULL};
@@ -380,7 +380,7 @@ static const struct setting settings[] = {
      .hint = "SCAN, KEYS, DBSIZE, RANDOMKEY and PUBSUB cover only the node that is asked, so clearing a cache by "
              "pattern misses the other nodes' keys; add 'answers-for cluster' and 'moved-port-offset 5000' on all "
              "nodes to cover the whole cluster"},
-    {"redis-mode", CHOICE(config.redis_mode, mode_names, CONFIG_MODE_CLUSTER)},
+    {"redis-mode", CHOICE(config.redis_mode, redis_mode_names, REDIS_MODE_CLUSTER)},
     {"sentinel-names", .read = read_master_names, .show = show_text, .place = {PLACE(config.sentinel_names)}},
     {"ordering", CHOICE(config.ordering, ordering_names, ORDERING_BULK)},
     {"slowlog-log-slower-than", .read = read_microseconds, .show = show_microseconds, .unit_us = UNIT_US,

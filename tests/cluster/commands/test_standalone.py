@@ -1,4 +1,4 @@
-"""What a node says about itself and its clients, with and without `redis-mode standalone`."""
+"""What a node says about itself and its clients, with each `redis-mode`."""
 
 import contextlib
 import re
@@ -32,6 +32,25 @@ def test_the_mode_depends_on_the_setting_and_the_port(cluster):
             assert client.command("CLUSTER", "SLOTS")
             client.send(encode("CLUSTER", "NODES"))
             assert isinstance(client.read_reply(errors_raise=False), ReplyError) == (mode == b"standalone")
+
+
+def test_a_single_server_shows_no_sign_of_a_cluster(_):
+    settings = {"storage": "memory", "shards": 2, "redis-mode": "single", "moved-port-offset": OFFSET}
+    with Cluster(3, settings=settings, room=OFFSET) as cluster, cluster.nodes[0].connect() as client:
+        for line in ("CLUSTER SLOTS", "cluster shards", "CLUSTER NODES", "CLUSTER INFO", "CLUSTER COUNTKEYSINSLOT 1",
+                     "CLUSTER LINKS", "CLUSTER HELP", "ASKING", "EVAL return(redis.pcall('cluster','info')) 0"):
+            client.send(encode(*line.split()))
+            assert str(client.read_reply(errors_raise=False)) == "ERR This instance has cluster support disabled", line
+        for info in client.command("INFO"), client.command("EVAL", "return redis.call('info')", 0):
+            assert b"\ncluster_enabled:0\r" in info and b"\nredis_mode:standalone\r" in info
+        assert b"standalone" in client.command("HELLO")
+        assert client.command("CONFIG", "GET", "cluster-enabled")[1] == b"no"
+        assert client.command("CONFIG", "GET", "answers-for")[1] == b"cluster"
+        client.command("SENTINEL", "REPLICAS", "mymaster")
+        for node in cluster.nodes:
+            with Resp(node.port + OFFSET) as second:
+                assert second.command("CLUSTER", "SLOTS") and b"cluster_enabled:1" in second.command("INFO")
+                assert second.command("ROLE")[0] == b"master"
 
 
 def test_a_standalone_server_has_the_clients_of_all_nodes(cluster):

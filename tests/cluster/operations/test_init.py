@@ -69,6 +69,16 @@ def test_a_cluster_by_copy_and_paste():
             assert other.command("GET", "a") == b"b"
 
 
+def test_the_redis_mode_can_be_chosen():
+    with Desk() as desk:
+        desk.run("init", *addresses(1), "--redis-mode", "single")
+        path = desk.path("gramme", "gramme.conf")
+        with open(path, encoding="utf-8") as file:
+            assert "\nredis-mode single\n" in file.read()
+        assert "standalone, single or cluster" in desk.run("init", "--redis-mode", "one", code=2)
+        assert "--join" in desk.run("init", "--join", path, "--redis-mode", "single", code=2)
+
+
 def test_a_linearizable_cluster_has_its_home_in_the_first_region():
     with Desk() as desk:
         west, east = addresses(2)

@@ -47,6 +47,26 @@ def test_known_through_every_node():
             assert is_unknown(node, loaded) and is_unknown(node, evaluated)
 
 
+def test_what_is_not_kept():
+    settings = {"shards": 2, "replicas": 1, "storage": "memory", "memory-limit": "256mb"}
+    with Cluster(1, settings=settings) as cluster, cluster.nodes[0].connect() as connection:
+        def last_reply(*commands):
+            connection.send(b"".join(encode(*command) for command in commands))
+            return [connection.read_reply(errors_raise=False) for _ in commands][-1]
+
+        for text, keys in ("return (", 0), ("#!lua flags=none\nreturn 1", 0), ("return 1", 5):
+            assert last_reply(("EVAL", text, keys), ("EVAL_RO", text, keys), ("MULTI",), ("GET", "k"),
+                              ("EVAL", text, keys), ("EXEC",), ("SCRIPT", "EXISTS", name_of(text))) == [0]
+        assert last_reply(("EVAL", "error()", 0), ("SCRIPT", "EXISTS", name_of("error()"))) == [1]
+
+        texts = [f"return {number} --" + "x" * 1000000 for number in range(9)]
+        assert str(last_reply(*(("SCRIPT", "LOAD", text) for text in texts))).startswith("OOM ")
+        assert last_reply(("SCRIPT", "EXISTS", *map(name_of, texts))) == [1] * 8 + [0]
+        assert last_reply(("SCRIPT", "LOAD", texts[0])) == name_of(texts[0]).encode()
+        assert last_reply(("EVAL", texts[8], 0)) == 8
+        assert last_reply(("SCRIPT", "FLUSH"), ("SCRIPT", "LOAD", texts[8])) == name_of(texts[8]).encode()
+
+
 def test_with_a_node_down():
     """What was loaded outlives the node that was asked to."""
     with Cluster(3, settings=SETTINGS) as cluster:

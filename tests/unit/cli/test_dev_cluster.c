@@ -90,6 +90,8 @@ static void test_life(void **state) {
     expect_open(folder, (struct dev_shape){.durability = "sync"}, EXIT_CODE_USAGE, "has --durability none, not sync");
     expect_open(folder, (struct dev_shape){.consistency = "linearizable"}, EXIT_CODE_USAGE,
                 "has --consistency eventual, not linearizable");
+    expect_open(folder, (struct dev_shape){.redis_mode = "single"}, EXIT_CODE_USAGE,
+                "has --redis-mode standalone, not single");
     expect_open(folder, (struct dev_shape){.shards = 1}, EXIT_CODE_USAGE, "has --shards 2, not 1");
     expect_open(folder, (struct dev_shape){.read_quorum = 1}, EXIT_CODE_USAGE, "has --read-quorum 2, not 1");
     remove_folder(folder);

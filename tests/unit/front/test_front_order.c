@@ -134,7 +134,10 @@ static void publish(struct client *client, struct client *model, uint32_t *numbe
     struct view payload = view_of(text, (size_t)snprintf(text, sizeof(text), "%u", ++*number));
     const uint32_t *counts = client->world->session->listening.counts;
     const uint32_t *wanted = model->world->session->listening.counts;
-    if (counts[CHANNEL_PLAIN] >= wanted[CHANNEL_PLAIN] && counts[CHANNEL_PATTERN] >= wanted[CHANNEL_PATTERN]) {
+    const struct batch *batch = client->world->session->batch;
+    const bool exec_subscribes = batch != NULL && batch->subscribes && (batch->is_submitted || batch->is_running);
+    if (!exec_subscribes && counts[CHANNEL_PLAIN] >= wanted[CHANNEL_PLAIN] &&
+        counts[CHANNEL_PATTERN] >= wanted[CHANNEL_PATTERN]) {
         (void)front_deliver(client->world->front, false, VIEW("a"), payload);
         (void)front_deliver(model->world->front, false, VIEW("a"), payload);
     }

@@ -151,12 +151,12 @@ static void test_replies_off(void **state) {
         "+RESET\r\n" SUBSCRIBED(WORD_SUBSCRIBE, A, "1") SUBSCRIBED(WORD_UNSUBSCRIBE, A, "0"));
 }
 
-static void test_batches_do_not_listen(void **state) {
+static void test_a_batch_gets_its_own_message_afterwards(void **state) {
     struct world *world = *state;
     ask(world, "MULTI", "+OK\r\n");
     ask(world, "SUBSCRIBE a", "+QUEUED\r\n");
     ask(world, "PUBLISH a x", "+QUEUED\r\n");
-    ask(world, "EXEC", "*2\r\n-ERR Command not allowed inside a transaction\r\n:0\r\n");
+    ask(world, "EXEC", "*2\r\n" SUBSCRIBED(WORD_SUBSCRIBE, A, "1") ":1\r\n*3\r\n$7\r\nmessage\r\n" A "$1\r\nx\r\n");
 }
 
 /* 64 MiB unread: it is closed, and the others are told. */
@@ -191,7 +191,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_messages_keep_their_place, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_messages_and_batches, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_replies_off, world_setup, world_teardown),
-        cmocka_unit_test_setup_teardown(test_batches_do_not_listen, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(test_a_batch_gets_its_own_message_afterwards, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(test_who_does_not_read_is_closed, world_setup, world_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

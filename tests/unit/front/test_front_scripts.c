@@ -105,12 +105,12 @@ static void test_a_client_that_leaves_during_a_lookup(void **state) {
 static void test_a_script_in_doubt_ends_the_connection(void **state) {
     struct world *world = *state;
     world->outcome = OUTCOME_NOREPLICAS;
-    ask(world, "EVAL x 0", "-NOREPLICAS too few of the key's replicas are reachable; nothing was done\r\n");
+    ask(world, "EVAL x() 0", "-NOREPLICAS too few of the key's replicas are reachable; nothing was done\r\n");
     assert_false(session_wants_close(world->session));
     world->outcome = OUTCOME_INDOUBT;
-    ask(world, "CLIENT REPLY SKIP\r\nEVAL x 0\r\nPING", "+PONG\r\n");
+    ask(world, "CLIENT REPLY SKIP\r\nEVAL x() 0\r\nPING", "+PONG\r\n");
     assert_false(session_wants_close(world->session));
-    ask(world, "PING\r\nEVAL x 0\r\nPING", "+PONG\r\n");
+    ask(world, "PING\r\nEVAL x() 0\r\nPING", "+PONG\r\n");
     assert_true(session_wants_close(world->session));
 }
 
@@ -120,7 +120,7 @@ static void test_pause(void **state) {
     ask(world, "CLIENT PAUSE 1000 WRITE", "+OK\r\n");
     ask(world, "GET a", "$-1\r\n");
     size_t before = world->submitted;
-    ask(world, "EVAL x 0", "");
+    ask(world, "EVAL x() 0", "");
     assert_int_equal(world->submitted, before);
 }
 

@@ -162,6 +162,7 @@ static const struct script_case tables[] = {
     {"return coroutine.yield(1)",
      "-ERR attempt to yield across metamethod/C-call boundary script: SHA, on @user_script:1.", NULL},
     {"return tostring(coroutine.running())", "$3 nil", NULL},
+    {"math.randomseed(1500000000) return {math.random(100), math.random(100)}", "*2 :17 :12", NULL},
     {"return math.random(0)",
      "-ERR user_script:1: bad argument #1 to 'random' (interval is empty) script: SHA, on @user_script:1.", NULL},
     {"return math.random(3, 2)",

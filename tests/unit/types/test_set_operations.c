@@ -39,7 +39,7 @@ static void test_sets_are_combined(void **state) {
     RIG_EXPECT(rig, "SDIFF a", "[\"1\", \"2\", \"3\", \"4\", \"5\"]");
     add_source(rig, "SADD b 4 2 6");
     RIG_EXPECT(rig, "SUNION a b", "[\"1\", \"2\", \"3\", \"4\", \"5\", \"6\"]");
-    RIG_EXPECT(rig, "SINTER a b", "[\"4\", \"2\"]");
+    RIG_EXPECT(rig, "SINTER a b", "[\"2\", \"4\"]");
     RIG_EXPECT(rig, "SDIFF a b", "[\"1\", \"3\", \"5\"]");
     add_source(rig, "SADD c 5 4 7 8 9");
     rig->protocol = 3;

@@ -31,7 +31,7 @@ static void test_members_are_set_read_and_removed(void **state) {
     RIG_EXPECT(rig, "ZCARD k", "4");
     RIG_EXPECT(rig, "ZREM k a a no", "1");
     RIG_EXPECT(rig, "ZADD k -inf \"\"", "1");
-    RIG_EXPECT(rig, "ZSCAN k 0", "[\"0\", [\"b\", \"2.5\", \"c\", \"inf\", \"d\", \"5\", \"\", \"-inf\"]]");
+    RIG_EXPECT(rig, "ZSCAN k 0", "[\"0\", [\"\", \"-inf\", \"b\", \"2.5\", \"d\", \"5\", \"c\", \"inf\"]]");
     rig->protocol = 3;
     RIG_EXPECT(rig, "ZSCORE k b", "2.5");
     RIG_EXPECT(rig, "ZSCAN k 0 MATCH b", "[\"0\", [\"b\", \"2.5\"]]");
