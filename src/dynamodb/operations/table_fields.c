@@ -110,9 +110,9 @@ void read_key_schema(struct fields fields, struct definitions definitions, struc
         are_defined = are_defined && definition != NULL;
     }
     if (index_has_multi_attribute_key(index) &&
-        !core_all_support(call->task.scheduler->core, PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS)) {
+        !core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS)) {
         (void)api_check(call, VIEW("A key of an index can have several attributes only once every member runs a "
-                                   "release after 0.4.0; finish the upgrade first"));
+                                   "release after 0.4.0; finish the upgrade, and start any member that is down"));
     }
     if (!are_defined) {
         (void)api_check(call,
