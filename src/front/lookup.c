@@ -83,7 +83,8 @@ bool lookup_texts(struct call *call, const struct view *names, size_t count) {
 
 void lookup_keep(struct front *front, struct view text, enum text_kind kind) {
     if (text.size <= SCRIPT_TEXT_BYTES_MOST && !texts_add(&front->texts, &front->blobs, text, kind)) {
-        (void)texts_add(&front->texts, &front->blobs, text, TEXT_EVICTABLE); /* another node has more memory */
+        (void)texts_add(&front->texts, &front->blobs, text,
+                        TEXT_EVICTABLE); /* the loaded scripts have filled their share */
     }
 }
 

@@ -383,6 +383,7 @@ struct front {
     struct rights *rights_of_operator; /* of no user */
     struct sentinel sentinel;
     struct script_copy script_copy;
+    uint64_t script_time_us; /* what TIME returns in the latest script or EXEC */
     struct denials denials;
     struct report report;
     struct client_caches *caches; /* tracking/state.h; NULL until it is needed */

@@ -425,7 +425,7 @@ static enum leaf_status load_redo_records(struct leaf_port *port, struct survey 
     object_place_write(from, storage_redo_of((struct partition){0}), 0);
     object_place_write(to, storage_votes_of((struct partition){0}), 0);
     return port->operations->scan(port, LEAF_HINTS, view_of(from, sizeof(from)), view_of(to, sizeof(to)), redo_visit,
-                                 survey);
+                                  survey);
 }
 
 /* Everything that the start changes is one batch. */

@@ -180,7 +180,8 @@ void unsynced_batches_end(struct shard *shard, uint64_t id) {
 
 bool unsynced_batches_is_awaited(const struct shard *shard, uint64_t id) {
     const struct unsynced_batch *batch = find_by_id(shard, id);
-    return batch != NULL && (batch->position < shard->unsynced_batches->awaited || buffer_size(&batch->awaited_keys) > 0);
+    return batch != NULL &&
+           (batch->position < shard->unsynced_batches->awaited || buffer_size(&batch->awaited_keys) > 0);
 }
 
 static void on_written(struct shard *shard, uint64_t id, bool is_durable) {

@@ -23,7 +23,7 @@ struct unsynced_batches {
     struct map by_key;
     struct list all;
     uint64_t added;
-    uint64_t awaited; /* a message within this region waits for the batches before this position */
+    uint64_t awaited;  /* a message within this region waits for the batches before this position */
     size_t held_bytes; /* of all messages that wait */
 };
 

@@ -354,7 +354,8 @@ static void enter(struct shard *shard, struct redo *redo, enum redo_state state)
     redo->state = state;
     redo->round = (struct round){0};
     redo->retry_ms = 0;
-    redo->retry_at = state == STATE_WRITING || state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS) : shard_now(shard);
+    redo->retry_at = state == STATE_WRITING || state == STATE_STORING ? instant_after_ms(shard_now(shard), HEARTBEAT_MS)
+                                                                      : shard_now(shard);
 }
 
 static void decide(struct shard *shard, struct redo *redo) {
@@ -559,7 +560,8 @@ static void advance(struct shard *shard, struct redo *redo) {
     }
     redo->is_advancing = true;
     while (progress == STATE_ENDED) {
-        progress = redo->state == STATE_WRITING ? advance_writing(shard, redo) : redo->state == STATE_STORING    ? advance_storing(shard, redo)
+        progress = redo->state == STATE_WRITING    ? advance_writing(shard, redo)
+                   : redo->state == STATE_STORING  ? advance_storing(shard, redo)
                    : redo->state == STATE_CHECKING ? advance_checking(shard, redo)
                    : redo->state == STATE_MERGING  ? advance_merging(shard, redo)
                                                    : MUST_WAIT;

@@ -396,6 +396,14 @@ static const struct script_message *find_script(struct front *of_clients, const 
     return script;
 }
 
+/* Scripts that share a commit have one time in milliseconds. Each gets another microsecond, because rate limiters use
+ * TIME as a unique member of a sorted set. */
+static void choose_time(struct program_state *state, struct wall_time wall) {
+    const uint64_t next_us = state->binding->front->script_time_us + 1;
+    state->front->script_time_us = next_us / 1000 == wall.ms ? next_us : wall.ms * 1000;
+    state->binding->front->script_time_us = state->front->script_time_us;
+}
+
 static void run_program(void *self, const struct program_call *call) {
     struct program_state *state = self;
     const struct script_message *message =
@@ -403,6 +411,7 @@ static void run_program(void *self, const struct program_call *call) {
     struct running running = {state, call->execution, message, message->database};
     ENSURE(state->run.call == NULL);
     state->run = (struct program_run){.call = call};
+    choose_time(state, call->wall);
     front_set_notify_flags(state->front, core_notify_flags(state->binding->core));
     front_report_begin(state->front, message->reporting);
     if (!execution_goes_on(call->execution) || !execution_watches_hold(call->execution)) {

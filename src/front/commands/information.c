@@ -307,7 +307,9 @@ static void write_number_text(struct buffer *reply, uint64_t number) {
 void run_time(struct call *call) {
     resp_write_array(call->reply, 2);
     write_number_text(call->reply, call->turn->wall.ms / 1000);
-    write_number_text(call->reply, call->turn->wall.ms % 1000 * 1000);
+    const uint64_t script_us = call->front->script_time_us;
+    const uint64_t within_ms = script_us / 1000 == call->turn->wall.ms ? script_us % 1000 : 0;
+    write_number_text(call->reply, call->turn->wall.ms % 1000 * 1000 + within_ms);
 }
 
 /* StackExchange.Redis takes any server that answers for a cluster, whatever mode it reports. */

@@ -364,11 +364,7 @@ void run_script_load(struct call *call) {
     if (!text_fits(call, text) || !compiles(call, text) || call_must_wait_alone(call)) {
         return;
     }
-    if (!texts_add(&front->texts, &front->blobs, text, TEXT_LOADED)) {
-        call_error(call, VIEW("OOM loaded scripts have filled their share of memory-limit; run SCRIPT FLUSH, and pass "
-                              "values to scripts as arguments"));
-        return;
-    }
+    lookup_keep(front, text, TEXT_LOADED);
     buffer_clear(&front->encoding);
     write_u8(&front->encoding, THREAD_TEXT);
     write_bytes(&front->encoding, text);

@@ -69,8 +69,8 @@ static const struct command script_table[] = {
      PART_OF("script")},
     {"load", run_script_load, 3, COMMAND_NOSCRIPT | COMMAND_STALE, GROUP_SCRIPTING, NO_KEYS, NULL, "2.6.0",
      "Caches a script and returns its SHA-1 digest for EVALSHA", "O(N) for a script of N bytes",
-     "Sends the script to all reachable nodes, which keep it until `SCRIPT FLUSH`. Fails with `OOM` once a thread's "
-     "loaded scripts fill its share of 1/16 of `memory-limit`, from 2 to 64 MiB.",
+     "Sends the script to all reachable nodes, which keep it until `SCRIPT FLUSH`. Once a thread's loaded scripts fill "
+     "its share of 1/16 of `memory-limit`, from 2 to 64 MiB, further ones can be evicted like those of `EVAL`.",
      PART_OF("script")},
     {"debug", run_no_scripting, 3, COMMAND_NOSCRIPT, GROUP_SCRIPTING, NO_KEYS, NULL, "3.2.0",
      "Not supported: Gramme does not have a Lua debugger", COST_CONSTANT, NOTE_NONE, PART_OF("script")},

@@ -59,12 +59,11 @@ def test_what_is_not_kept():
                               ("EVAL", text, keys), ("EXEC",), ("SCRIPT", "EXISTS", name_of(text))) == [0]
         assert last_reply(("EVAL", "error()", 0), ("SCRIPT", "EXISTS", name_of("error()"))) == [1]
 
-        texts = [f"return {number} --" + "x" * 1000000 for number in range(9)]
-        assert str(last_reply(*(("SCRIPT", "LOAD", text) for text in texts))).startswith("OOM ")
-        assert last_reply(("SCRIPT", "EXISTS", *map(name_of, texts))) == [1] * 8 + [0]
-        assert last_reply(("SCRIPT", "LOAD", texts[0])) == name_of(texts[0]).encode()
-        assert last_reply(("EVAL", texts[8], 0)) == 8
-        assert last_reply(("SCRIPT", "FLUSH"), ("SCRIPT", "LOAD", texts[8])) == name_of(texts[8]).encode()
+        # Eight scripts fill the share of loaded ones. Later ones still load, and evict each other.
+        texts = [f"return {number} --" + "x" * 1000000 for number in range(20)]
+        assert last_reply(*(("SCRIPT", "LOAD", text) for text in texts)) == name_of(texts[-1]).encode()
+        assert last_reply(("SCRIPT", "EXISTS", *map(name_of, texts[:9]))) == [1] * 8 + [0]
+        assert last_reply(("EVALSHA", name_of(texts[-1]), 0)) == 19
 
 
 def test_with_a_node_down():
