@@ -110,6 +110,7 @@ static void a_broken_lock_is_found(void **state) {
     EXPECT_PROBLEM_IF(shard, waiter->deadline.timer.position, 0, "deadline");
     EXPECT_PROBLEM_IF(shard, waiter->id, UINT64_MAX, "order of arrival");
     EXPECT_PROBLEM_IF(shard, shard->coordinator->key_locks.size, 9, "has a holder");
+    key_lock_holder(shard, VIEW("a"))->lock.is_merged = false; /* as before its commit */
     waiter->operation.lock.age = INT64_MAX;
     waiter->operation.lock.may_wait = false;
     EXPECT_PROBLEM_IF(shard, waiter->operation.kind, OPERATION_LOCK, "younger");

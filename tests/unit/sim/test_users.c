@@ -27,8 +27,14 @@ struct scene {
 static int answers[ANSWERS_MOST];
 static char details[ANSWERS_MOST][200];
 
+static void (*own_answer)(struct shard *shard, const struct origin *origin, const struct result *result);
+
+/* The test asks as if by mail from the first shard. Other answers are for the nodes themselves. */
 static void take_answer(struct shard *shard, const struct origin *origin, const struct result *result) {
-    (void)shard;
+    if (origin->source.lane != NULL || origin->source.shard != 0) {
+        own_answer(shard, origin, result);
+        return;
+    }
     assert_true(origin->token < ANSWERS_MOST);
     assert_int_equal(answers[origin->token], UNANSWERED);
     answers[origin->token] = (int)result->outcome;
@@ -44,8 +50,6 @@ static struct shard *shard_of(struct scene *scene, uint32_t node, uint32_t index
 static void pass_ms(struct scene *scene, uint64_t ms) {
     world_run(&scene->world, (struct instant){scene->world.now.ns + ms * NS_PER_MS});
 }
-
-static void (*own_answer)(struct shard *shard, const struct origin *origin, const struct result *result);
 
 static void start(struct scene *scene, uint32_t node) {
     node_start(&scene->cluster.nodes[node]);
