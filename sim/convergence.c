@@ -5,6 +5,9 @@
 #include "sim/recent_faults.h"
 #include "sim/redo_check.h"
 #include "sim/solo.h"
+#include "replica/parking.h"
+#include "replica/replica_answers.h"
+#include "shared/shard_state.h"
 
 enum { LOOK_MS = 250 };
 
@@ -32,10 +35,29 @@ static void note_recorded(void *self, struct view name) {
     extend_landing_time(history_find_key(convergence->history, name), convergence->cluster->world->now);
 }
 
+/* A replica keeps a write in memory for as long as its disk takes to read the key, which can hang. */
+static void note_parked_puts(struct convergence *convergence, const struct node *node) {
+    for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
+        struct map_cursor cursor = {0};
+        for (struct map_node *each; (each = map_each(&node->shards[at].shard->parking->parked, &cursor)) != NULL;) {
+            const struct parked *parked = CONTAINER_OF(each, struct parked, node);
+            if (parked->receive == replica_on_put &&
+                history_find_key(convergence->history, blob_view(&parked->key)) != NULL) {
+                note_recorded(convergence, blob_view(&parked->key));
+            }
+        }
+    }
+}
+
 static void extend_landing_times(struct convergence *convergence) {
     struct cluster *cluster = convergence->cluster;
     if (!is_stalled(cluster)) {
         redo_each_key(cluster, note_recorded, convergence);
+        for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+            if (node->disk_delay_ns != 0 || instant_after_ms(node->repaired, LOOK_MS).ns > cluster->world->now.ns) {
+                note_parked_puts(convergence, node);
+            }
+        }
         return;
     }
     for (uint32_t index = 0; index < convergence->history->key_count; index++) {
