@@ -92,6 +92,33 @@ static void a_proposal_goes_to_the_other_replica_if_the_first_is_silent(void **s
     }
 }
 
+/* Its coordinator may have withdrawn it after the first answer. */
+static void a_rejected_proposal_is_rejected_again_after_the_replica_has_caught_up(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){0});
+    struct rig *a = group_rig(group, 'A');
+    struct rig *c = group_rig(group, 'C');
+    add_fields(group, 0, 1);
+    group_run(group, 5);
+    group->held_for = 'C';
+    add_fields(group, 1, 2);
+    group->holds[MESSAGE_PUT] = true;
+    client(a, "HSET k f v");
+    group_run(group, 30);
+    struct view proposal = {0};
+    for (size_t i = 0; i < a->sent_count; i++) {
+        proposal = a->sent[i].peer == 'C' && a->sent[i].kind == MESSAGE_PUT ? a->sent[i].frame : proposal;
+    }
+    for (int attempt = 0; attempt < 2; attempt++) {
+        rig_forget(c);
+        link_sends(c, rig_link(c, 'A', 0, false), proposal);
+        says(c, "A: other");
+        group_deliver(group, 'C', MESSAGE_PUT);
+        assert_int_equal(part_count(disk_object(c, "k").collection), 2);
+    }
+    group_free(group);
+}
+
 static void a_replica_that_keeps_missing_deltas_catches_up(void **state) {
     (void)state;
     struct group *group = group_new((struct rig_options){0});
@@ -302,6 +329,7 @@ int main(void) {
         cmocka_unit_test(deltas_merge_in_any_order_and_repeatedly),
         cmocka_unit_test(a_slow_replica_gets_every_optimistic_write),
         cmocka_unit_test(a_proposal_goes_to_the_other_replica_if_the_first_is_silent),
+        cmocka_unit_test(a_rejected_proposal_is_rejected_again_after_the_replica_has_caught_up),
         cmocka_unit_test(a_replica_that_keeps_missing_deltas_catches_up),
         cmocka_unit_test(a_read_waits_until_its_coordinator_has_caught_up),
         cmocka_unit_test(a_delta_that_is_on_its_way_needs_no_catch_up),

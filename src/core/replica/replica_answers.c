@@ -225,11 +225,15 @@ static bool is_change_of_another(struct shard *shard, const struct message_put *
     return has_other_base(shard, put, copy) && replica_merged(shard, put->key, copy, incoming, &merged);
 }
 
-/* A proposal that arrives twice must not be rejected, or its coordinator would apply the command again. The second
- * merge can rewrite this replica's tree nodes, so only the state that replicas share shows whether it is new. */
-static bool rejects_proposal(struct shard *shard, const struct message_put *put, const struct copy *copy,
-                             const struct collection_merge *merge) {
-    if (!merge->is_changed || !has_other_base(shard, put, copy)) {
+/* A proposal that arrives twice must get the same answer twice, or its coordinator could apply a stored command again.
+ * The second merge can rewrite this replica's tree nodes, so only the state that replicas share shows whether it is
+ * new. */
+static bool rejects_proposal(struct shard *shard, const struct source *source, const struct message_put *put,
+                             const struct copy *copy, const struct collection_merge *merge) {
+    const struct lane *lane = (put->flags & PUT_CHANGE) != 0 ? source->lane : NULL;
+    struct link *link = lane != NULL && lane->generation == source->generation ? lane->link : NULL;
+    const bool may_be_rejected_already = link != NULL && put->request <= link->rejected_proposal;
+    if (!merge->is_changed || (!may_be_rejected_already && !has_other_base(shard, put, copy))) {
         return false;
     }
     struct buffer merged = {0};
@@ -237,6 +241,9 @@ static bool rejects_proposal(struct shard *shard, const struct message_put *put,
     const bool is_new =
         !view_equal(object_bytes_shared(buffer_view(&merged)), object_bytes_shared(copy->record.object_bytes));
     buffer_release(&merged);
+    if (is_new && link != NULL && !may_be_rejected_already) {
+        link->rejected_proposal = put->request;
+    }
     return is_new;
 }
 
@@ -385,7 +392,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         replica_park_message(shard, put.key, replica_on_put, source, buffer_view(&shard->encoded));
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
-    } else if (has_part ? is_old_delta || rejects_proposal(shard, &put, &copy, &merge)
+    } else if (has_part ? is_old_delta || rejects_proposal(shard, source, &put, &copy, &merge)
                         : is_change_of_another(shard, &put, &copy, &incoming)) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
     } else if (has_part) {
