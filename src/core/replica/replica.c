@@ -429,11 +429,13 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         waiting->bytes = buffer_size(&shard->record);
         progress_disk_owes(shard, waiting->bytes);
     }
-    /* Before the write, which ends what the copy borrows. Hints are in no tree. */
+    /* The write frees the old record, from which the copy and the object borrow values. Hints are in no tree. */
     struct hint_owners owners = copy->hint_for;
     struct tree_change change = {.was = copy->was, .is = object_life(object)};
     if (family == STORAGE_OBJECTS) {
         change.before = copy->is_head ? copy->facts.entry : trees_entry(shard, key, copy->stored);
+        trees_stored(shard, partition, object_greatest_time(object));
+        due_stored(shard, partition, trees_place(shard, key), key, object);
     }
     enum storage_status status = storage->write(storage->self, family, partition, key, buffer_view(&shard->record),
                                                 durability, (uint64_t)(uintptr_t)waiting);
@@ -448,10 +450,6 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     }
     if (family == STORAGE_HINTS && status != STORAGE_ERROR) {
         hint_count_stored(shard, partition, &owners, is_new);
-    }
-    if (family == STORAGE_OBJECTS) {
-        trees_stored(shard, partition, object_greatest_time(object));
-        due_stored(shard, partition, trees_place(shard, key), key, object);
     }
     bool forgets = MUTANT(TREE_FORGETS_MERGES) && (waiting == NULL || !waiting->is_own);
     if (family == STORAGE_OBJECTS && status != STORAGE_ERROR) {
