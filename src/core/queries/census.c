@@ -444,6 +444,12 @@ static void take_key(struct shard *shard, struct map *keys, const struct share_k
     map_insert(keys, &found->node, hash);
 }
 
+/* A listing waits for no other region. Outside a key's home, it can miss the key's latest writes anyway. */
+static bool is_read_in_region(const struct shard *shard, const struct census *census, struct view key) {
+    const struct ring *ring = region_choose(shard, &(struct operation){.kind = OPERATION_READ, .key = key});
+    return region_serving(ring).value == region_serving(census->ring).value;
+}
+
 /* Appends those that lie before the place that all have reached; returns how many. The keys that need a read go to
  * `unclear` instead. */
 static uint64_t merge_keys(struct shard *shard, struct census *census, struct position reached, struct buffer *merged) {
@@ -470,7 +476,7 @@ static uint64_t merge_keys(struct shard *shard, struct census *census, struct po
     struct map_cursor cursor = {0};
     for (struct map_node *node; (node = map_each(&keys, &cursor)) != NULL;) {
         const struct found *found = CONTAINER_OF(node, struct found, node);
-        if (found->latest.has_gaps) {
+        if (found->latest.has_gaps && is_read_in_region(shard, census, found->latest.key)) {
             write_sized(&census->unclear, found->latest.key);
         } else if (found->latest.is_shown) {
             listing_write_key(merged, found->latest.kind, found->latest.key);
