@@ -56,8 +56,22 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
 }
 
+/* A corrected clock lags by the delay of the messages that it was taken from. Only a small lag counts here. */
+static uint64_t slowest_after_delays(const struct cluster *cluster, uint64_t of_machines_ms) {
+    uint64_t slowest_ms = of_machines_ms;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node_takes_part(node) && node->is_up && i < node->shard_count; i++) {
+            const struct shard *shard = node->shards[i].shard;
+            const uint64_t used_ms = node_wall_ms(node) + shard_wall(shard).ms - shard->machine_wall.ms;
+            slowest_ms = used_ms < slowest_ms && used_ms + CLOCK_TOLERANCE_MS >= of_machines_ms ? used_ms : slowest_ms;
+        }
+    }
+    return slowest_ms;
+}
+
 struct clock_range corrected_clocks(const struct cluster *cluster) {
     struct clock_range range = cluster_clocks(cluster);
+    range.slowest_ms = slowest_after_delays(cluster, range.slowest_ms);
     if (!cluster->has_had_far_clock) {
         return range;
     }
