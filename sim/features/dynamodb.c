@@ -4,7 +4,10 @@
  * Writers transfer money between accounts, raise counters with conditions, and put and delete notes. A reader follows
  * the table's stream all the while (table_model.h). In some runs an operator adds and deletes an index and switches the
  * TTL, a tenant creates and deletes another table again and again, and a Redis client sends FLUSHALL. After healing,
- * the table and each of its indexes must equal the replayed stream. */
+ * the table and each of its indexes must equal the replayed stream.
+ *
+ * In most runs the table grows, with buckets of a few items. A pager scans it and its indexes, and must find each of
+ * the items that nobody changes exactly once. */
 #include "sim/ambush.h"
 #include "sim/features/table_model.h"
 #include "sim/line_client.h"
@@ -13,7 +16,7 @@
 #include <stdio.h>
 
 enum { HALF = 500000, WRITERS = 4, TABLE_BUCKETS_MAX = 4, PARTITION_KEYS = 11, NAME_SIZE = 256, RECOVERY_S = 40 };
-enum { TOKEN_LIFE_MS = 10 * 60 * 1000 };
+enum { TOKEN_LIFE_MS = 10 * 60 * 1000, SHARDS_MAX = 100 };
 
 #define TABLE               "'TableName':'shop'"
 #define KEY                 "'pk':{'S':'p%u'},'sk':{'N':'%u'}"
@@ -21,7 +24,9 @@ enum { TOKEN_LIFE_MS = 10 * 60 * 1000 };
 #define HASH_KEY(name)      "{'AttributeName':'" name "','KeyType':'HASH'}"
 #define SORT_KEY(name)      "{'AttributeName':'" name "','KeyType':'RANGE'}"
 #define DEFINE(name, type)  "{'AttributeName':'" name "','AttributeType':'" type "'}"
-#define BUCKETS_AND_BILLING "'Tags':[{'Key':'gramme:buckets','Value':'%u'}],'BillingMode':'PAY_PER_REQUEST'"
+#define TAG(key, value)     "{'Key':'gramme:" key "','Value':'" value "'}"
+#define TAG_TABLE(tags)     "{'ResourceArn':'arn:aws:dynamodb:us-east-1:000000000000:table/shop','Tags':[" tags "]}"
+#define BUCKETS_AND_BILLING "'Tags':[" TAG("buckets", "%u") "],'BillingMode':'PAY_PER_REQUEST'"
 
 static const enum trace_kind ambushed_steps[] = {TRACE_STAMPED, TRACE_STORED, TRACE_VOTED, TRACE_AGREED,
                                                  TRACE_PREPARED};
@@ -54,6 +59,8 @@ struct stream_position {
     char shard_id[NAME_SIZE];
     char iterator[NAME_SIZE]; /* empty: it has expired */
     char sequence[NAME_SIZE]; /* of the last record that was read */
+    const struct stream_position *parent;
+    bool has_ended;
 };
 
 struct shop {
@@ -68,9 +75,17 @@ struct shop {
     int64_t paid[TABLE_ACCOUNTS];     /* the sum of the ids of an account's acknowledged transfers */
 
     struct api_client reader;
-    uint32_t bucket; /* that the reader asks for */
+    uint32_t shard_count;
+    bool needs_shards; /* a shard has ended since the stream was described */
+    uint32_t shard;    /* that the reader asks for */
     char arn[NAME_SIZE];
-    struct stream_position positions[TABLE_BUCKETS_MAX];
+    struct stream_position positions[SHARDS_MAX];
+
+    struct api_client pager;
+    bool wants_growth; /* the pager has yet to set the tags */
+    uint32_t scans;
+    uint64_t scanned; /* a bit for each constant item that this scan has found */
+    char start_key[NAME_SIZE];
 
     struct api_client operator_client;
     bool has_late_index; /* as far as the operator knows */
@@ -163,7 +178,7 @@ static void draw_task(struct writer *writer) {
         writer->item = TABLE_ACCOUNTS + draw_below(shop, TABLE_COUNTERS);
         writer->number = shop->counters[writer->item - TABLE_ACCOUNTS];
     } else {
-        writer->item = TABLE_FIRST_NOTE + draw_below(shop, TABLE_ITEMS - TABLE_FIRST_NOTE);
+        writer->item = TABLE_FIRST_NOTE + draw_below(shop, TABLE_FIRST_CONSTANT - TABLE_FIRST_NOTE);
     }
 }
 
@@ -272,9 +287,34 @@ static void keep_text(struct shop *shop, const struct json_value *json, char *to
     }
 }
 
+static struct stream_position *find_position(struct shop *shop, const struct json_value *id) {
+    for (uint32_t i = 0; id != NULL && i < shop->shard_count; i++) {
+        if (view_equal(id->text, view_of_string(shop->positions[i].shard_id))) {
+            return &shop->positions[i];
+        }
+    }
+    return NULL;
+}
+
+static void add_shards(struct shop *shop, const struct json_value *shards) {
+    shop->needs_shards = false;
+    for (const struct json_value *shard = shards->first; shard != NULL; shard = shard->next) {
+        if (find_position(shop, json_at(shard, "ShardId")) == NULL) {
+            ENSURE(shop->shard_count < SHARDS_MAX);
+            struct stream_position *position = &shop->positions[shop->shard_count++];
+            keep_text(shop, json_at(shard, "ShardId"), position->shard_id);
+            position->parent = find_position(shop, json_at(shard, "ParentShardId"));
+        }
+    }
+}
+
+static bool is_readable(const struct stream_position *position) {
+    return !position->has_ended && (position->parent == NULL || position->parent->has_ended);
+}
+
 /* Takes the reply to ask_stream(), and returns false if the shard has no more records. */
 static bool replay(struct shop *shop, const struct json_value *reply) {
-    struct stream_position *position = &shop->positions[shop->bucket];
+    struct stream_position *position = &shop->positions[shop->shard];
     const struct json_value *records = json_at(reply, "Records");
     const struct json_value *error = json_at(reply, "__type");
     if (error != NULL) {
@@ -282,6 +322,11 @@ static bool replay(struct shop *shop, const struct json_value *reply) {
             view_equal(error->text, VIEW("com.amazonaws.dynamodb.v20120810#ExpiredIteratorException")) ? 1 : 0;
         position->iterator[0] = '\0';
         return true;
+    }
+    const struct json_value *shards = json_at(reply, "StreamDescription.Shards");
+    if (shards != NULL) {
+        add_shards(shop, shards);
+        return !position->has_ended;
     }
     if (records == NULL) {
         keep_text(shop, json_at(reply, "ShardIterator"), position->iterator);
@@ -291,12 +336,20 @@ static bool replay(struct shop *shop, const struct json_value *reply) {
     for (const struct json_value *record = records->first; record != NULL; record = record->next) {
         keep_text(shop, json_at(record, "dynamodb.SequenceNumber"), position->sequence);
     }
+    if (json_at(reply, "NextShardIterator") == NULL) {
+        position->has_ended = shop->needs_shards = true;
+        return true;
+    }
     keep_text(shop, json_at(reply, "NextShardIterator"), position->iterator);
     return records->count > 0;
 }
 
 static void ask_stream(struct shop *shop, struct api_client *client, uint32_t limit) {
-    const struct stream_position *position = &shop->positions[shop->bucket];
+    const struct stream_position *position = &shop->positions[shop->shard];
+    if (shop->needs_shards) {
+        api_client_write(client, "DescribeStream", "{'StreamArn':'%s'}", shop->arn);
+        return;
+    }
     if (position->iterator[0] != '\0') {
         api_client_write(client, "GetRecords", "{'ShardIterator':'%s','Limit':%u}", position->iterator, limit);
         return;
@@ -313,8 +366,8 @@ static const char *expected_stream_error(const struct shop *shop) {
 
 static void reader_ask(struct api_client *client) {
     struct shop *shop = CONTAINER_OF(client, struct shop, reader);
-    if (!shop->is_stopping) {
-        shop->bucket = draw_below(shop, shop->bucket_count);
+    shop->shard = draw_below(shop, shop->shard_count);
+    if (!shop->is_stopping && (shop->needs_shards || is_readable(&shop->positions[shop->shard]))) {
         ask_stream(shop, client, 1 + draw_below(shop, 40));
     }
 }
@@ -325,6 +378,57 @@ static void reader_take(struct api_client *client, const struct api_answer *answ
     if (answer->outcome <= CALL_REJECTED) {
         (void)replay(shop, answer->json);
     }
+}
+
+/* ---- the pager ---- */
+
+static void pager_ask(struct api_client *client) {
+    static const char *const kinds[] = {"'ConsistentRead':true", "'IndexName':'by_g'", "'ConsistentRead':false",
+                                        "'IndexName':'by_l','ConsistentRead':true"};
+    struct shop *shop = CONTAINER_OF(client, struct shop, pager);
+    if (!shop->is_stopping && shop->wants_growth) {
+        api_client_write(client, "TagResource", TAG_TABLE(TAG("buckets", "auto") "," TAG("split-bytes", "%u")),
+                         draw_below(shop, 150));
+    } else if (!shop->is_stopping) {
+        api_client_write(client, "Scan", "{" TABLE ",%s,'Limit':%u%s}", kinds[shop->scans % 4],
+                         1 + draw_below(shop, 30), shop->start_key);
+    }
+}
+
+static void keep_start_key(struct shop *shop, const struct json_value *key) {
+    struct buffer text = {0};
+    json_item(&(struct json){.output = &text}, VIEW("ExclusiveStartKey"),
+              item_from_json(&(struct item_reader){.arena = &shop->model.arena}, key));
+    (void)snprintf(shop->start_key, NAME_SIZE, ",%.*s", (int)buffer_size(&text), (const char *)buffer_view(&text).data);
+    buffer_release(&text);
+}
+
+static void pager_take(struct api_client *client, const struct api_answer *answer) {
+    struct shop *shop = CONTAINER_OF(client, struct shop, pager);
+    if (shop->wants_growth) { /* it is rejected while a member is old, or has not been met */
+        api_client_expect(client, answer, "ValidationException");
+        shop->wants_growth = answer->outcome != CALL_ACCEPTED;
+        return;
+    }
+    api_client_expect(client, answer, "");
+    if (answer->outcome != CALL_ACCEPTED) {
+        return;
+    }
+    for (const struct json_value *json = json_at(answer->json, "Items")->first; json != NULL; json = json->next) {
+        const int64_t item = json_integer_at(json, "sk.N");
+        const uint64_t bit = item >= TABLE_FIRST_CONSTANT && item < TABLE_ITEMS ? UINT64_C(1) << item : 0;
+        feature_run_fail(shop->run, (shop->scanned & bit) != 0 ? "dynamodb: a scan returns an item twice" : NULL);
+        shop->scanned |= bit;
+    }
+    if (json_at(answer->json, "LastEvaluatedKey") != NULL) {
+        keep_start_key(shop, json_at(answer->json, "LastEvaluatedKey"));
+        return;
+    }
+    const bool has_all = __builtin_popcountll(shop->scanned) == TABLE_ITEMS - TABLE_FIRST_CONSTANT;
+    feature_run_fail(shop->run, has_all ? NULL : "dynamodb: a scan misses an unchanged item");
+    shop->scans++;
+    shop->scanned = 0;
+    shop->start_key[0] = '\0';
 }
 
 /* ---- the operator changes the schema, without waiting for earlier changes to finish ---- */
@@ -456,6 +560,7 @@ static void open_stream(struct shop *shop, const struct json_value *created) {
     keep_text(shop, json_at(created, "TableDescription.LatestStreamArn"), arn);
     const struct json_value *shards =
         json_at(CLERK_CALL(shop, "DescribeStream", "{'StreamArn':'%s'}", arn), "StreamDescription.Shards");
+    shop->shard_count = shop->bucket_count;
     const struct json_value *shard = shards != NULL ? shards->first : NULL;
     for (uint32_t bucket = 0; bucket < shop->bucket_count; bucket++, shard = shard != NULL ? shard->next : NULL) {
         char *shard_id = shop->positions[bucket].shard_id;
@@ -467,10 +572,16 @@ static void open_stream(struct shop *shop, const struct json_value *created) {
     }
 }
 
+static void put_constant_items(struct shop *shop) {
+    for (uint32_t item = TABLE_FIRST_CONSTANT; item < TABLE_ITEMS; item++) {
+        (void)CLERK_CALL(shop, "PutItem",
+                         "{" TABLE ",'Item':{" KEY ",'g':{'S':'%u'},'h':{'S':'0'},'l':{'N':'0'},'w':{'N':'%u'}}}",
+                         KEY_OF(item), item, table_model_add_write(&shop->model, 1));
+    }
+}
+
 /* The first table's region becomes the home of all tables, and only the first region has three replicas for sure. */
-static void create_table(struct feature_run *run, void *state) {
-    struct shop *shop = state;
-    (void)run;
+static void create_table(struct shop *shop) {
     shop->clerk.stays_in_region = true;
     const struct json_value *created = CLERK_CALL(
         shop, "CreateTable",
@@ -482,6 +593,7 @@ static void create_table(struct feature_run *run, void *state) {
         shop->bucket_count, HASH_KEY("g"), HASH_KEY("pk"), SORT_KEY("l"));
     shop->clerk.stays_in_region = false;
     open_stream(shop, created);
+    put_constant_items(shop);
 }
 
 /* ---- the audit ---- */
@@ -491,27 +603,37 @@ static bool has_text(const struct json_value *json, const char *path, const char
     return json != NULL && view_equal(json->text, view_of_string(text));
 }
 
+static bool is_splitting(const struct json_value *index) {
+    const struct json_value *bucket = json_at(index, "GrammeBuckets")->first;
+    while (bucket != NULL && !has_text(bucket, "Activity", "splitting")) {
+        bucket = bucket->next;
+    }
+    return bucket != NULL;
+}
+
 /* Also finds out what the operator has achieved. */
 static bool has_finished_changes(struct shop *shop) {
-    const struct json_value *table = json_at(CLERK_CALL(shop, "DescribeTable", "{" TABLE "}"), "Table");
+    const struct json_value *table =
+        json_at(CLERK_CALL(shop, "DescribeTable", "{" TABLE ",'GrammeBuckets':true}"), "Table");
     const struct json_value *indexes = json_at(table, "GlobalSecondaryIndexes");
     const struct json_value *ttl =
         json_at(CLERK_CALL(shop, "DescribeTimeToLive", "{" TABLE "}"), "TimeToLiveDescription");
     shop->has_ttl = has_text(ttl, "TimeToLiveStatus", "ENABLED");
     shop->has_late_index = indexes != NULL && indexes->count == 2;
-    bool has_finished = indexes != NULL && has_text(table, "TableStatus", "ACTIVE") &&
+    bool has_finished = indexes != NULL && has_text(table, "TableStatus", "ACTIVE") && !is_splitting(table) &&
                         (shop->has_ttl || has_text(ttl, "TimeToLiveStatus", "DISABLED"));
     for (const struct json_value *index = has_finished ? indexes->first : NULL; index != NULL; index = index->next) {
-        has_finished = has_finished && has_text(index, "IndexStatus", "ACTIVE");
+        has_finished = has_finished && has_text(index, "IndexStatus", "ACTIVE") && !is_splitting(index);
     }
     return has_finished;
 }
 
 static bool has_no_expired_items(struct shop *shop) {
-    for (shop->bucket = 0; shop->bucket < shop->bucket_count; shop->bucket++) {
-        do {
+    for (shop->shard = 0; shop->shard < shop->shard_count; shop->shard++) {
+        for (bool goes_on = shop->needs_shards || is_readable(&shop->positions[shop->shard]); goes_on;) {
             ask_stream(shop, &shop->clerk, 1000);
-        } while (replay(shop, clerk_call_written(shop)));
+            goes_on = replay(shop, clerk_call_written(shop));
+        }
     }
     return !shop->has_ttl || !table_model_has_expired_items(&shop->model);
 }
@@ -548,6 +670,7 @@ static void await_slowest_clock(struct shop *shop) {
 
 static void audit(struct feature_run *run, void *state) {
     struct shop *shop = state;
+    (void)CLERK_CALL(shop, "TagResource", TAG_TABLE(TAG("buckets", "1"))); /* no further split begins */
     await(shop, has_finished_changes, "liveness: a change of a table does not finish");
     await_slowest_clock(shop);
     await(shop, has_no_expired_items, "liveness: an expired item is not deleted");
@@ -569,6 +692,21 @@ static void audit(struct feature_run *run, void *state) {
 
 /* ---- the other phases ---- */
 
+/* The pager also reads single replicas, so all must have the constant items first. */
+static void prepare(struct feature_run *run, void *state) {
+    struct shop *shop = state;
+    create_table(shop);
+    (void)has_no_expired_items(shop);
+    await(shop, global_indexes_match, "dynamodb: a global index differs from its table");
+    if (!run->world.failed) {
+        feature_run_await_equal_replicas(run);
+    }
+    if (draw_below(shop, 4) != 0) {
+        feature_run_describe(run, " splits");
+        shop->wants_growth = true;
+    }
+}
+
 static void configure(struct feature_run *run, void *state) {
     struct shop *shop = state;
     shop->run = run;
@@ -582,6 +720,7 @@ static void configure(struct feature_run *run, void *state) {
                                   .shop = shop};
     }
     shop->reader = (struct api_client){.run = run, .think_ms = 200, .ask = reader_ask, .take = reader_take};
+    shop->pager = (struct api_client){.run = run, .think_ms = 200, .ask = pager_ask, .take = pager_take};
     shop->operator_client = (struct api_client){
         .run = run, .think_ms = 1500, .is_patient = true, .ask = operator_ask, .take = operator_take};
     shop->tenant =
@@ -602,6 +741,7 @@ static void start(struct feature_run *run, void *state) {
         api_client_start(&shop->writers[i].client);
     }
     api_client_start(&shop->reader);
+    api_client_start(&shop->pager);
     if (draw_below(shop, 3) != 0) {
         feature_run_describe(run, " schema-changes");
         api_client_start(&shop->operator_client);
@@ -664,6 +804,7 @@ static void stop_clients(struct feature_run *run, void *state) {
         api_client_stop(&shop->writers[i].client);
     }
     api_client_stop(&shop->reader);
+    api_client_stop(&shop->pager);
     api_client_stop(&shop->operator_client);
     api_client_stop(&shop->tenant);
 }
@@ -681,7 +822,7 @@ const struct feature dynamodb_feature = {
     .name = "dynamodb",
     .state_bytes = sizeof(struct shop),
     .phases = {[FEATURE_CONFIGURE] = configure,
-               [FEATURE_BEFORE_FAULTS] = create_table,
+               [FEATURE_BEFORE_FAULTS] = prepare,
                [FEATURE_START] = start,
                [FEATURE_HEALING] = stop_new_tasks,
                [FEATURE_STOP] = stop_clients,

@@ -1,13 +1,15 @@
 /* What the table of --dynamodb must contain: the result of replaying its stream, checked against what the clients were
  * told. Every write stores its own number in the attribute `w`, so each image in the stream names the write behind it.
  *
- * The sort key `sk` of an item is its number. Accounts come first, then counters, and the rest are notes. */
+ * The sort key `sk` of an item is its number. Accounts come first, then counters, notes, and items that never change.
+ */
 #ifndef GRAMME_SIM_FEATURES_TABLE_MODEL_H
 #define GRAMME_SIM_FEATURES_TABLE_MODEL_H
 
 #include "sim/features/api_client.h"
 
-enum { TABLE_ACCOUNTS = 5, TABLE_COUNTERS = 3, TABLE_FIRST_NOTE = TABLE_ACCOUNTS + TABLE_COUNTERS, TABLE_ITEMS = 40 };
+enum { TABLE_ACCOUNTS = 5, TABLE_COUNTERS = 3, TABLE_FIRST_NOTE = TABLE_ACCOUNTS + TABLE_COUNTERS };
+enum { TABLE_FIRST_CONSTANT = 40, TABLE_ITEMS = 51 };
 
 /* Notes with this time in `expires` must stay. All other times come during the run. */
 #define DISTANT_EXPIRY_S INT64_C(4000000000)

@@ -93,6 +93,17 @@
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
     X(COPY_OVERWRITES, "copy-overwrites", "a backfilled row replaces a delivered one")                                 \
     X(REMOVAL_UNMARKED, "removal-unmarked", "an index that is being built forgets a delivered removal")                \
+    X(SPLIT_MISSES_CHANGES, "split-misses-changes", "a row that changes during a split is not copied again")           \
+    X(SPLIT_SKIPS_REPLICAS, "split-skips-replicas", "a split does not wait for the replicas of its child")             \
+    X(SPLIT_IGNORES_CHANGE, "split-ignores-change", "a change of a table does not cancel its split")                   \
+    X(MOVED_ITEM_READ, "moved-item-read", "a bucket serves reads of a range that has moved")                           \
+    X(MOVED_ITEM_WRITTEN, "moved-item-written", "a bucket takes writes of a range that has moved")                     \
+    X(MOVED_ITEM_EXPIRES, "moved-item-expires", "a bucket expires its old copy of a moved item")                       \
+    X(MOVED_ROW_DELIVERED, "moved-row-delivered", "an index bucket takes rows of a range that has moved")              \
+    X(SCAN_PASSES_RANGE, "scan-passes-range", "a scan returns the old copies of moved items")                          \
+    X(CHILD_LACKS_MARKS, "child-lacks-marks", "a new index bucket inherits no delivery marks")                         \
+    X(CHILD_DELIVERS_EARLY, "child-delivers-early", "a new bucket's outbox overtakes that of its parent")              \
+    X(SHARD_STAYS_OPEN, "shard-stays-open", "a split does not close the stream's shard")                               \
     X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
     X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \

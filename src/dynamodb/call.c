@@ -1,5 +1,6 @@
 #include "dynamodb/call.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 
 #define OF_DYNAMODB "com.amazonaws.dynamodb.v20120810#"
@@ -242,6 +243,21 @@ struct table *call_latest_table(struct api_call *call, struct view name) {
         (void)api_fail(call, API_NOT_FOUND, FORMAT(call->arena, NOT_FOUND_MESSAGE ": Table: % not found", name));
     }
     return table;
+}
+
+struct result call_take_rows(struct api_call *call, const struct table *table, uint64_t last_hash,
+                             const struct result *read, struct row_page *ret_pages, size_t count) {
+    const struct result result = rows_take_result(read, call->arena, ret_pages, count);
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    const struct bucket_state state = bucket_state_decode(row_page_value(ret_pages[count - 1]));
+    if (!hash_has_moved(&state, last_hash) || MUTANT(MOVED_ITEM_READ)) {
+        return result;
+    }
+    catalogue_forget(&call->tables->catalogue, table->name);
+    call->attempt.has_missed_split = true;
+    return result_refused(REASON_NONE, VIEW("A bucket of the table has just split; nothing was done"));
 }
 
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table,

@@ -58,6 +58,7 @@ struct call_attempt {
     size_t table_count;
     enum capacity_report report;
     bool has_used_cache;
+    bool has_missed_split;
     bool has_invalid_action; /* a transaction was cancelled because of it */
     bool may_have_written;
 };
@@ -116,6 +117,11 @@ struct table *call_table(struct api_call *call, struct view name);
 struct table *call_table_for(struct api_call *call, struct dynamodb_right right);
 /* For the operations on tables: the latest definition, even of a table that is being deleted. */
 struct table *call_latest_table(struct api_call *call, struct view name);
+
+/* Like rows_take_result(), for a read whose last range is the state row. If the hash has moved to another bucket, the
+ * result is a failure, and the operation will run again with a new directory. */
+struct result call_take_rows(struct api_call *call, const struct table *table, uint64_t last_hash,
+                             const struct result *read, struct row_page *ret_pages, size_t count);
 
 /* Takes the outcome of catalogue_swap(), and logs it unless nothing has changed. */
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table, enum outcome outcome);

@@ -101,7 +101,7 @@ static const struct api_operation *find_operation(struct view target) {
 
 /* ---- a call ---- */
 
-static void run_operation(struct api_call *call) {
+static void run_attempt(struct api_call *call) {
     call->attempt = (struct call_attempt){0};
     call->output = (struct json){.output = &call->reply};
     buffer_clear(&call->reply);
@@ -109,6 +109,14 @@ static void run_operation(struct api_call *call) {
     call->operation->run(call);
     json_end(&call->output, '}');
     (void)call_is_valid(call);
+}
+
+static void run_operation(struct api_call *call) {
+    enum { ATTEMPTS = 3 };
+    run_attempt(call);
+    for (int i = 1; i < ATTEMPTS && call->attempt.has_missed_split && !call->attempt.may_have_written; i++) {
+        run_attempt(call);
+    }
 }
 
 /* A cached definition may be that of a deleted table, or lack an index. Only an error can come of that. */
@@ -256,6 +264,10 @@ void service_free(struct service *service) {
     heap_give(service);
 }
 
+void service_let_new_tables_grow(struct service *service, bool grow) {
+    service->tables.new_tables_grow = grow;
+}
+
 void service_observe(struct service *service, call_observer *observe, void *self) {
     service->observe = observe;
     service->observer = self;
@@ -271,4 +283,5 @@ void service_list_metrics(const struct service *service, const struct figure_lis
     figure_count(list, VIEW("gramme_dynamodb_index_updates"), counts->delivered);
     figure_level(list, VIEW("gramme_dynamodb_index_backlog"), counts->backlog);
     figure_count(list, VIEW("gramme_dynamodb_expired_items"), counts->expired);
+    figure_count(list, VIEW("gramme_dynamodb_splits"), counts->splits);
 }

@@ -1,9 +1,11 @@
 /* The program that reads and writes items.
  *
- *     text   = sized token, varint tables, sized schema*, action*
+ *     text   = sized token, varint tables, sized schema*, [sized routes], action*
  *     action = varint table, u8 kind, u8 wants, item, condition, update
  *     reply  = u8 status, (u8 verdict, sized problem, old, new, varint size, u8 has outbox, u8 count, varint units*)*,
  *              [the whole outbox, as in types/rows.h]
+ *
+ * A schema has no directory. If any table grows, the routes give the place of each action's bucket among the keys.
  */
 #include "tables/programs.h"
 
@@ -54,13 +56,16 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
     size_t key_count = 0;
     size_t schema = 0;
     uint64_t footprint = 0;
+    uint8_t *routes = ARENA_ARRAY(arena, uint8_t, count);
+    bool has_routes = false;
     struct buffer encoded = {0};
     for (size_t i = 0; i < count; i++) {
         const struct action *action = actions[i];
         if (i == 0 || action->table != actions[i - 1]->table) {
             schema = add_unless_present(schemas, &schema_count, table_encode_schema(action->table, arena));
         }
-        (void)add_unless_present(keys, &key_count, bucket_key_of(action, arena));
+        has_routes = has_routes || action->table->grows;
+        routes[i] = (uint8_t)add_unless_present(keys, &key_count, bucket_key_of(action, arena));
         footprint |= item_footprint(action->table, action->item);
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
@@ -78,6 +83,9 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
     write_varint(&text, schema_count);
     for (size_t i = 0; i < schema_count; i++) {
         write_sized(&text, schemas[i]);
+    }
+    if (has_routes) {
+        write_sized(&text, view_of(routes, count));
     }
     write_bytes(&text, buffer_view(&encoded));
     struct operation operation = program_operation(PROGRAM_ACTIONS, buffer_view(&text), keys, key_count, arena);
@@ -137,19 +145,24 @@ static bool decode(struct run *run) {
     struct arena *arena = run->call->memory;
     struct reader reader = reader_of(run->call->message->text);
     struct table *tables[ACTIONS_MAX];
+    bool has_routes = false;
     run->token = read_sized(&reader);
     const uint64_t table_count = read_varint(&reader);
     for (uint64_t i = 0; i < table_count; i++) {
         if (i == ACTIONS_MAX || (tables[i] = table_decode(read_sized(&reader), arena)) == NULL) {
             return false;
         }
+        has_routes = has_routes || tables[i]->grows;
     }
+    struct reader routes = reader_of(has_routes ? read_sized(&reader) : VIEW(""));
     run->digest = hash128(view_slice(reader.bytes, reader.position, run->token.size > 0 ? reader_left(&reader) : 0));
     while (reader_left(&reader) > 0) {
         const uint64_t table = read_varint(&reader);
         const uint8_t kind = read_u8(&reader);
         const uint8_t wants = read_u8(&reader);
-        if (table >= table_count || kind > ACTION_GET || run->count == ACTIONS_MAX) {
+        const uint8_t route = read_u8(&routes);
+        if (table >= table_count || route >= run->call->message->key_count || kind > ACTION_GET ||
+            run->count == ACTIONS_MAX) {
             return false;
         }
         struct action action = {.kind = (enum action_kind)kind,
@@ -167,7 +180,8 @@ static bool decode(struct run *run) {
         }
         run->digest.low = hash64(action.table->name, run->digest.low);
         run->steps = arena_grow(arena, run->steps, run->count, sizeof(*run->steps));
-        run->steps[run->count++] = (struct step){.action = action, .key = bucket_key_of(&action, arena)};
+        run->steps[run->count++] = (struct step){
+            .action = action, .key = has_routes ? run->call->message->keys[route] : bucket_key_of(&action, arena)};
     }
     return reader_finished(&reader) && run->count > 0;
 }
@@ -283,6 +297,9 @@ static enum bucket_status evaluate_from(struct run *run, struct step *first) {
                                           ? program_read_rows(call, first->key, ranges, pages, count)
                                           : bucket_open(first->bucket, call, table, first->key, ranges, pages, count);
     for (size_t i = 0; i < count && status == BUCKET_DONE; i++) {
+        if (hash_has_moved(&first->bucket->state, row_hash(ranges[i].first)) && !MUTANT(MOVED_ITEM_WRITTEN)) {
+            return BUCKET_OLD_SCHEMA;
+        }
         struct action_result *result = &steps[i]->action.result;
         result->old = item_of_row(row_page_value(pages[i]));
         evaluate(&steps[i]->action, call->memory);

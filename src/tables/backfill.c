@@ -19,6 +19,7 @@ struct backfill {
     struct row_copy copy;
     const struct table *table;
     struct bucket_state *states;
+    size_t first_targets[INDEXES_MAX];
 };
 
 static void derive_rows(struct row_copy *copy, size_t bucket, struct row row, struct arena *scratch) {
@@ -31,7 +32,7 @@ static void derive_rows(struct row_copy *copy, size_t bucket, struct row row, st
     }
     for (size_t i = 1; i < table->index_count; i++) {
         const struct table_index *index = &table->indexes[i];
-        const size_t first = i * table->bucket_count;
+        const size_t first = backfill->first_targets[i];
         const bool needs_row =
             copy->targets[first].key.size > 0 && index->added_in > backfill->states[bucket].built_version;
         const struct view name = needs_row ? row_of_item(table, index, item, scratch) : VIEW("");
@@ -49,15 +50,17 @@ static bool needs_expiry_rows(const struct table *table) {
 }
 
 /* Returns whether there are any. The change that needed rows may have been undone. */
-static bool set_targets(struct row_copy *copy, const struct table *table) {
+static bool set_targets(struct backfill *backfill) {
+    struct row_copy *copy = &backfill->copy;
+    const struct table *table = backfill->table;
     bool has_targets = false;
-    copy->targets =
-        ARENA_ARRAY(copy->task->arena, struct copy_target, (size_t)table->index_count * table->bucket_count);
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         const bool is_primary = index->kind == INDEX_PRIMARY;
         const bool is_used =
             is_primary ? needs_expiry_rows(table) : index_is_live_global(index) && index_is_building(table, index);
-        for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+        backfill->first_targets[index - table->indexes] = copy->target_count;
+        for (uint32_t bucket = 0; bucket < directory_count(table, index); bucket++) {
+            copy->targets = arena_grow(copy->task->arena, copy->targets, copy->target_count, sizeof(*copy->targets));
             copy->targets[copy->target_count++] =
                 (struct copy_target){.key = is_used ? bucket_key(table, index, bucket, copy->task->arena) : VIEW(""),
                                      .takes_stale_rows = is_primary};
@@ -68,7 +71,7 @@ static bool set_targets(struct row_copy *copy, const struct table *table) {
 }
 
 static bool is_built(const struct backfill *backfill) {
-    for (uint32_t bucket = 0; bucket < backfill->table->bucket_count; bucket++) {
+    for (uint32_t bucket = 0; bucket < table_buckets(backfill->table); bucket++) {
         if (backfill->states[bucket].built_version < backfill->table->rebuilt_in) {
             return false;
         }
@@ -82,9 +85,9 @@ static bool advance(struct backfill *backfill, bool has_targets) {
     struct arena *arena = copy->task->arena;
     const struct table *table = backfill->table;
     const struct row_range items = rows_of_kind(ROW_ITEM, 0, arena);
-    struct upkeep_request *requests = ARENA_ARRAY(arena, struct upkeep_request, table->bucket_count);
-    copy->sources = ARENA_ARRAY(arena, struct copy_source, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    struct upkeep_request *requests = ARENA_ARRAY(arena, struct upkeep_request, table_buckets(table));
+    copy->sources = ARENA_ARRAY(arena, struct copy_source, table_buckets(table));
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         const struct bucket_state *state = &backfill->states[bucket];
         const struct view first = state->built_until.size > 0 ? state->built_until : items.first;
         const bool is_left = has_targets && state->built_version < table->rebuilt_in;
@@ -94,7 +97,7 @@ static bool advance(struct backfill *backfill, bool has_targets) {
     if (!copy_batch(copy)) {
         return false;
     }
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         requests[bucket] = (struct upkeep_request){
             .scope = UPKEEP_BUILDS,
             .built_until = MUTANT(BACKFILL_ENDS_EARLY) ? VIEW("") : copy->sources[bucket].first};
@@ -118,7 +121,7 @@ static bool run_batches(struct tables *tables, struct backfill *backfill, bool h
     struct task *task = backfill->copy.task;
     const struct view catalogue = catalogue_key(task->arena);
     const struct instant takeover = instant_after_ms(task_moment(task).now, SWEEP_MS);
-    const size_t bytes_min = (size_t)FIRST_BYTES_PER_BUCKET * backfill->table->bucket_count;
+    const size_t bytes_min = (size_t)FIRST_BYTES_PER_BUCKET * table_buckets(backfill->table);
     struct arena *lasting = task->arena;
     struct arena arenas[2] = {0};
     bool goes_on = true;
@@ -144,9 +147,9 @@ static bool run_batches(struct tables *tables, struct backfill *backfill, bool h
 }
 
 bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states) {
-    struct backfill backfill = {.copy = {.task = task, .source_count = table->bucket_count, .derive = derive_rows},
+    struct backfill backfill = {.copy = {.task = task, .source_count = table_buckets(table), .derive = derive_rows},
                                 .table = table,
                                 .states = states};
-    const bool has_targets = set_targets(&backfill.copy, table);
+    const bool has_targets = set_targets(&backfill);
     return copy_open(&backfill.copy) && run_batches(tables, &backfill, has_targets) && copy_close(&backfill.copy);
 }

@@ -5,6 +5,7 @@
 #include "items/text.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
+#include "tables/shards.h"
 
 enum { OUTBOX_BYTES_MAX = 64 * 1024 * 1024, WRITE_UNIT_BYTES = 1024 };
 
@@ -48,11 +49,32 @@ void program_write_rows(const struct program_call *call, struct view key, struct
     buffer_release(changes);
 }
 
+struct row_page bucket_read_page(const struct bucket *bucket, struct row_range range) {
+    struct row_page page;
+    return program_read_rows(bucket->call, bucket->key, &range, &page, 1) == BUCKET_DONE ? page : (struct row_page){0};
+}
+
+size_t bucket_read_some(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
+                        size_t count) {
+    enum { ITEMS_PER_READ = 4, STEP_BYTES = 1024 * 1024 };
+    size_t done = 0;
+    for (size_t bytes = 0; done < count && bytes < STEP_BYTES;) {
+        const size_t end = count - done < ITEMS_PER_READ ? count : done + ITEMS_PER_READ;
+        if (program_read_rows(bucket->call, bucket->key, names + done, ret_items + done, end - done) != BUCKET_DONE) {
+            return 0;
+        }
+        for (; done < end; done++) {
+            bytes += row_page_value(ret_items[done]).size;
+        }
+    }
+    return done;
+}
+
 /* ---- the state ---- */
 
 struct bucket_state bucket_state_decode(struct view bytes) {
     struct reader reader = reader_of(bytes);
-    struct bucket_state state;
+    struct bucket_state state = {0};
     state.version = read_varint(&reader);
     state.built_version = read_varint(&reader);
     state.built_until = read_sized(&reader);
@@ -61,6 +83,13 @@ struct bucket_state bucket_state_decode(struct view bytes) {
     state.outbox_head.offset = read_varint(&reader);
     state.outbox_tail.sequence = read_varint(&reader);
     state.outbox_tail.offset = read_varint(&reader);
+    if (reader_left(&reader) > 0) {
+        state.moved_from = read_u32(&reader);
+        state.split = split_read(&reader);
+        state.copied_until = read_sized(&reader);
+        state.held_until = read_varint(&reader);
+        state.shard_closes_ms = read_varint(&reader);
+    }
     return state;
 }
 
@@ -74,6 +103,13 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
     write_varint(&bytes, state->outbox_head.offset);
     write_varint(&bytes, state->outbox_tail.sequence);
     write_varint(&bytes, state->outbox_tail.offset);
+    if (state->moved_from != 0 || state->split.id != 0 || state->held_until != 0 || state->shard_closes_ms != 0) {
+        write_u32(&bytes, state->moved_from);
+        split_write(&bytes, state->split);
+        write_sized(&bytes, state->copied_until);
+        write_varint(&bytes, state->held_until);
+        write_varint(&bytes, state->shard_closes_ms);
+    }
     return arena_adopt(arena, &bytes);
 }
 
@@ -81,6 +117,7 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
  * that it can have used. The abandoned outbox entries are for replaced indexes, and may have gaps. */
 static void skip_lost_sequences(struct bucket_state *state, uint64_t first) {
     state->next_record = first > state->next_record ? first : state->next_record;
+    state->held_until = first >= state->held_until ? 0 : state->held_until;
     if (first >= state->outbox_tail.sequence) {
         state->outbox_tail.sequence = first;
         state->outbox_head = state->outbox_tail;
@@ -93,15 +130,22 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
     struct row_range *all_ranges = ARENA_ARRAY(call->memory, struct row_range, count + 1);
     struct row_page *pages = ARENA_ARRAY(call->memory, struct row_page, count + 1);
     *bucket = (struct bucket){.call = call, .table = table, .key = key};
-    memcpy(all_ranges, ranges, count * sizeof(*ranges));
+    for (size_t i = 0; i < count; i++) {
+        all_ranges[i] = ranges[i];
+    }
     all_ranges[count] = row_named(STATE_ROW);
     const enum bucket_status status = program_read_rows(call, key, all_ranges, pages, count + 1);
     if (status != BUCKET_DONE) {
         return status;
     }
-    memcpy(ret_pages, pages, count * sizeof(*pages));
+    for (size_t i = 0; i < count; i++) {
+        ret_pages[i] = pages[i];
+    }
     bucket->state = bucket_state_decode(row_page_value(pages[count]));
     bucket->stored_state = bucket_state_encode(&bucket->state, call->memory);
+    if (table == NULL) {
+        return BUCKET_DONE;
+    }
     if (table->version < bucket->state.version) {
         return MUTANT(OLD_SCHEMA_ACCEPTED) ? BUCKET_DONE : BUCKET_OLD_SCHEMA;
     }
@@ -113,12 +157,29 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
     return BUCKET_DONE;
 }
 
+static void mark_dirty_rows(struct bucket *bucket) {
+    const uint8_t kind = ROW_DIRTY;
+    struct buffer marks = {0};
+    for (struct reader changes = reader_of(buffer_view(&bucket->changes)); reader_left(&changes) > 0;) {
+        const struct view name = read_sized(&changes);
+        (void)read_sized(&changes);
+        if (row_hash(name) >= bucket->state.split.pivot && view_compare(name, bucket->state.copied_until) < 0) {
+            rows_add_change(&marks, FORMAT(bucket->call->memory, "%%", view_of(&kind, 1), name), ROW_PRESENT);
+        }
+    }
+    write_bytes(&bucket->changes, buffer_view(&marks));
+    buffer_release(&marks);
+}
+
 void bucket_close(struct bucket *bucket, bool writes) {
     const struct view state = bucket_state_encode(&bucket->state, bucket->call->memory);
     if (!writes) {
         buffer_clear(&bucket->changes);
     } else if (!view_equal(state, bucket->stored_state)) {
         rows_add_change(&bucket->changes, STATE_ROW, state);
+    }
+    if (bucket->state.split.id != 0 && !MUTANT(SPLIT_MISSES_CHANGES)) {
+        mark_dirty_rows(bucket);
     }
     program_write_rows(bucket->call, bucket->key, &bucket->changes);
 }
@@ -212,9 +273,13 @@ static void add_to_stream(struct bucket *bucket, struct attribute old, struct at
         .old_image = view == STREAM_BOTH_IMAGES || view == STREAM_OLD_IMAGE ? old : NO_ATTRIBUTE,
         .new_image = view == STREAM_BOTH_IMAGES || view == STREAM_NEW_IMAGE ? new : NO_ATTRIBUTE,
     };
+    if (table->grows) {
+        shards_before_record(bucket);
+    }
     /* For a reader, 0 stands for the oldest record that is left, so it could not tell if record 0 was trimmed. */
     bucket->state.next_record += bucket->state.next_record == 0 ? 1 : 0;
-    rows_add_change(&bucket->changes, row_of_record(table->stream.began_ms, bucket->state.next_record++, arena),
+    rows_add_change(&bucket->changes,
+                    row_of_pair(ROW_RECORD, table->stream.began_ms, bucket->state.next_record++, arena),
                     stream_record_encode(&record, arena));
 }
 

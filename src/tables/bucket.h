@@ -34,7 +34,17 @@ struct bucket_state {
     uint64_t next_record;
     struct outbox_mark outbox_head;
     struct outbox_mark outbox_tail;
+    /* The rest is stored only if it is used, which takes a table that grows. */
+    uint32_t moved_from;      /* the hashes from this one on have moved to other buckets; 0: none have */
+    struct split split;       /* for which its rows are being copied */
+    struct view copied_until; /* the name of the next row to copy */
+    uint64_t held_until;      /* it delivers nothing until its parent's outbox has come that far; 0: it delivers */
+    uint64_t shard_closes_ms; /* 0: its open stream shard has no record */
 };
+
+static inline bool hash_has_moved(const struct bucket_state *state, uint64_t hash) {
+    return state->moved_from != 0 && hash >= state->moved_from;
+}
 
 struct view bucket_state_encode(const struct bucket_state *state, struct arena *arena);
 struct bucket_state bucket_state_decode(struct view bytes);
@@ -55,11 +65,17 @@ enum bucket_status program_read_rows(const struct program_call *call, struct vie
 void program_write_rows(const struct program_call *call, struct view key, struct buffer *changes);
 void program_refuse_malformed(const struct program_call *call);
 
-/* Reads the state along with the ranges, and takes the table's version. Call bucket_close() whatever it returns. */
+/* Reads the state along with the ranges, and takes the table's version unless the table is NULL. Call bucket_close()
+ * whatever it returns. */
 enum bucket_status bucket_open(struct bucket *bucket, const struct program_call *call, const struct table *table,
                                struct view key, const struct row_range *ranges, struct row_page *ret_pages,
                                size_t count);
 void bucket_close(struct bucket *bucket, bool writes);
+/* After a failure the program has been refused, and the page is empty. */
+struct row_page bucket_read_page(const struct bucket *bucket, struct row_range range);
+/* Stops early if the rows are large. Returns how many it has read, or 0 after a failure. */
+size_t bucket_read_some(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
+                        size_t count);
 
 static inline bool bucket_has_outbox(const struct bucket *bucket) {
     return bucket->state.outbox_head.sequence < bucket->state.outbox_tail.sequence;

@@ -76,14 +76,18 @@ static struct cached_table *find(const struct catalogue *catalogue, struct view 
     return NULL;
 }
 
-static void keep(struct catalogue *catalogue, struct view name, struct view encoded, struct instant now) {
+void catalogue_forget(struct catalogue *catalogue, struct view name) {
     struct cached_table *cached = find(catalogue, name);
     if (cached != NULL) {
         map_remove(&catalogue->cached, &cached->node);
         heap_give(cached);
     }
+}
+
+static void keep(struct catalogue *catalogue, struct view name, struct view encoded, struct instant now) {
+    catalogue_forget(catalogue, name);
     if (encoded.size > 0) {
-        cached = heap_take(sizeof(*cached) + name.size + encoded.size);
+        struct cached_table *cached = heap_take(sizeof(*cached) + name.size + encoded.size);
         cached->expires = instant_after_ms(now, CACHE_MS);
         cached->name = view_of(memcpy(cached->bytes, name.data, name.size), name.size);
         cached->encoded = view_of(memcpy(cached->bytes + name.size, encoded.data, encoded.size), encoded.size);

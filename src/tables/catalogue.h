@@ -27,6 +27,7 @@ bool catalogue_is_homed_elsewhere(const struct shard *core);
 /* Creates that keyspace if necessary, with this node's region as its home. That needs every member. */
 struct result catalogue_create(struct task *task);
 
+void catalogue_forget(struct catalogue *catalogue, struct view name);
 /* NULL if it is not cached. */
 struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name);
 /* Reads the latest definition, or NULL if there is no such table, and updates the cache. It first begins the rebuild of

@@ -2,25 +2,26 @@
  * is finished only after all have, so any shard can take up a change at any point. */
 #include "tables/jobs.h"
 
+#include "tables/rebuild.h"
+
 /* It must be far longer than a definition stays in a cache (catalogue.c). */
 enum { MARKER_MS = 24 * 60 * 60 * 1000 };
 
 static const struct result done = {.outcome = OUTCOME_DONE};
 static const struct result outdated = {.outcome = OUTCOME_UNCHANGED};
 
-/* A string in place of a bucket removes its rows, and refuses all commands on them. */
-static struct result remove_buckets(struct task *task, const struct table *table, const struct table_index *index) {
-    struct submission *markers = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+struct result remove_bucket_keys(struct task *task, const struct view *keys, size_t count) {
+    struct submission *markers = ARENA_ARRAY(task->arena, struct submission, count);
+    for (uint32_t bucket = 0; bucket < count; bucket++) {
         markers[bucket].operation = (struct operation){.kind = OPERATION_PUT,
                                                        .flags = OPERATION_PLAIN | OPERATION_ALLOWS_OOM,
-                                                       .key = bucket_key(table, index, bucket, task->arena),
+                                                       .key = keys[bucket],
                                                        .value = VIEW("deleted"),
                                                        .expires_at_ms = task_moment(task).wall.ms + MARKER_MS};
     }
     task_renew(task);
-    task_submit(task, markers, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    task_submit(task, markers, count);
+    for (uint32_t bucket = 0; bucket < count; bucket++) {
         if (markers[bucket].result.outcome != OUTCOME_DONE) {
             return markers[bucket].result;
         }
@@ -28,17 +29,26 @@ static struct result remove_buckets(struct task *task, const struct table *table
     return done;
 }
 
+static struct result remove_buckets(struct task *task, const struct table *table, const struct table_index *index) {
+    const uint32_t count = directory_count(table, index);
+    struct view *keys = ARENA_ARRAY(task->arena, struct view, count);
+    for (uint32_t bucket = 0; bucket < count; bucket++) {
+        keys[bucket] = bucket_key(table, index, bucket, task->arena);
+    }
+    return remove_bucket_keys(task, keys, count);
+}
+
 struct result upkeep_everywhere(struct task *task, const struct table *table, const struct upkeep_request *requests,
                                 struct bucket_state *ret_states) {
     const struct upkeep_request adoption = {.scope = UPKEEP_ADOPTS};
-    struct submission *steps = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    struct submission *steps = ARENA_ARRAY(task->arena, struct submission, table_buckets(table));
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         steps[bucket].operation =
             upkeep_operation(table, bucket, requests != NULL ? &requests[bucket] : &adoption, task->arena);
     }
     task_renew(task);
-    task_submit(task, steps, table->bucket_count);
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    task_submit(task, steps, table_buckets(table));
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         const struct result *result = &steps[bucket].result;
         struct upkeep_reply reply;
         if (result->outcome != OUTCOME_DONE) {
@@ -54,7 +64,7 @@ struct result upkeep_everywhere(struct task *task, const struct table *table, co
 
 struct result tables_publish_schema(struct task *task, const struct table *table) {
     const struct result result =
-        upkeep_everywhere(task, table, NULL, ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count));
+        upkeep_everywhere(task, table, NULL, ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table)));
     return result.outcome == OUTCOME_UNCHANGED ? done : result;
 }
 
@@ -72,7 +82,7 @@ static bool pause_after(struct task *task, uint32_t round) {
 /* An outbox under load is never empty. It is enough that it has delivered what it had in the given state. */
 static bool await_outboxes(struct tables *tables, struct task *task, const struct table *table,
                            const struct bucket_state *goals) {
-    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
+    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table));
     struct arena *lasting = task->arena;
     struct arena of_round = {0};
     bool goes_on = true;
@@ -81,7 +91,7 @@ static bool await_outboxes(struct tables *tables, struct task *task, const struc
     for (bool waits = true; waits && goes_on; arena_reset(&of_round)) {
         goes_on = upkeep_everywhere(task, table, NULL, states).outcome == OUTCOME_DONE;
         waits = false;
-        for (uint32_t bucket = 0; bucket < table->bucket_count && goes_on; bucket++) {
+        for (uint32_t bucket = 0; bucket < table_buckets(table) && goes_on; bucket++) {
             if (states[bucket].outbox_head.sequence < goals[bucket].outbox_tail.sequence) {
                 tables_start_upkeep(tables, table, bucket);
                 waits = true;
@@ -96,7 +106,7 @@ static bool await_outboxes(struct tables *tables, struct task *task, const struc
 
 /* A backfill that fails is left to the next sweep, unless a later change has overtaken it. */
 static struct result apply_schema(struct tables *tables, struct task *task, const struct table *table) {
-    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table->bucket_count);
+    struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table));
     const struct result result = upkeep_everywhere(task, table, NULL, states);
     if (result.outcome != OUTCOME_DONE || table->rebuilt_in <= table->finished_version) {
         return result;
@@ -111,10 +121,13 @@ static struct result apply_schema(struct tables *tables, struct task *task, cons
 
 static struct result remove_retired(struct task *task, struct table *table) {
     struct result result = done;
+    struct reader splits = reader_of(table->retired_splits);
     for (struct reader ids = reader_of(table->retired_ids); reader_left(&ids) > 0 && result.outcome == OUTCOME_DONE;) {
-        result = remove_buckets(task, table, &(struct table_index){.kind = INDEX_GLOBAL, .id = read_u64(&ids)});
+        result = remove_buckets(
+            task, table,
+            &(struct table_index){.kind = INDEX_GLOBAL, .id = read_u64(&ids), .splits = read_sized(&splits)});
     }
-    table->retired_ids = VIEW("");
+    table->retired_ids = table->retired_splits = VIEW("");
     return result;
 }
 
@@ -124,6 +137,9 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
+    if (table->is_deleting && table->plan.id != 0) {
+        (void)directory_add(table, &table->indexes[table->plan_index], table->plan, task->arena);
+    }
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
         struct table_index index = table->indexes[i];
         index.previous_id = 0;
@@ -145,11 +161,21 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
                           table->is_deleting ? VIEW("") : table_encode(table, task->arena));
 }
 
+/* The directory then stays as it is until the change is finished, and every bucket has only rows of its own range. */
+static struct result settle_splits(struct tables *tables, struct task *task, struct table *table) {
+    const bool follows_loss = loss_ms_of_version(table->version) > loss_ms_of_version(table->finished_version);
+    const struct result result = follows_loss ? splits_recover(tables, task, table) : done;
+    return result.outcome == OUTCOME_DONE && table->plan.id != 0 ? split_finish(tables, task, table) : result;
+}
+
 struct result tables_finish_change(struct tables *tables, struct task *task, struct view name) {
     struct result result;
     do {
         struct table *table = NULL;
         result = catalogue_read(&tables->catalogue, task, name, &table);
+        if (result.outcome == OUTCOME_DONE && table != NULL && !table->is_deleting) {
+            result = settle_splits(tables, task, table);
+        }
         if (result.outcome == OUTCOME_DONE && table != NULL && table_is_changing(table)) {
             result = finish(tables, task, table);
             result = result.outcome == OUTCOME_DONE && table->retired_ids.size > 0 ? outdated : result;

@@ -15,16 +15,16 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
     const struct outbox_entry entry = outbox_entry_decode(row.value);
     struct index_change change;
     for (struct reader changes = reader_of(entry.changes); index_change_read(&changes, &change);) {
-        for (uint32_t i = 1; i < table->index_count && change.bucket < table->bucket_count; i++) {
+        for (uint32_t i = 1; i < table->index_count; i++) {
             const struct table_index *index = &table->indexes[i];
             if (!index_is_live_global(index) || index->id != change.index_id) {
                 continue;
             }
             if (parcels->of_index[i] == NULL) {
-                const size_t bytes = table->bucket_count * sizeof(struct buffer);
+                const size_t bytes = directory_count(table, index) * sizeof(struct buffer);
                 parcels->of_index[i] = memset(arena_take(arena, bytes), 0, bytes);
             }
-            struct buffer *parcel = &parcels->of_index[i][change.bucket];
+            struct buffer *parcel = &parcels->of_index[i][directory_find(table, index, row_hash(change.row)).bucket];
             parcels->count += buffer_size(parcel) == 0 ? 1 : 0;
             delivery_add(parcel, row_number(row.name, 0), change.row,
                          change.removes ? VIEW("") : item_in_index(table, index, entry.item, arena).bytes);
@@ -32,8 +32,10 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
     }
 }
 
-/* The buckets that serve the reads of an index during its rebuild get the changes too. */
-static bool deliver(struct task *task, const struct table *table, uint32_t source, struct row_page entries) {
+/* The buckets that serve the reads of an index during its rebuild get the changes too, unless they refuse them. Returns
+ * BUCKET_OLD_SCHEMA if another target has split. */
+static enum bucket_status deliver(struct task *task, const struct table *table, uint32_t source,
+                                  struct row_page entries) {
     struct parcels parcels = {0};
     for (uint32_t i = 0; i < entries.count; i++) {
         add_entry(&parcels, table, entries.rows[i], task->arena);
@@ -41,8 +43,10 @@ static bool deliver(struct task *task, const struct table *table, uint32_t sourc
     struct submission *deliveries =
         ARENA_ARRAY(task->arena, struct submission, parcels.count * (table->retired_ids.size > 0 ? 2 : 1));
     size_t count = 0;
+    size_t all_count = parcels.count;
     for (uint32_t i = 1; i < table->index_count; i++) {
-        for (uint32_t bucket = 0; parcels.of_index[i] != NULL && bucket < table->bucket_count; bucket++) {
+        for (uint32_t bucket = 0; parcels.of_index[i] != NULL && bucket < directory_count(table, &table->indexes[i]);
+             bucket++) {
             struct buffer *parcel = &parcels.of_index[i][bucket];
             if (buffer_size(parcel) == 0) {
                 continue;
@@ -51,23 +55,32 @@ static bool deliver(struct task *task, const struct table *table, uint32_t sourc
             deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
             if (table->indexes[i].previous_id != 0) {
                 key = bucket_key_for_reads(table, &table->indexes[i], bucket, task->arena);
-                deliveries[count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
+                deliveries[all_count++].operation = delivery_operation(key, source, buffer_view(parcel), task->arena);
             }
             buffer_release(parcel);
         }
     }
-    task_submit(task, deliveries, count);
-    for (size_t i = 0; i < count; i++) {
+    task_submit(task, deliveries, all_count);
+    for (size_t i = 0; i < all_count; i++) {
         if (deliveries[i].result.outcome != OUTCOME_DONE) {
-            return false;
+            return BUCKET_BROKEN;
+        }
+        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA) {
+            return BUCKET_OLD_SCHEMA;
         }
     }
-    return true;
+    return BUCKET_DONE;
 }
 
 static bool deliver_and_mark(struct tables *tables, struct task *task, const struct table *table, uint32_t source,
                              struct row_page entries, struct outbox_mark *ret_mark) {
-    if (!deliver(task, table, source, entries)) {
+    enum bucket_status status = deliver(task, table, source, entries);
+    struct table *latest = NULL;
+    if (status == BUCKET_OLD_SCHEMA &&
+        catalogue_read(&tables->catalogue, task, table->name, &latest).outcome == OUTCOME_DONE && latest != NULL) {
+        status = deliver(task, latest, source, entries);
+    }
+    if (status != BUCKET_DONE) {
         return false;
     }
     const struct row last = entries.rows[entries.count - 1];
@@ -119,6 +132,6 @@ struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, 
     if (entries.count > 0 && !deliver_and_mark(tables, task, table, written->bucket, entries, &request->delivered)) {
         return (struct upkeep_progress){.has_failed = true};
     }
-    delivered_marks_set(&tables->marks, key, request->delivered);
+    delivered_marks_set(&tables->notes.marks, key, request->delivered);
     return (struct upkeep_progress){.needs_step = !sweep_covers(task->scheduler->core, key)};
 }

@@ -26,4 +26,13 @@ struct result upkeep_everywhere(struct task *task, const struct table *table, co
  * the outboxes from after the scan. */
 bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states);
 
+/* A string in place of a bucket removes its rows, and refuses all commands on them. */
+struct result remove_bucket_keys(struct task *task, const struct view *keys, size_t count);
+
+struct view split_parent_key(const struct table *table, struct arena *arena);
+/* Finishes or cancels the table's plan. If it succeeds, the table is as the catalogue has it. */
+struct result split_finish(struct tables *tables, struct task *task, struct table *table);
+/* After a lost majority, a hand-over counts if either the catalogue or the parent remembers it. Tells the other one. */
+struct result splits_recover(struct tables *tables, struct task *task, struct table *table);
+
 #endif

@@ -31,17 +31,25 @@ static uint16_t suffix_for_slot(struct view text, uint16_t slot) {
     return state ^ crc16_xmodem(text);
 }
 
-struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
-                       struct arena *arena) {
-    const uint64_t id = index->kind == INDEX_LOCAL ? table_primary(table)->id : index->id;
+static struct view key_in_slot(uint64_t id, uint64_t bucket, uint64_t slot_offset, struct arena *arena) {
     const struct view name = FORMAT(arena, "%bucket:%:%:..", internal_key_mark(), text_of_integer(arena, (int64_t)id),
-                                    text_of_integer(arena, bucket));
-    const uint16_t suffix = suffix_for_slot(view_slice(name, 0, name.size - 2),
-                                            (uint16_t)((id % SLOTS + bucket * SLOTS / table->bucket_count) % SLOTS));
+                                    text_of_integer(arena, (int64_t)bucket));
+    const uint16_t suffix = suffix_for_slot(view_slice(name, 0, name.size - 2), (uint16_t)((id + slot_offset) % SLOTS));
     uint8_t *key = memcpy(arena_take(arena, name.size), name.data, name.size);
     key[name.size - 2] = (uint8_t)(suffix >> 8);
     key[name.size - 1] = (uint8_t)suffix;
     return view_of(key, name.size);
+}
+
+struct view child_key(const struct table_index *index, struct split split, struct arena *arena) {
+    return key_in_slot(index->id, split.id, split.id, arena);
+}
+
+struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
+                       struct arena *arena) {
+    index = index->kind == INDEX_LOCAL ? table_primary(table) : index;
+    return bucket < table->bucket_count ? key_in_slot(index->id, bucket, bucket * SLOTS / table->bucket_count, arena)
+                                        : child_key(index, directory_origin(table, index, bucket), arena);
 }
 
 bool bucket_key_id(struct view key, uint64_t *ret_id) {
@@ -52,7 +60,7 @@ bool bucket_key_id(struct view key, uint64_t *ret_id) {
 
 struct view bucket_key_for_reads(const struct table *table, const struct table_index *index, uint32_t bucket,
                                  struct arena *arena) {
-    const struct table_index previous = {.kind = INDEX_GLOBAL, .id = index->previous_id};
+    const struct table_index previous = {.kind = INDEX_GLOBAL, .id = index->previous_id, .splits = index->splits};
     return bucket_key(table, previous.id != 0 ? &previous : index, bucket, arena);
 }
 
@@ -64,7 +72,7 @@ uint32_t partition_key_hash(const struct table_index *index, const struct attrib
     return (uint32_t)(hash >> 32);
 }
 
-static uint32_t hash_of_item(const struct table_index *index, struct attribute item) {
+uint32_t hash_of_item(const struct table_index *index, struct attribute item) {
     struct attribute values[KEY_PARTS_MAX];
     for (uint32_t i = 0; i < index->partition_key_count; i++) {
         values[i] = attribute_get(item, index->keys[i].name);
@@ -84,7 +92,7 @@ uint64_t item_footprint(const struct table *table, struct attribute item) {
 }
 
 uint32_t bucket_of_item(const struct table *table, const struct table_index *index, struct attribute item) {
-    return bucket_of_hash(table, hash_of_item(index, item));
+    return directory_find(table, index, hash_of_item(index, item)).bucket;
 }
 
 /* ---- names of rows ---- */
@@ -191,15 +199,31 @@ struct view row_numbered(enum row_kind kind, uint64_t number, struct view rest, 
     return arena_adopt(arena, &name);
 }
 
-struct view row_of_record(uint64_t stream_began_ms, uint64_t sequence, struct arena *arena) {
-    const uint64_t big_endian = htobe64(sequence);
-    return row_numbered(ROW_RECORD, stream_began_ms, view_of(&big_endian, sizeof(big_endian)), arena);
+struct view row_of_pair(enum row_kind kind, uint64_t first, uint64_t second, struct arena *arena) {
+    const uint64_t big_endian = htobe64(second);
+    return row_numbered(kind, first, view_of(&big_endian, sizeof(big_endian)), arena);
 }
 
 uint64_t row_number(struct view name, size_t which) {
     struct reader reader = reader_of(name);
     (void)read_bytes(&reader, 1 + which * sizeof(uint64_t));
     return __builtin_bswap64(read_u64(&reader));
+}
+
+struct split split_of_child_row(struct view name) {
+    return (struct split){row_number(name, 0), (uint32_t)row_number(name, 1)};
+}
+
+uint32_t row_hash(struct view name) {
+    struct reader reader = reader_of(name);
+    uint8_t kind = read_u8(&reader);
+    if (kind == ROW_EXPIRY) {
+        (void)read_u64(&reader);
+        kind = read_u8(&reader);
+    } else if (kind == ROW_LOCAL) {
+        (void)read_u8(&reader);
+    }
+    return kind == ROW_ITEM || kind == ROW_LOCAL ? __builtin_bswap32(read_u32(&reader)) : 0;
 }
 
 struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena) {

@@ -11,6 +11,9 @@
  *     delivered          'D', source bucket                                the next sequence that it will take
  *     copy               'C'                                               1 while open, then 2 (tables/copy.h)
  *     marker             'M', the name of a removed row                    1
+ *     child              'A', id, pivot                                    1, for each bucket split off this one
+ *     dirty              'T', the name of a row to copy again              1 (tables/split.h)
+ *     stream shard       'Q', time at which the stream began, opening time tables/shards.h
  *     state              'S'                                               tables/bucket.h
  *
  * A hash is a u32, and other numbers are u64, all big-endian. A number in a key keeps its encoding. A string or a
@@ -19,23 +22,25 @@
 #ifndef GRAMME_TABLES_LAYOUT_H
 #define GRAMME_TABLES_LAYOUT_H
 
-#include "tables/table.h"
+#include "tables/directory.h"
 #include "types/rows.h"
 
 enum row_kind {
+    ROW_CHILD = 'A',
     ROW_DELIVERED = 'D',
     ROW_EXPIRY = 'E',
     ROW_ITEM = 'I',
     ROW_LOCAL = 'L',
     ROW_MARKER = 'M',
     ROW_OUTBOX = 'O',
-    ROW_RECORD = 'R'
+    ROW_SHARD = 'Q',
+    ROW_RECORD = 'R',
+    ROW_DIRTY = 'T'
 };
 
 #define STATE_ROW   VIEW("S")
 #define COPY_ROW    VIEW("C")
 #define ROW_PRESENT VIEW("\1") /* the value of a row whose name says everything */
-#define HASHES      (UINT64_C(1) << 32)
 
 /* ---- keys of the store ---- */
 
@@ -45,6 +50,7 @@ struct view token_key(struct view token, struct arena *arena);
 /* The keys of an index's buckets are spread evenly over the slots. A local index uses those of its table. */
 struct view bucket_key(const struct table *table, const struct table_index *index, uint32_t bucket,
                        struct arena *arena);
+struct view child_key(const struct table_index *index, struct split split, struct arena *arena);
 /* Finds the id of the index in the key of a bucket. Returns false for the key of the catalogue. */
 bool bucket_key_id(struct view key, uint64_t *ret_id);
 /* It differs only while the index is rebuilt. */
@@ -53,9 +59,7 @@ struct view bucket_key_for_reads(const struct table *table, const struct table_i
 
 /* Takes a value for each attribute of the index's partition key. */
 uint32_t partition_key_hash(const struct table_index *index, const struct attribute *values);
-static inline uint32_t bucket_of_hash(const struct table *table, uint64_t hash) {
-    return (uint32_t)(hash * table->bucket_count >> 32);
-}
+uint32_t hash_of_item(const struct table_index *index, struct attribute item);
 /* The `footprint` (wire/operation.h) of the items and local index rows that have a partition key. */
 uint64_t partition_key_footprint(struct attribute value);
 uint64_t item_footprint(const struct table *table, struct attribute item);
@@ -75,9 +79,12 @@ struct view row_prefix_end(struct view prefix, struct arena *arena);
 struct view row_after(struct view name, struct arena *arena);
 
 struct view row_numbered(enum row_kind kind, uint64_t number, struct view rest, struct arena *arena);
-struct view row_of_record(uint64_t stream_began_ms, uint64_t sequence, struct arena *arena);
+struct view row_of_pair(enum row_kind kind, uint64_t first, uint64_t second, struct arena *arena);
 /* The first or the second number in such a name. */
 uint64_t row_number(struct view name, size_t which);
+struct split split_of_child_row(struct view name);
+/* The hash in the name of an item, an index row or an expiry row. Other rows give 0, which no split moves. */
+uint32_t row_hash(struct view name);
 /* All rows of a kind, from the first. */
 struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena);
 

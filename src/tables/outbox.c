@@ -64,7 +64,7 @@ void outbox_trim(struct bucket *bucket, struct outbox_mark delivered) {
 
 void outbox_write_start(const struct bucket *bucket, uint32_t count_max) {
     const struct program_call *call = bucket->call;
-    if (bucket_has_outbox(bucket)) {
+    if (bucket_has_outbox(bucket) && bucket->state.held_until == 0) {
         struct row_range range = rows_of_kind(ROW_OUTBOX, count_max, call->memory);
         range.first = row_numbered(ROW_OUTBOX, bucket->state.outbox_head.sequence, VIEW(""), call->memory);
         range.end = row_numbered(ROW_OUTBOX, bucket->state.outbox_tail.sequence, VIEW(""), call->memory);

@@ -28,7 +28,8 @@ void delivered_marks_prune(struct delivered_marks *marks, uint32_t age_max);
 
 /* Removes the entries before the mark. */
 void outbox_trim(struct bucket *bucket, struct outbox_mark delivered);
-/* Appends the first entries of a closed bucket to the program's reply, as in types/rows.h. Nothing if it has none. */
+/* Appends the first entries of a closed bucket to the program's reply, as in types/rows.h. Nothing if it has none, or
+ * must wait for its parent. */
 void outbox_write_start(const struct bucket *bucket, uint32_t count_max);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "items/text.h"
+#include "tables/split.h"
 
 struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
                                    size_t key_count, struct arena *arena) {
@@ -112,33 +113,32 @@ static void run_delivery(const struct program_call *call) {
     struct reader reader = reader_of(call->message->text);
     const struct row_range mark = row_named(row_numbered(ROW_DELIVERED, read_varint(&reader), VIEW(""), call->memory));
     const struct row_range ranges[] = {mark, row_named(COPY_ROW)};
-    struct row_page pages[2];
-    const enum bucket_status status = program_read_rows(call, call->operation->key, ranges, pages, 2);
-    write_u8(call->reply, (uint8_t)status);
-    if (status != BUCKET_DONE) {
-        return;
-    }
+    struct row_page pages[2] = {0};
+    struct bucket bucket;
+    enum bucket_status status = bucket_open(&bucket, call, NULL, call->operation->key, ranges, pages, 2);
     struct reader stored = reader_of(row_page_value(pages[0]));
     const uint64_t first_new = read_u64(&stored);
     uint64_t next = first_new;
-    struct buffer changes = {0};
-    while (reader_left(&reader) > 0) {
+    while (status == BUCKET_DONE && reader_left(&reader) > 0) {
         const uint64_t sequence = read_varint(&reader);
         const struct view row = read_sized(&reader);
         const struct view value = read_sized(&reader);
-        if (sequence >= first_new || MUTANT(DELIVERY_REPEATED)) {
-            rows_add_change(&changes, row, value);
+        if (hash_has_moved(&bucket.state, row_hash(row)) && !MUTANT(MOVED_ROW_DELIVERED)) {
+            status = BUCKET_OLD_SCHEMA;
+        } else if (sequence >= first_new || MUTANT(DELIVERY_REPEATED)) {
+            rows_add_change(&bucket.changes, row, value);
             if (value.size == 0 && copy_phase_of(pages[1]) == COPY_OPEN && !MUTANT(REMOVAL_UNMARKED)) {
-                rows_add_change(&changes, marker_of(row, call->memory), ROW_PRESENT);
+                rows_add_change(&bucket.changes, marker_of(row, call->memory), ROW_PRESENT);
             }
             next = sequence + 1;
         }
     }
     if (next != first_new) {
         next = htole64(next);
-        rows_add_change(&changes, mark.first, view_of(&next, sizeof(next)));
+        rows_add_change(&bucket.changes, mark.first, view_of(&next, sizeof(next)));
     }
-    program_write_rows(call, call->operation->key, &changes);
+    bucket_close(&bucket, status == BUCKET_DONE);
+    write_u8(call->reply, (uint8_t)status);
 }
 
 /* ---- swap ---- */
@@ -152,34 +152,46 @@ struct operation swap_operation(struct view key, struct view row, struct view ex
     return program_operation(PROGRAM_SWAP, arena_adopt(arena, &text), &key, 1, arena);
 }
 
+enum bucket_status program_swap_row(const struct program_call *call, struct view key, struct view name,
+                                    struct view expected, struct view value) {
+    const struct row_range row = row_named(name);
+    struct row_page page;
+    struct buffer changes = {0};
+    if (program_read_rows(call, key, &row, &page, 1) != BUCKET_DONE) {
+        program_refuse_malformed(call);
+        return BUCKET_BROKEN;
+    }
+    if (!view_equal(row_page_value(page), expected)) {
+        return BUCKET_REJECTED;
+    }
+    rows_add_change(&changes, name, value);
+    program_write_rows(call, key, &changes);
+    return BUCKET_DONE;
+}
+
 static void run_swap(const struct program_call *call) {
     struct reader reader = reader_of(call->message->text);
-    const struct row_range row = row_named(read_sized(&reader));
+    const struct view name = read_sized(&reader);
     const struct view expected = read_sized(&reader);
     const struct view value = read_sized(&reader);
-    struct row_page page;
-    if (!reader_finished(&reader) || program_read_rows(call, call->operation->key, &row, &page, 1) != BUCKET_DONE) {
+    if (!reader_finished(&reader)) {
         program_refuse_malformed(call);
         return;
     }
-    const bool is_expected = view_equal(row_page_value(page), expected);
-    struct buffer changes = {0};
-    if (is_expected) {
-        rows_add_change(&changes, row.first, value);
-    }
-    program_write_rows(call, call->operation->key, &changes);
-    write_u8(call->reply, is_expected ? BUCKET_DONE : BUCKET_REJECTED);
+    write_u8(call->reply, (uint8_t)program_swap_row(call, call->operation->key, name, expected, value));
 }
 
 /* ---- all of them ---- */
 
-static void run(void *marks, const struct program_call *call) {
+static void run(void *self, const struct program_call *call) {
+    struct program_notes *notes = self;
+    notes->runs[load_slot(call->operation->key)]++;
     switch ((enum table_program)call->message->kind) {
     case PROGRAM_ACTIONS:
-        actions_run(call, marks);
+        actions_run(call, &notes->marks);
         break;
     case PROGRAM_UPKEEP:
-        upkeep_run(call, marks);
+        upkeep_run(call, &notes->marks);
         break;
     case PROGRAM_DELIVERY:
         run_delivery(call);
@@ -187,14 +199,17 @@ static void run(void *marks, const struct program_call *call) {
     case PROGRAM_COPY:
         run_copy(call);
         break;
+    case PROGRAM_SPLIT:
+        split_run(call);
+        break;
     case PROGRAM_SWAP:
         run_swap(call);
         break;
     }
 }
 
-struct program table_programs(struct delivered_marks *marks) {
-    const uint32_t numbers =
-        1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY | 1U << PROGRAM_SWAP | 1U << PROGRAM_COPY;
-    return (struct program){.numbers = numbers, .self = marks, .run = run};
+struct program table_programs(struct program_notes *notes) {
+    const uint32_t numbers = 1U << PROGRAM_ACTIONS | 1U << PROGRAM_UPKEEP | 1U << PROGRAM_DELIVERY |
+                             1U << PROGRAM_SWAP | 1U << PROGRAM_COPY | 1U << PROGRAM_SPLIT;
+    return (struct program){.numbers = numbers, .self = notes, .run = run};
 }

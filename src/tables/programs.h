@@ -7,10 +7,23 @@
 #include "items/expression.h"
 #include "tables/outbox.h"
 
-enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP, PROGRAM_COPY };
+enum table_program { PROGRAM_ACTIONS = 8, PROGRAM_UPKEEP, PROGRAM_DELIVERY, PROGRAM_SWAP, PROGRAM_COPY, PROGRAM_SPLIT };
+
+enum { LOAD_SLOTS = 1024 };
+
+/* What a shard's programs remember about the buckets that it leads. */
+struct program_notes {
+    struct delivered_marks marks;
+    uint32_t
+        runs[LOAD_SLOTS]; /* since the last sweep. A bucket that shares its slot may split earlier than it needs to */
+};
+
+static inline size_t load_slot(struct view bucket_key) {
+    return hash64(bucket_key, 0) % LOAD_SLOTS;
+}
 
 /* Every shard must register it. */
-struct program table_programs(struct delivered_marks *marks);
+struct program table_programs(struct program_notes *notes);
 
 /* The first key leads. */
 struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
@@ -104,7 +117,8 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
 /* ---- delivery of outbox entries to a bucket of a global index (programs.c) ---- */
 
 /* A delivery must have all changes for its target, from the head of the source's outbox up to some entry. The target
- * ignores those that it has had before, so a late repetition cannot bring back an old row. */
+ * ignores those that it has had before, so a late repetition cannot bring back an old row. If any row has moved to
+ * another bucket, the target takes none, and replies BUCKET_OLD_SCHEMA. */
 void delivery_add(struct buffer *changes, uint64_t sequence, struct view row, struct view value);
 struct operation delivery_operation(struct view target_key, uint32_t source_bucket, struct view changes,
                                     struct arena *arena);
@@ -126,6 +140,8 @@ static inline bool copy_reply_has_more(struct view reply) {
 /* ---- compare and swap of one row (programs.c) ---- */
 
 /* An empty value stands for no row. */
+enum bucket_status program_swap_row(const struct program_call *call, struct view key, struct view name,
+                                    struct view expected, struct view value);
 struct operation swap_operation(struct view key, struct view row, struct view expected, struct view value,
                                 struct arena *arena);
 

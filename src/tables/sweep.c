@@ -1,5 +1,6 @@
 #include "tables/sweep.h"
 
+#include "tables/growth.h"
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
 
@@ -11,6 +12,7 @@ struct sweep {
     bool is_due[SWEEP_SLOTS];
     bool may_miss_tables; /* a consistent read of the catalogue has failed */
     uint64_t backlog;
+    uint32_t runs[LOAD_SLOTS];
 };
 
 /* ---- the schedule ---- */
@@ -94,12 +96,12 @@ static uint64_t backlog_of(const struct upkeep_outlook *outlook, struct outbox_m
 static void sweep_buckets(struct sweep *sweep, const struct table *table) {
     struct task *task = sweep->task;
     struct sweep_schedule *schedule = &sweep->tables->schedule;
-    struct submission *probes = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
-    struct upkeep_outlook *outlooks = ARENA_ARRAY(task->arena, struct upkeep_outlook, table->bucket_count);
-    uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table->bucket_count);
+    struct submission *probes = ARENA_ARRAY(task->arena, struct submission, table_buckets(table));
+    struct upkeep_outlook *outlooks = ARENA_ARRAY(task->arena, struct upkeep_outlook, table_buckets(table));
+    uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table_buckets(table));
     const struct view probe = upkeep_probe(task->arena);
     size_t count = 0;
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         const struct view key = bucket_key(table, table_primary(table), bucket, task->arena);
         if (schedule->is_coordinator[partition_of(task->scheduler->core, key).value]) {
             buckets[count] = bucket;
@@ -111,10 +113,30 @@ static void sweep_buckets(struct sweep *sweep, const struct table *table) {
                      &(struct read_visitor){&(struct probing){table, probes, outlooks}, take_probe});
     for (size_t i = 0; i < count; i++) {
         schedule_by(schedule, table_primary(table)->id, outlooks[i].due_ms);
-        sweep->backlog += backlog_of(&outlooks[i], delivered_marks_get(&sweep->tables->marks, probes[i].operation.key));
+        sweep->backlog +=
+            backlog_of(&outlooks[i], delivered_marks_get(&sweep->tables->notes.marks, probes[i].operation.key));
         if (probes[i].result.outcome == OUTCOME_DONE && outlooks[i].due_ms <= task_moment(task).wall.ms) {
             tables_start_upkeep(sweep->tables, table, buckets[i]);
         }
+    }
+}
+
+/* An index stays due while a bucket waits for its split. The next sweep then comes earlier by a random time, or the
+ * same shard would always be the first to plan one. */
+static void sweep_growth(struct sweep *sweep, const struct table *table) {
+    struct split_candidate best = {0};
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct table_index *index = &table->indexes[i];
+        if (index->kind != INDEX_LOCAL &&
+            (sweep->is_due[index->id % SWEEP_SLOTS] || sweep->is_due[table_primary(table)->id % SWEEP_SLOTS])) {
+            growth_consider(sweep->task, table, i, sweep->runs, &best);
+            schedule_by(&sweep->tables->schedule, index->id, best.size.pivot != 0 ? 0 : UINT64_MAX);
+        }
+    }
+    if (best.size.pivot != 0) {
+        sweep->tables->next_sweep = instant_after_ms(
+            task_moment(sweep->task).now, SWEEP_MS - core_random(sweep->task->scheduler->core) % (SWEEP_MS / 2));
+        growth_plan(sweep->tables, sweep->task, table, &best);
     }
 }
 
@@ -125,6 +147,15 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
         if (sweep_covers(core, catalogue_key(sweep->task->arena))) {
             tables_start_change(sweep->tables, table->name);
         }
+    }
+    if (table->plan.id != 0) {
+        schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
+        if (sweep_covers(core, split_parent_key(table, sweep->task->arena))) {
+            tables_start_change(sweep->tables, table->name);
+        }
+    }
+    if (table->grows && !table->is_deleting) {
+        sweep_growth(sweep, table);
     }
     if (sweep->is_due[table_primary(table)->id % SWEEP_SLOTS] && may_have_upkeep(table)) {
         sweep_buckets(sweep, table);
@@ -148,6 +179,8 @@ static struct row_page list_tables(struct sweep *sweep, struct view after) {
 void sweep_tables(struct tables *tables, struct task *task) {
     struct sweep sweep = {.tables = tables, .task = task};
     struct buffer after = {0};
+    memcpy(sweep.runs, tables->notes.runs, sizeof(sweep.runs));
+    memset(tables->notes.runs, 0, sizeof(sweep.runs));
     task->until = task_moment(task).now; /* a failed read is left to the next sweep */
     for (bool goes_on = take_due_slots(&sweep) && !catalogue_is_homed_elsewhere(task->scheduler->core); goes_on;
          arena_reset(task->arena)) {

@@ -3,8 +3,18 @@
 #include "items/text.h"
 
 /* It stands for the format of the table's buckets too. Release 0.4.0 reads only format 1, so a definition or a schema
- * has format 2 only while it needs the additional fields. */
-enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_EXTENDED };
+ * has format 2 only while it needs the additional fields. Format 3 is that of a table that grows. */
+enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_EXTENDED, TABLE_FORMAT_GROWING };
+
+void split_write(struct buffer *buffer, struct split split) {
+    write_u64(buffer, split.id);
+    write_u32(buffer, split.pivot);
+}
+
+struct split split_read(struct reader *reader) {
+    const uint64_t id = read_u64(reader);
+    return (struct split){id, read_u32(reader)};
+}
 
 uint32_t index_key_place(const struct table_index *index, struct view name) {
     uint32_t place = 0;
@@ -26,6 +36,9 @@ struct table_index *table_find_index(const struct table *table, struct view name
 /* ---- encoding ---- */
 
 static enum table_format format_of_schema(const struct table *table) {
+    if (table->grows) {
+        return TABLE_FORMAT_GROWING;
+    }
     for (uint32_t i = 1; i < table->index_count; i++) {
         if (index_has_multi_attribute_key(&table->indexes[i])) {
             return TABLE_FORMAT_EXTENDED;
@@ -38,7 +51,7 @@ static void write_index(struct buffer *buffer, const struct table_index *index, 
     write_u8(buffer, (uint8_t)index->kind);
     write_sized(buffer, index->name);
     write_u64(buffer, index->id);
-    if (format == TABLE_FORMAT_EXTENDED && index->kind == INDEX_GLOBAL) {
+    if (format >= TABLE_FORMAT_EXTENDED && index->kind == INDEX_GLOBAL) {
         write_u8(buffer, (uint8_t)index->partition_key_count);
     }
     write_u8(buffer, (uint8_t)index->key_count);
@@ -76,7 +89,8 @@ struct view table_encode_schema(const struct table *table, struct arena *arena) 
 
 struct view table_encode(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    const enum table_format format = table->retired_ids.size > 0 ? TABLE_FORMAT_EXTENDED : format_of_schema(table);
+    const enum table_format format =
+        table->retired_ids.size > 0 && !table->grows ? TABLE_FORMAT_EXTENDED : format_of_schema(table);
     write_schema(&buffer, table, format);
     write_varint(&buffer, table->finished_version);
     write_u8(&buffer, table->is_deleting ? 1 : 0);
@@ -88,10 +102,18 @@ struct view table_encode(const struct table *table, struct arena *arena) {
         write_varint(&buffer, table->indexes[i].throughput.reads);
         write_varint(&buffer, table->indexes[i].throughput.writes);
     }
-    if (format == TABLE_FORMAT_EXTENDED) {
+    if (format >= TABLE_FORMAT_EXTENDED) {
         write_sized(&buffer, table->retired_ids);
         for (uint32_t i = 0; i < table->index_count; i++) {
             write_u64(&buffer, table->indexes[i].previous_id);
+        }
+    }
+    if (format == TABLE_FORMAT_GROWING) {
+        write_sized(&buffer, table->retired_splits);
+        split_write(&buffer, table->plan);
+        write_varint(&buffer, table->plan_index);
+        for (uint32_t i = 0; i < table->index_count; i++) {
+            write_sized(&buffer, table->indexes[i].splits);
         }
     }
     return arena_adopt(arena, &buffer);
@@ -111,7 +133,7 @@ static struct table_index read_index(struct reader *reader, bool is_first, enum 
                                             : read_between(reader, INDEX_LOCAL, INDEX_GLOBAL));
     index.name = read_sized(reader);
     index.id = read_u64(reader);
-    const uint32_t parts_max = format == TABLE_FORMAT_EXTENDED && index.kind == INDEX_GLOBAL ? KEY_PARTS_MAX : 1;
+    const uint32_t parts_max = format >= TABLE_FORMAT_EXTENDED && index.kind == INDEX_GLOBAL ? KEY_PARTS_MAX : 1;
     index.partition_key_count = parts_max > 1 ? read_between(reader, 1, parts_max) : 1;
     index.key_count = read_between(reader, index.partition_key_count, index.partition_key_count + parts_max);
     for (uint32_t i = 0; i < index.key_count; i++) {
@@ -146,11 +168,23 @@ static void read_extension(struct reader *reader, struct table *table) {
     }
 }
 
+static void read_splits(struct reader *reader, struct table *table) {
+    table->retired_splits = read_sized(reader);
+    table->plan = split_read(reader);
+    table->plan_index = read_between(reader, 0, table->index_count - 1);
+    for (uint32_t i = 0; i < table->index_count; i++) {
+        const struct view splits = table->indexes[i].splits = read_sized(reader);
+        reader->failed |=
+            splits.size % SPLIT_BYTES != 0 || splits.size / SPLIT_BYTES + table->bucket_count > BUCKETS_MAX;
+    }
+}
+
 struct table *table_decode(struct view bytes, struct arena *arena) {
     struct reader reader = reader_of(bytes);
     struct table *table = ARENA_ARRAY(arena, struct table, 1);
     *table = (struct table){0};
-    const enum table_format format = (enum table_format)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_EXTENDED);
+    const enum table_format format = (enum table_format)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_GROWING);
+    table->grows = format == TABLE_FORMAT_GROWING;
     table->name = read_sized(&reader);
     table->bucket_count = read_between(&reader, 1, BUCKETS_MAX);
     table->version = read_varint(&reader);
@@ -166,8 +200,11 @@ struct table *table_decode(struct view bytes, struct arena *arena) {
     }
     if (reader_left(&reader) > 0) {
         read_rest(&reader, table);
-        if (format == TABLE_FORMAT_EXTENDED) {
+        if (format >= TABLE_FORMAT_EXTENDED) {
             read_extension(&reader, table);
+        }
+        if (table->grows) {
+            read_splits(&reader, table);
         }
     }
     return reader_finished(&reader) ? table : NULL;

@@ -9,7 +9,7 @@ enum { LOCAL_INDEXES_MAX = 5, GLOBAL_INDEXES_MAX = 20, INDEXES_MAX = 1 + LOCAL_I
 enum { BUCKETS_DEFAULT = 64, BUCKETS_MAX = 1024 };
 /* Only a global index can have more than one attribute in its partition key or in its sort key. */
 enum { KEY_PARTS_MAX = 4, KEYS_MAX = 2 * KEY_PARTS_MAX };
-enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12 };
+enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12, PROTOCOL_WITH_SPLITS = 12 };
 
 /* The values of these enums are stored. */
 enum index_kind { INDEX_PRIMARY, INDEX_LOCAL, INDEX_GLOBAL };
@@ -39,7 +39,8 @@ struct table_index {
     struct attribute included; /* a list of names */
     uint64_t added_in;         /* the version that added it to an existing table, or 0 */
     uint64_t deleted_in;       /* the version that began to delete it, or 0 */
-    /* These two are not part of the schema. */
+    /* These are not part of the schema. */
+    struct view splits; /* directory.h */
     struct throughput throughput;
     uint64_t previous_id; /* while it is rebuilt (rebuild.h): of the buckets that serve its reads; otherwise 0 */
 };
@@ -50,11 +51,23 @@ struct table_stream {
     bool is_enabled;
 };
 
+/* A bucket that has been split off another, or will be. */
+struct split {
+    uint64_t id;    /* names the new bucket; 0: there is no split */
+    uint32_t pivot; /* its first hash */
+};
+
+enum { SPLIT_BYTES = sizeof(uint64_t) + sizeof(uint32_t) };
+
+void split_write(struct buffer *buffer, struct split split);
+struct split split_read(struct reader *reader);
+
 /* A change of the schema raises `version`. It is finished when every bucket has that version, and has built the rows
  * that it needs. */
 struct table {
     struct view name;
-    uint32_t bucket_count;
+    uint32_t bucket_count; /* of each index before any split */
+    bool grows;            /* its buckets may split, and its stream shards close. It is never reset */
     uint64_t version;
     uint64_t rebuilt_in; /* the latest version that needs new rows for existing items, or 0 */
     struct table_index *indexes;
@@ -67,9 +80,12 @@ struct table {
     bool is_deleting;
     bool is_protected; /* against deletion */
     uint64_t created_ms;
-    struct attribute tags;   /* a map of strings */
-    struct attribute echoed; /* a map from the settings that Gramme only reports to their JSON */
-    struct view retired_ids; /* a u64 for each replaced index whose buckets have yet to be removed */
+    struct attribute tags;      /* a map of strings */
+    struct attribute echoed;    /* a map from the settings that Gramme only reports to their JSON */
+    struct view retired_ids;    /* a u64 for each replaced index whose buckets have yet to be removed */
+    struct view retired_splits; /* the sized `splits` of each of those */
+    struct split plan;          /* the one split in progress */
+    uint32_t plan_index;        /* its place in `indexes` */
 };
 
 static inline const struct table_index *table_primary(const struct table *table) {

@@ -66,6 +66,10 @@ static void want_for_same_bucket(const struct job *job, enum job_kind kind) {
     (void)want_job(job->tables, (struct job_name){job->name.table_id, job->name.bucket, kind}, table_of(job));
 }
 
+static bool has_bucket_of(const struct table *table, const struct job *job) {
+    return table != NULL && table_primary(table)->id == job->name.table_id && job->name.bucket < table_buckets(table);
+}
+
 static struct upkeep_progress run_upkeep_step(struct job *job, enum upkeep_scope scope) {
     struct tables *tables = job->tables;
     arena_reset(job->task.arena);
@@ -73,11 +77,11 @@ static struct upkeep_progress run_upkeep_step(struct job *job, enum upkeep_scope
     const struct view outbox = arena_adopt(job->task.arena, &job->outbox);
     const uint64_t outbox_version = job->outbox_version;
     struct table *table = catalogue_cached(&tables->catalogue, &job->task, table_of(job));
-    if (table == NULL || table_primary(table)->id != job->name.table_id) {
+    if (!has_bucket_of(table, job)) {
         table = NULL;
         (void)catalogue_read(&tables->catalogue, &job->task, table_of(job), &table);
     }
-    if (table == NULL || table_primary(table)->id != job->name.table_id) {
+    if (!has_bucket_of(table, job)) {
         return (struct upkeep_progress){.has_failed = true};
     }
     job->request.scope = scope;
@@ -269,7 +273,7 @@ static void on_tick(void *self) {
     scheduler_tick(&tables->scheduler);
     if (now.ns >= tables->next_sweep.ns) {
         tables->next_sweep = instant_after_ms(now, SWEEP_MS);
-        delivered_marks_prune(&tables->marks, MARK_SWEEPS);
+        delivered_marks_prune(&tables->notes.marks, MARK_SWEEPS);
         catalogue_prune(&tables->catalogue, now);
         if (catalogue_exists(tables->scheduler.core)) {
             (void)want_job(tables, (struct job_name){0, 0, JOB_SWEEP}, VIEW(""));
@@ -289,8 +293,8 @@ void tables_attach(struct tables *tables, struct shard *core) {
     map_init(&tables->jobs, 0);
     list_init(&tables->upkeeps.waiting);
     list_init(&tables->bulk_upkeeps.waiting);
-    map_init(&tables->marks.by_bucket, 0);
-    tables->programs = table_programs(&tables->marks);
+    map_init(&tables->notes.marks.by_bucket, 0);
+    tables->programs = table_programs(&tables->notes);
     core_add_program(core, &tables->programs);
     core_add_listener(core,
                       &(struct core_listener){.self = tables, .on_tick = on_tick, .on_rows_stored = on_rows_stored});
@@ -300,7 +304,7 @@ void tables_detach(struct tables *tables) {
     scheduler_release(&tables->scheduler);
     ENSURE(tables->jobs.size == 0);
     map_release(&tables->jobs);
-    delivered_marks_prune(&tables->marks, 0);
-    map_release(&tables->marks.by_bucket);
+    delivered_marks_prune(&tables->notes.marks, 0);
+    map_release(&tables->notes.marks.by_bucket);
     catalogue_release(&tables->catalogue);
 }

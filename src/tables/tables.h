@@ -6,18 +6,19 @@
  *     upkeep   of a bucket: delivers its outbox and trims its stream
  *     bulk     upkeep that also deletes expired items. Only one runs at a time, because no client paces that work
  *     change   of a table: brings a new schema or the deletion to all buckets, backfills new rows, and then records
- *              that in the catalogue
+ *              that in the catalogue. It also runs the splits of buckets
  *     sweep    every few seconds: starts the others for the buckets and the catalogue that this shard coordinates */
 #ifndef GRAMME_TABLES_TABLES_H
 #define GRAMME_TABLES_TABLES_H
 
 #include "tables/catalogue.h"
-#include "tables/outbox.h"
+#include "tables/programs.h"
 #include "tables/sweep.h"
 
 struct table_counts {
     uint64_t delivered; /* outbox entries */
     uint64_t expired;   /* items */
+    uint64_t splits;    /* handed over */
     uint64_t backlog;   /* the undelivered outbox entries that the last sweep has seen */
 };
 
@@ -31,7 +32,7 @@ struct tables {
     struct scheduler scheduler;
     struct catalogue catalogue;
     struct program programs;
-    struct delivered_marks marks;
+    struct program_notes notes;
     struct map jobs; /* running or queued */
     struct job_queue upkeeps;
     struct job_queue bulk_upkeeps;
@@ -39,6 +40,7 @@ struct tables {
     struct instant next_sweep;
     struct sweep_schedule schedule;
     struct table_counts counts;
+    bool new_tables_grow;
 };
 
 struct written_bucket {

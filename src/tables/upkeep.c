@@ -5,6 +5,7 @@
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
@@ -73,18 +74,12 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
 
 /* ---- the run ---- */
 
-/* After a failure the program has been refused, and the page is empty. */
-static struct row_page read_page(const struct bucket *bucket, struct row_range range) {
-    struct row_page page;
-    return program_read_rows(bucket->call, bucket->key, &range, &page, 1) == BUCKET_DONE ? page : (struct row_page){0};
-}
-
 /* Removes some of the entries that were left behind when the outbox skipped ahead. Returns whether there are more. */
 static bool remove_abandoned_entries(struct bucket *bucket) {
     const uint64_t first = first_sequence_of_version(bucket->state.version);
     struct row_range range = rows_of_kind(ROW_OUTBOX, STEP_ROWS, bucket->call->memory);
     range.end = row_numbered(ROW_OUTBOX, first, VIEW(""), bucket->call->memory);
-    const struct row_page page = first > 0 ? read_page(bucket, range) : (struct row_page){0};
+    const struct row_page page = first > 0 ? bucket_read_page(bucket, range) : (struct row_page){0};
     for (uint32_t i = 0; i < page.count; i++) {
         rows_add_change(&bucket->changes, page.rows[i].name, VIEW(""));
     }
@@ -107,27 +102,10 @@ static void note_built(struct bucket *bucket, struct view until) {
     }
 }
 
-/* Stops early if the items are large. Returns how many it has read, or 0 after a failure. */
-static size_t read_some_items(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
-                              size_t count) {
-    enum { ITEMS_PER_READ = 4, STEP_BYTES = 1024 * 1024 };
-    size_t done = 0;
-    for (size_t bytes = 0; done < count && bytes < STEP_BYTES;) {
-        const size_t end = count - done < ITEMS_PER_READ ? count : done + ITEMS_PER_READ;
-        if (program_read_rows(bucket->call, bucket->key, names + done, ret_items + done, end - done) != BUCKET_DONE) {
-            return 0;
-        }
-        for (; done < end; done++) {
-            bytes += row_page_value(ret_items[done]).size;
-        }
-    }
-    return done;
-}
-
 /* A row may be left from an earlier TTL attribute, so the item must still lead to it. Returns the deleted items. */
 static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     const struct program_call *call = bucket->call;
-    const struct row_page page = read_page(bucket, rows_of_kind(ROW_EXPIRY, count_max, call->memory));
+    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_EXPIRY, count_max, call->memory));
     struct row_range names[STEP_EXPIRIES];
     struct row_page items[STEP_EXPIRIES];
     size_t count = 0;
@@ -138,12 +116,13 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
         (void)read_bytes(&name, EXPIRY_NAME_BYTES);
         names[count] = row_named(read_bytes(&name, reader_left(&name)));
     }
-    count = read_some_items(bucket, names, items, count);
+    count = bucket_read_some(bucket, names, items, count);
     uint32_t expired = 0;
     for (size_t i = 0; i < count; i++) {
         const struct attribute item = item_of_row(row_page_value(items[i]));
         const struct view row = page.rows[i].name;
-        if (view_equal(expiry_row_of_item(bucket->table, item, call->memory), row) &&
+        const bool has_moved = hash_has_moved(&bucket->state, row_hash(row)) && !MUTANT(MOVED_ITEM_EXPIRES);
+        if (!has_moved && view_equal(expiry_row_of_item(bucket->table, item, call->memory), row) &&
             row_number(row, 0) + EXPIRY_AGE_MAX_S >= call->wall.ms / 1000) {
             bucket_change_item(bucket, item, NO_ATTRIBUTE, true, NULL);
             expired++;
@@ -155,7 +134,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
 }
 
 static void trim_stream(struct bucket *bucket) {
-    const struct row_page page = read_page(bucket, rows_of_kind(ROW_RECORD, STEP_ROWS, bucket->call->memory));
+    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_RECORD, STEP_ROWS, bucket->call->memory));
     for (uint32_t i = 0; i < page.count && record_due_ms(page.rows[i]) <= bucket->call->wall.ms; i++) {
         rows_add_change(&bucket->changes, page.rows[i].name, VIEW(""));
     }

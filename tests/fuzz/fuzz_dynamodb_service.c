@@ -12,7 +12,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { INPUTS_PER_CLUSTER = 1000, LINES_MAX = 16, PATIENCE_MS = 60 * 1000, PROGRAMS = 5 };
+enum { INPUTS_PER_CLUSTER = 1000, LINES_MAX = 16, PATIENCE_MS = 60 * 1000, PROGRAMS = 6 };
 
 #define CREATION                                                                                                       \
     "CreateTable {'TableName':'tab','BillingMode':'PAY_PER_REQUEST','Tags':[{'Key':'gramme:buckets','Value':'2'}],"    \

@@ -103,6 +103,7 @@ def test_tables_are_listed():
         put(node, "orders", [item(1), item(2)])
         page.open(node)
         wait_until(lambda: page.texts("#table-rows tr > *") == ["orders", "active", "2", "by-shop"], "it is listed")
+        assert set(page.texts("#bucket-rows tr > :first-child")) == {"orders", "orders/by-shop"}
         assert page.texts("#keyspaces th") == ["all other keys", "DynamoDB tables"]
         put(node, "orders", [item(3)])
         wait_until(lambda: page.texts("#table-requests tr > *")[:2] == ["orders", "BatchWriteItem"], "requests show")

@@ -16,6 +16,7 @@ struct table_restore {
     const struct table *table;
     struct arena arena;
     struct item_writer writer;
+    bool has_missed_split; /* a bucket in the backup has split, but the definition is from before that */
 };
 
 /* Returns false. */
@@ -86,9 +87,10 @@ static bool await_deletion(struct table_restore *restore) {
 
 /* ---- items ---- */
 
-/* Takes the next row of each bucket, and writes those that are items. Returns false if none has one, or after a
- * failure. */
-static bool write_next_items(struct table_restore *restore, struct backup_rows *buckets, size_t count) {
+/* Takes the next row of each bucket, and writes those that are items of its range. Returns false if none has one, or
+ * after a failure. */
+static bool write_next_items(struct table_restore *restore, struct backup_rows *buckets, const uint64_t *ends,
+                             size_t count) {
     bool has_rows = false;
     for (size_t i = 0; i < count; i++) {
         struct row row;
@@ -96,7 +98,10 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
             continue;
         }
         has_rows = true;
-        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM &&
+        if (row.name.size > 0 && row.name.data[0] == ROW_CHILD && split_of_child_row(row.name).pivot < ends[i]) {
+            restore->has_missed_split = true;
+        }
+        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM && row_hash(row.name) < ends[i] &&
             !item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
             return false;
         }
@@ -109,24 +114,30 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
 static bool read_buckets(struct table_restore *restore, struct backup_coverage *coverage, bool writes) {
     enum { BUCKETS_AT_ONCE = 8 };
     const struct table *table = restore->table;
-    const uint32_t stride = (table->bucket_count + BUCKETS_AT_ONCE - 1) / BUCKETS_AT_ONCE;
+    const uint32_t stride = (table_buckets(table) + BUCKETS_AT_ONCE - 1) / BUCKETS_AT_ONCE;
     enum rows_status status = ROWS_READABLE;
+    restore->has_missed_split = false;
     for (uint32_t first = 0; first < stride && status == ROWS_READABLE && item_writer_works(&restore->writer);
          first++) {
         struct backup_rows buckets[BUCKETS_AT_ONCE];
+        uint64_t ends[BUCKETS_AT_ONCE];
         size_t count = 0;
-        for (uint32_t bucket = first; bucket < table->bucket_count; bucket += stride) {
+        for (uint32_t bucket = first; bucket < table_buckets(table); bucket += stride) {
+            ends[count] = directory_range(table, table_primary(table), bucket).end;
             backup_rows_open(&buckets[count++], restore->run->reader, coverage,
                              bucket_key(table, table_primary(table), bucket, &restore->arena));
             show_progress(restore, "; reading the backup");
         }
-        while (writes && write_next_items(restore, buckets, count)) {
+        while (writes && write_next_items(restore, buckets, ends, count)) {
             show_progress(restore, "");
         }
         for (size_t i = 0; i < count; i++) {
             status = buckets[i].status != ROWS_READABLE ? buckets[i].status : status;
             backup_rows_close(&buckets[i]);
         }
+    }
+    if (restore->has_missed_split) {
+        return fail_table(restore, "the backup has only a part of a bucket's split; use a complete backup");
     }
     if (status == ROWS_DELETED) {
         return fail_table(restore, "it was deleted while the backup was taken; use an earlier backup");

@@ -2,6 +2,7 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
+#include "tables/growth.h"
 
 enum { TTL_NAME_BYTES_MAX = 255 };
 
@@ -19,7 +20,10 @@ static struct table *change_table(struct api_call *call, struct view name, table
                                   "Attempt to change a resource which is still in use: Table is being deleted: %",
                                   name));
         } else {
+            const struct table old = *table;
             edit(call, table);
+            table->version +=
+                growth_has_new_rules(&old, table) ? 1 : 0; /* the write makes each bucket due for a sweep */
         }
         if (!call_is_valid(call)) {
             return NULL;
@@ -99,6 +103,7 @@ static void add_index(struct fields fields, struct definitions definitions, stru
             VIEW("Subscriber limit exceeded: Number of global secondary indexes exceeds per-table limit of 20"));
     } else {
         read_index(fields, INDEX_GLOBAL, definitions, table);
+        table->indexes[table->index_count - 1].splits = table_primary(table)->splits; /* it may be as large */
         table->rebuilt_in = table->indexes[table->index_count - 1].added_in = ++table->version;
     }
 }

@@ -2,6 +2,7 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
+#include "tables/growth.h"
 #include "tables/rebuild.h"
 
 static void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions,
@@ -37,10 +38,15 @@ static void read_billing(struct fields fields, struct table *table) {
 }
 
 static void read_bucket_count(struct api_call *call, struct table *table) {
-    const struct attribute tag = attribute_get(table->tags, VIEW("gramme:buckets"));
-    uint64_t count = BUCKETS_DEFAULT;
-    if (attribute_exists(tag) && (!view_to_uint64(tag.bytes, &count) || count < 1 || count > BUCKETS_MAX)) {
-        (void)api_check(call, VIEW(INVALID_PARAMETER "The tag gramme:buckets must be a number from 1 to 1024"));
+    const struct attribute tag = attribute_get(table->tags, BUCKETS_TAG);
+    if (!attribute_exists(tag) && call->tables->new_tables_grow) {
+        table->grows = core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_SPLITS);
+    }
+    uint64_t count = table->grows ? 1 : BUCKETS_DEFAULT;
+    if (!table->grows && attribute_exists(tag) &&
+        (!view_to_uint64(tag.bytes, &count) || count < 1 || count > BUCKETS_MAX)) {
+        (void)api_check(call,
+                        VIEW(INVALID_PARAMETER "The tag gramme:buckets must be a number from 1 to 1024, or auto"));
     }
     table->bucket_count = (uint32_t)count;
 }

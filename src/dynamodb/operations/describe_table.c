@@ -1,8 +1,9 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
+#include "tables/growth.h"
 
-enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096, LISTED_TABLES_MAX = 100 };
+enum { LISTED_TABLES_MAX = 100 };
 
 /* ---- names and times ---- */
 
@@ -50,44 +51,48 @@ struct index_size {
     uint64_t bytes;
 };
 
-struct measurement {
-    const struct table *table;
-    const struct table_index *index;
-    struct index_size size;
-};
-
-static void add_sample(void *self, const struct submission *read, const struct result *result, struct arena *scratch) {
-    struct measurement *measurement = self;
-    struct row_page page;
-    uint64_t sampled = 0;
-    (void)read;
-    if (rows_take_result(result, scratch, &page, 1).outcome != OUTCOME_DONE || page.count == 0) {
-        return;
+static void write_bucket(struct api_call *call, const struct table *table, const struct table_index *index,
+                         const struct bucket_size *size) {
+    const struct shard *core = call->task.scheduler->core;
+    const bool splits = index == &table->indexes[table->plan_index] && table->plan.pivot > size->range.first &&
+                        table->plan.pivot <= size->range.end;
+    struct json *output = &call->output;
+    struct member_index leader;
+    json_begin(output, JSON_NO_NAME, '{');
+    json_number(output, VIEW("Bucket"), size->range.bucket);
+    json_number(output, VIEW("Items"), size->items);
+    json_number(output, VIEW("Bytes"), size->bytes);
+    if (!catalogue_is_homed_elsewhere(core) &&
+        core_find_coordinator(core, ring_partition_of_key(core_cluster(core).ring, size->key), &leader)) {
+        json_text(output, VIEW("Leader"), view_of_string(core_member(core, leader).client_address));
     }
-    for (uint32_t i = 0; i < page.count; i++) {
-        const struct attribute item = item_of_row(page.rows[i].value);
-        sampled += attribute_item_size(item_in_index(measurement->table, measurement->index, item, scratch));
+    if (splits || (index->kind == INDEX_PRIMARY && table->rebuilt_in > table->finished_version)) {
+        json_text(output, VIEW("Activity"), splits ? VIEW("splitting") : VIEW("backfilling"));
+        json_number(output, VIEW("Percent"), size->copied_percent);
     }
-    measurement->size.items += page.total;
-    measurement->size.bytes += sampled * page.total / page.count;
+    json_end(output, '}');
 }
 
 /* The count is exact, and the bytes are estimated from a few items of each bucket. A bucket that fails counts as empty,
- * and is not asked again, so that a table can be described during an outage. */
+ * and is not asked again, so that a table can be described during an outage. The status page also gets each bucket. */
 static struct index_size measure(struct api_call *call, const struct table *table, const struct table_index *index) {
-    const struct row_range range = {.first = row_prefix_of_hash(index, 0, call->arena),
-                                    .end = row_prefix_of_hash(index, HASHES, call->arena),
-                                    .count_max = SAMPLED_ROWS,
-                                    .bytes_max = SAMPLED_BYTES};
-    const struct view query = rows_query(&range, 1, call->arena);
-    struct submission *reads = ARENA_ARRAY(call->arena, struct submission, table->bucket_count);
-    struct measurement measurement = {.table = table, .index = index};
-    for (uint32_t bucket = 0; bucket < table->bucket_count; bucket++) {
-        reads[bucket].operation = rows_read_operation(bucket_key(table, index, bucket, call->arena), query, false);
-    }
+    struct index_size total = {0};
     call->task.until = task_moment(&call->task).now;
-    task_visit_reads(&call->task, reads, table->bucket_count, &(struct read_visitor){&measurement, add_sample});
-    return measurement.size;
+    const struct bucket_size *sizes = buckets_measure(&call->task, table, index, false);
+    const uint32_t count = directory_count(table, index);
+    for (uint32_t i = 0; i < count; i++) {
+        total.items += sizes[i].items;
+        total.bytes += sizes[i].bytes;
+    }
+    if (index->kind != INDEX_LOCAL &&
+        field_bool(fields_of(call), "GrammeBuckets", call->request.source == SOURCE_STATUS_PAGE)) {
+        json_begin(&call->output, VIEW("GrammeBuckets"), '[');
+        for (uint32_t i = 0; i < count; i++) {
+            write_bucket(call, table, index, &sizes[i]);
+        }
+        json_end(&call->output, ']');
+    }
+    return total;
 }
 
 /* ---- the description ---- */

@@ -88,6 +88,7 @@ struct group {
     size_t count;
     size_t bytes;
     uint32_t bucket;
+    uint32_t last_hash;
 };
 
 static struct item_request *request_of(struct action *action) {
@@ -111,7 +112,9 @@ static struct group *group_by_bucket(struct api_call *call, struct item_request 
     struct group *groups = ARENA_ARRAY(call->arena, struct group, count);
     size_t group_count = 0;
     for (struct item_request *request = requests; request < requests + count; request++) {
-        const uint32_t bucket = bucket_of(&request->action);
+        const struct table *table = request->action.table;
+        const uint32_t hash = hash_of_item(table_primary(table), request->action.item);
+        const uint32_t bucket = directory_find(table, table_primary(table), hash).bucket;
         struct group *group = groups;
         while (group < groups + group_count && !may_join(group, request, bucket)) {
             group++;
@@ -121,6 +124,7 @@ static struct group *group_by_bucket(struct api_call *call, struct item_request 
         }
         group->actions = arena_grow(call->arena, group->actions, group->count, sizeof(struct action *));
         group->actions[group->count++] = &request->action;
+        group->last_hash = hash > group->last_hash ? hash : group->last_hash;
         group->bytes += request->action.item.bytes.size;
     }
     *ret_count = group_count;
@@ -131,13 +135,14 @@ static struct group *group_by_bucket(struct api_call *call, struct item_request 
 
 static struct operation read_of(struct api_call *call, const struct group *group) {
     const struct table *table = group->actions[0]->table;
-    struct row_range rows[GETS_PER_READ];
+    struct row_range rows[GETS_PER_READ + 1];
+    rows[group->count] = row_named(STATE_ROW);
     for (size_t i = 0; i < group->count; i++) {
         rows[i] = row_named(row_of(call, group->actions[i]));
     }
     const bool is_consistent = request_of(group->actions[0])->is_consistent;
     struct operation read = rows_read_operation(bucket_key(table, table_primary(table), group->bucket, call->arena),
-                                                rows_query(rows, group->count, call->arena), is_consistent);
+                                                rows_query(rows, group->count + 1, call->arena), is_consistent);
     read.footprint = is_consistent && group->count == 1 ? item_footprint(table, group->actions[0]->item) : 0;
     return read;
 }
@@ -151,8 +156,9 @@ void items_get(struct api_call *call, struct item_request *requests, size_t coun
     }
     task_submit(&call->task, reads, group_count);
     for (size_t i = 0; i < group_count; i++) {
-        struct row_page pages[GETS_PER_READ];
-        const struct result outcome = rows_take_result(&reads[i].result, call->arena, pages, groups[i].count);
+        struct row_page pages[GETS_PER_READ + 1];
+        const struct result outcome = call_take_rows(call, groups[i].actions[0]->table, groups[i].last_hash,
+                                                     &reads[i].result, pages, groups[i].count + 1);
         for (size_t place = 0; place < groups[i].count; place++) {
             struct action *action = groups[i].actions[place];
             struct item_request *request = request_of(action);
@@ -235,7 +241,8 @@ static enum bucket_status take_result(struct api_call *call, const struct group 
     return status;
 }
 
-/* Replaces the definitions in place. Keys never change, and the program checks the rest of each action again. */
+/* Replaces the definitions in place. Keys never change, and the program checks the rest of each action again. A group
+ * whose bucket has split becomes a transaction. */
 static void refresh_schemas(struct api_call *call) {
     for (struct used_table *used = call->attempt.tables; used < call->attempt.tables + call->attempt.table_count;
          used++) {

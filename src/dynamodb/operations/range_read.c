@@ -1,5 +1,6 @@
 #include "dynamodb/operations/range_read.h"
 
+#include "base/mutant.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -50,8 +51,8 @@ bool range_check_projected(struct api_call *call, const struct range_read *read,
 void range_set_segment(struct range_read *read, uint64_t segment, uint64_t segments, struct arena *arena) {
     const uint64_t first = HASHES * segment / segments;
     const uint64_t end = HASHES * (segment + 1) / segments;
-    read->first_bucket = bucket_of_hash(read->table, first);
-    read->last_bucket = bucket_of_hash(read->table, end - 1);
+    read->first_hash = first;
+    read->end_hash = end;
     read->first = row_prefix_of_hash(read->index, first, arena);
     read->end = row_prefix_of_hash(read->index, end, arena);
 }
@@ -65,7 +66,8 @@ void range_set_key(struct range_read *read, const struct attribute *values, uint
         prefix = row_prefix_add(prefix, values[i], true, arena);
         read->partition_bytes = i < read->index->partition_key_count ? prefix.size : read->partition_bytes;
     }
-    read->first_bucket = read->last_bucket = bucket_of_hash(read->table, hash);
+    read->first_hash = hash;
+    read->end_hash = read->first_hash + 1;
     read->footprint = partition_key_footprint(values[0]);
     read->first = prefix;
     read->end = row_prefix_end(prefix, arena);
@@ -98,7 +100,7 @@ bool range_start_after(struct range_read *read, struct attribute key, struct are
     if (view_compare(name, read->first) < 0 || view_compare(name, read->end) >= 0) {
         return false;
     }
-    read->first_bucket = bucket_of_item(read->table, read->index, key);
+    read->first_hash = row_hash(name);
     continue_after(read, name, arena);
     return true;
 }
@@ -122,13 +124,38 @@ static void take_rows(struct api_call *call, const struct range_read *read, stru
     }
 }
 
+/* The part of the range that the bucket with that hash has. */
+static struct bucket_range part_from(const struct range_read *read, uint64_t hash) {
+    struct bucket_range part = directory_find(read->table, read->index, hash);
+    part.end = part.end < read->end_hash ? part.end : read->end_hash;
+    return part;
+}
+
+static uint32_t count_parts(const struct range_read *read, uint32_t count_max) {
+    uint32_t count = 0;
+    for (uint64_t hash = read->first_hash; hash < read->end_hash && count < count_max; count++) {
+        hash = part_from(read, hash).end;
+    }
+    return count;
+}
+
+/* Takes a result of read_window() for the first bucket of the range. */
+static struct result take_part(struct api_call *call, const struct range_read *read,
+                               const struct submission *submission, struct row_page *ret_rows, size_t count) {
+    struct row_page pages[RANGES_PER_READ + 1] = {0};
+    const struct result result = call_take_rows(call, read->table, part_from(read, read->first_hash).end - 1,
+                                                &submission->result, pages, count + 1);
+    memcpy(ret_rows, pages, count * sizeof(*pages));
+    return result;
+}
+
 /* Reads `count` ranges of one bucket, or one range in `window` buckets. They share the bytes of a page, so that a wrong
  * guess about their sizes wastes little. */
 static struct submission *read_window(struct api_call *call, const struct range_read *read, size_t count,
                                       const struct range_page *page, uint32_t window) {
     const uint64_t wanted = read->limit - page->scanned;
     const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window / count;
-    struct row_range ranges[RANGES_PER_READ];
+    struct row_range ranges[RANGES_PER_READ + 1];
     for (size_t i = 0; i < count; i++) {
         ranges[i] = (struct row_range){.first = read[i].first,
                                        .end = read[i].end,
@@ -136,12 +163,18 @@ static struct submission *read_window(struct api_call *call, const struct range_
                                        .count_max = wanted < UINT32_MAX ? (uint32_t)wanted : UINT32_MAX,
                                        .bytes_max = (uint32_t)bytes};
     }
-    const struct view query = rows_query(ranges, count, call->arena);
+    ranges[count] = row_named(STATE_ROW);
+    struct bucket_range part = {.end = read->first_hash};
     struct submission *reads = ARENA_ARRAY(call->arena, struct submission, window);
     for (uint32_t i = 0; i < window; i++) {
+        part = part_from(read, part.end);
+        /* A bucket that has split still has the moved rows for a while. */
+        ranges[0].end = part.end < read->end_hash && !MUTANT(SCAN_PASSES_RANGE)
+                            ? row_prefix_of_hash(read->index, part.end, call->arena)
+                            : read->end;
         reads[i].operation =
-            rows_read_operation(bucket_key_for_reads(read->table, read->index, read->first_bucket + i, call->arena),
-                                query, read->is_consistent);
+            rows_read_operation(bucket_key_for_reads(read->table, read->index, part.bucket, call->arena),
+                                rows_query(ranges, count + 1, call->arena), read->is_consistent);
         reads[i].operation.footprint = read->is_consistent ? read->footprint : 0;
     }
     task_submit(&call->task, reads, window);
@@ -152,14 +185,13 @@ static struct submission *read_window(struct api_call *call, const struct range_
 bool range_read_page(struct api_call *call, const struct range_read *whole, struct range_page *page) {
     struct range_read read = *whole;
     const size_t bytes_before = page->bytes;
-    for (uint32_t window = 1; read.first_bucket <= read.last_bucket && !attribute_exists(page->last);) {
-        const uint32_t left = read.last_bucket - read.first_bucket + 1;
-        const uint32_t count = window < left ? window : left;
+    for (uint32_t window = 1; read.first_hash < read.end_hash && !attribute_exists(page->last);) {
+        const uint32_t count = count_parts(&read, window);
         const struct submission *reads = read_window(call, &read, 1, page, count);
         window = window * WINDOW_GROWTH < WINDOW_MAX ? window * WINDOW_GROWTH : WINDOW_MAX;
         for (uint32_t i = 0; i < count && !attribute_exists(page->last); i++) {
             struct row_page rows;
-            const struct result result = rows_take_result(&reads[i].result, call->arena, &rows, 1);
+            const struct result result = take_part(call, &read, &reads[i], &rows, 1);
             if (!api_check_result(call, &result)) {
                 return false;
             }
@@ -169,7 +201,7 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
                 window = 1;
                 break;
             }
-            read.first_bucket++;
+            read.first_hash = part_from(&read, read.first_hash).end;
         }
     }
     call_count_read(call, read.table, read.index, page->bytes - bytes_before, read.is_consistent ? 2 : 1);
@@ -185,7 +217,7 @@ static struct result read_span(struct api_call *call, const struct range_read *r
     span.first = ranges[span.is_backwards ? count - 1 : 0].first;
     span.end = ranges[span.is_backwards ? 0 : count - 1].end;
     span.limit = UINT64_MAX;
-    const struct result result = rows_take_result(&read_window(call, &span, 1, page, 1)->result, call->arena, &all, 1);
+    const struct result result = take_part(call, &span, read_window(call, &span, 1, page, 1), &all, 1);
     for (size_t i = 0, at = 0; i < count && result.outcome == OUTCOME_DONE; i++) {
         struct row_page *rows = &ret_rows[i];
         for (*rows = (struct row_page){0}; at < all.count; at++) {
@@ -214,7 +246,7 @@ static bool read_together(struct api_call *call, const struct range_read *ranges
     struct result result = {.outcome = OUTCOME_DONE};
     bool fits = count <= RANGES_PER_READ;
     if (fits) {
-        result = rows_take_result(&read_window(call, ranges, count, page, 1)->result, call->arena, rows, count);
+        result = take_part(call, ranges, read_window(call, ranges, count, page, 1), rows, count);
     }
     for (size_t i = 0; i < count && fits && is_snapshot && result.outcome == OUTCOME_DONE; i++) {
         fits = !is_cut_short(&ranges[i], rows[i], page);

@@ -9,8 +9,8 @@
 struct range_read {
     const struct table *table;
     const struct table_index *index;
-    uint32_t first_bucket;
-    uint32_t last_bucket;
+    uint64_t first_hash;
+    uint64_t end_hash;
     struct view first; /* the names of rows */
     struct view end;
     uint64_t footprint;     /* of its one partition key, or 0 */

@@ -1,4 +1,5 @@
-/* DynamoDB Streams. Each bucket of a table is one shard of its stream, for as long as the stream exists. */
+/* DynamoDB Streams. tables/shards.h says what a shard is. */
+#include "base/sort.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"
 #include "items/number.h"
@@ -6,23 +7,49 @@
 #include "tables/bucket.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
+#include "tables/shards.h"
 
 enum { LISTED_MAX = 100, RECORDS_MAX = 1000, RECORDS_BYTES = 1024 * 1024, ITERATOR_LIFE_MS = 15 * 60 * 1000 };
 enum { NUMBER_DIGITS = 20, BUCKET_DIGITS = 8, ITERATOR_BYTES_MAX = 2048 };
 
-/* The sequences of a bucket have no gaps, so a missing one has been trimmed. */
+/* The sequences of a shard have no gaps, so a missing one has been trimmed. */
 struct iterator {
     struct view table_name;
     uint64_t stream_began_ms;
     uint64_t bucket;
     uint64_t sequence; /* of the next record. 0 also stands for the oldest one that is left */
     uint64_t issued_ms;
+    uint64_t opened_ms; /* these two are those of its shard, and are left out for a root */
+    uint64_t first_sequence;
+};
+
+#define STILL_OPEN UINT64_MAX
+
+struct listed_shard {
+    struct view id;
+    struct view parent_id; /* empty for a root */
+    uint32_t bucket;
+    struct stream_shard start;
+    uint64_t end_sequence; /* or STILL_OPEN */
+};
+
+struct shard_list {
+    struct listed_shard *all;
+    size_t count;
+};
+
+/* A read of a shard. */
+struct shard_page {
+    struct row_page records;
+    uint64_t next_record;
+    uint64_t version; /* of the bucket's schema */
+    bool is_closed;
 };
 
 /* ---- names ---- */
 
-static struct view shard_id(const struct table *table, uint64_t bucket, struct arena *arena) {
-    return FORMAT(arena, "shardId-%-%", text_of_digits(arena, table->stream.began_ms, NUMBER_DIGITS),
+static struct view shard_id(uint64_t opened_ms, uint64_t bucket, struct arena *arena) {
+    return FORMAT(arena, "shardId-%-%", text_of_digits(arena, opened_ms, NUMBER_DIGITS),
                   text_of_digits(arena, bucket, BUCKET_DIGITS));
 }
 
@@ -47,6 +74,10 @@ static void write_iterator(struct api_call *call, struct view name, const struct
     write_varint(&bytes, iterator->bucket);
     write_varint(&bytes, iterator->sequence);
     write_varint(&bytes, task_moment(&call->task).wall.ms);
+    if (iterator->first_sequence != 0) {
+        write_varint(&bytes, iterator->opened_ms);
+        write_varint(&bytes, iterator->first_sequence);
+    }
     json_text(&call->output, name, base64_encode(arena_adopt(call->arena, &bytes), call->arena));
 }
 
@@ -60,6 +91,9 @@ static bool read_iterator(struct api_call *call, struct iterator *ret_iterator) 
     ret_iterator->bucket = read_varint(&reader);
     ret_iterator->sequence = read_varint(&reader);
     ret_iterator->issued_ms = read_varint(&reader);
+    const bool is_root = reader_left(&reader) == 0;
+    ret_iterator->opened_ms = is_root ? ret_iterator->stream_began_ms : read_varint(&reader);
+    ret_iterator->first_sequence = is_root ? 0 : read_varint(&reader);
     if (!reader_finished(&reader) || ret_iterator->table_name.size == 0) {
         return api_check(call, VIEW("Invalid ShardIterator"));
     }
@@ -84,12 +118,73 @@ static const struct table *read_stream_arn(struct api_call *call) {
     return table;
 }
 
-static uint64_t bucket_of_shard(struct api_call *call, const struct table *table, struct view shard) {
-    const uint64_t bucket = trailing_number(shard, BUCKET_DIGITS);
-    if (bucket >= table->bucket_count || !view_equal(shard, shard_id(table, bucket, call->arena))) {
-        (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE ": Shard does not exist"));
+/* ---- shards ---- */
+
+static void add_shard(struct shard_list *list, uint32_t bucket, struct stream_shard start, struct arena *arena) {
+    const uint64_t parent = start.parent_bucket == SAME_BUCKET ? bucket : start.parent_bucket;
+    if (list->count > 0 && list->all[list->count - 1].bucket == bucket) {
+        list->all[list->count - 1].end_sequence = start.first_sequence - 1;
     }
-    return bucket;
+    list->all = arena_grow(arena, list->all, list->count, sizeof(*list->all));
+    list->all[list->count++] = (struct listed_shard){
+        .id = shard_id(start.opened_ms, bucket, arena),
+        .parent_id = start.parent_opened_ms != 0 ? shard_id(start.parent_opened_ms, parent, arena) : VIEW(""),
+        .bucket = bucket,
+        .start = start,
+        .end_sequence = STILL_OPEN};
+}
+
+static int compare_shards(const void *a, const void *b) {
+    return view_compare(((const struct listed_shard *)a)->id, ((const struct listed_shard *)b)->id);
+}
+
+/* The shards of some buckets, with parents before their children. A split meanwhile makes the call run again, so a
+ * closed shard is never listed with only one of its two children. */
+static struct shard_list list_shards(struct api_call *call, const struct table *table, uint32_t first, uint32_t count) {
+    const uint64_t began_ms = table->stream.began_ms;
+    const struct row_range ranges[] = {shard_rows(began_ms, 0, BUCKET_SHARDS_MAX, call->arena), row_named(STATE_ROW)};
+    const struct view query = rows_query(ranges, 2, call->arena);
+    const uint32_t read_count = table->grows ? count : 0;
+    struct submission *reads = ARENA_ARRAY(call->arena, struct submission, read_count);
+    struct shard_list list = {0};
+    for (uint32_t i = 0; i < read_count; i++) {
+        reads[i].operation =
+            rows_read_operation(bucket_key(table, table->indexes, first + i, call->arena), query, true);
+    }
+    task_submit(&call->task, reads, read_count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct row_page pages[2] = {0};
+        if (i < read_count) {
+            const uint64_t last_hash = directory_range(table, table->indexes, first + i).end - 1;
+            const struct result result = call_take_rows(call, table, last_hash, &reads[i].result, pages, 2);
+            if (!api_check_result(call, &result)) {
+                return (struct shard_list){0};
+            }
+        }
+        const struct stream_shard oldest = shard_of_row(pages[0].count > 0 ? pages[0].rows[0] : (struct row){0});
+        if (pages[0].count == 0 || (oldest.parent_bucket == SAME_BUCKET && oldest.parent_opened_ms == began_ms)) {
+            add_shard(&list, first + i, (struct stream_shard){.opened_ms = began_ms}, call->arena);
+        }
+        for (uint32_t row = 0; row < pages[0].count; row++) {
+            add_shard(&list, first + i, shard_of_row(pages[0].rows[row]), call->arena);
+        }
+    }
+    list.all = sort_stable(list.all, list.count, sizeof(*list.all), compare_shards, call->arena);
+    return list;
+}
+
+/* The call fails if there is none. */
+static struct listed_shard find_shard(struct api_call *call, const struct table *table, struct view id) {
+    const uint64_t bucket = trailing_number(id, BUCKET_DIGITS);
+    const struct shard_list list =
+        bucket < table_buckets(table) ? list_shards(call, table, (uint32_t)bucket, 1) : (struct shard_list){0};
+    for (size_t i = 0; i < list.count; i++) {
+        if (view_equal(list.all[i].id, id)) {
+            return list.all[i];
+        }
+    }
+    (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE ": Shard does not exist"));
+    return (struct listed_shard){0};
 }
 
 static bool stream_has_ended(const struct table *table) {
@@ -151,14 +246,18 @@ void api_list_streams(struct api_call *call) {
     }
 }
 
-static void write_shard(struct api_call *call, const struct table *table, uint64_t bucket) {
+static void write_shard(struct api_call *call, const struct table *table, const struct listed_shard *shard) {
     json_begin(&call->output, JSON_NO_NAME, '{');
-    json_text(&call->output, VIEW("ShardId"), shard_id(table, bucket, call->arena));
+    json_text(&call->output, VIEW("ShardId"), shard->id);
+    if (shard->parent_id.size > 0) {
+        json_text(&call->output, VIEW("ParentShardId"), shard->parent_id);
+    }
     json_begin(&call->output, VIEW("SequenceNumberRange"), '{');
-    json_text(&call->output, VIEW("StartingSequenceNumber"), sequence_number(bucket, 0, call->arena));
-    if (stream_has_ended(table)) {
-        json_text(&call->output, VIEW("EndingSequenceNumber"),
-                  sequence_number(bucket, UINT64_MAX / BUCKETS_MAX - 1, call->arena));
+    json_text(&call->output, VIEW("StartingSequenceNumber"),
+              sequence_number(shard->bucket, shard->start.first_sequence, call->arena));
+    if (shard->end_sequence != STILL_OPEN || stream_has_ended(table)) {
+        const uint64_t end = shard->end_sequence != STILL_OPEN ? shard->end_sequence : UINT64_MAX / BUCKETS_MAX - 1;
+        json_text(&call->output, VIEW("EndingSequenceNumber"), sequence_number(shard->bucket, end, call->arena));
     }
     json_end(&call->output, '}');
     json_end(&call->output, '}');
@@ -176,10 +275,16 @@ void api_describe_stream(struct api_call *call) {
     if (table == NULL) {
         return;
     }
-    uint64_t first = after.size > 0 ? trailing_number(after, BUCKET_DIGITS) + 1 : 0;
-    if (parent.size > 0) { /* no shard has children */
-        (void)bucket_of_shard(call, table, parent);
-        first = table->bucket_count;
+    if (parent.size > 0) {
+        (void)find_shard(call, table, parent);
+    }
+    const struct shard_list list = list_shards(call, table, 0, table_buckets(table));
+    size_t count = 0;
+    for (size_t i = 0; i < list.count; i++) {
+        if (view_compare(list.all[i].id, after) > 0 &&
+            (parent.size == 0 || view_equal(list.all[i].parent_id, parent))) {
+            list.all[count++] = list.all[i];
+        }
     }
     struct json *output = &call->output;
     json_begin(output, VIEW("StreamDescription"), '{');
@@ -192,12 +297,12 @@ void api_describe_stream(struct api_call *call) {
     write_time(call, VIEW("CreationRequestDateTime"), table->stream.began_ms);
     write_key_schema(output, table_primary(table));
     json_begin(output, VIEW("Shards"), '[');
-    for (uint64_t bucket = first; bucket < first + limit && bucket < table->bucket_count; bucket++) {
-        write_shard(call, table, bucket);
+    for (size_t i = 0; i < count && i < limit; i++) {
+        write_shard(call, table, &list.all[i]);
     }
     json_end(output, ']');
-    if (first + limit < table->bucket_count) {
-        json_text(output, VIEW("LastEvaluatedShardId"), shard_id(table, first + limit - 1, call->arena));
+    if (limit > 0 && limit < count) {
+        json_text(output, VIEW("LastEvaluatedShardId"), list.all[limit - 1].id);
     }
     json_end(output, '}');
 }
@@ -206,31 +311,39 @@ void api_describe_stream(struct api_call *call) {
 
 /* The read must be linearizable: a reader that has moved on would never see a record that a stale copy lacked. */
 static bool read_shard(struct api_call *call, const struct table *table, const struct iterator *iterator,
-                       uint32_t count, struct row_page *ret_records, struct bucket_state *ret_state) {
-    const struct row_range ranges[] = {
-        {.first = row_of_record(iterator->stream_began_ms, iterator->sequence, call->arena),
-         .end = row_of_record(iterator->stream_began_ms + 1, 0, call->arena),
-         .count_max = count,
-         .bytes_max = RECORDS_BYTES},
-        row_named(STATE_ROW)};
+                       uint32_t count, struct shard_page *ret_page) {
+    const uint64_t first =
+        iterator->sequence > iterator->first_sequence ? iterator->sequence : iterator->first_sequence;
+    const struct row_range ranges[] = {{.first = row_of_pair(ROW_RECORD, iterator->stream_began_ms, first, call->arena),
+                                        .end = row_of_pair(ROW_RECORD, iterator->stream_began_ms + 1, 0, call->arena),
+                                        .count_max = count,
+                                        .bytes_max = RECORDS_BYTES},
+                                       row_named(STATE_ROW),
+                                       shard_rows(iterator->stream_began_ms, iterator->opened_ms, 1, call->arena)};
     const struct view key = bucket_key(table, table_primary(table), (uint32_t)iterator->bucket, call->arena);
-    struct submission read = {.operation = rows_read_operation(key, rows_query(ranges, 2, call->arena), true)};
-    struct row_page pages[2];
+    struct submission read = {.operation = rows_read_operation(key, rows_query(ranges, 3, call->arena), true)};
+    struct row_page pages[3];
     task_submit(&call->task, &read, 1);
-    const struct result result = rows_take_result(&read.result, call->arena, pages, 2);
+    const struct result result = rows_take_result(&read.result, call->arena, pages, 3);
     if (!api_check_result(call, &result)) {
         return false;
     }
-    *ret_records = pages[0];
-    *ret_state = bucket_state_decode(row_page_value(pages[1]));
+    const struct bucket_state state = bucket_state_decode(row_page_value(pages[1]));
+    const bool is_closed = pages[2].count > 0;
+    const uint64_t end = is_closed ? shard_of_row(pages[2].rows[0]).first_sequence - 1 : state.next_record;
+    while (is_closed && pages[0].count > 0 && row_number(pages[0].rows[pages[0].count - 1].name, 1) >= end) {
+        pages[0].total = --pages[0].count;
+    }
+    *ret_page = (struct shard_page){pages[0], end, state.version, is_closed};
     return true;
 }
 
 /* If no record is left, the bucket's next number shows whether there were any, unless a later stream has raised it. */
 static bool check_not_trimmed(struct api_call *call, const struct table *table, const struct iterator *iterator,
-                              struct row_page records, const struct bucket_state *state) {
-    const bool is_latest = iterator->stream_began_ms == table->stream.began_ms && state->version <= table->version;
-    const uint64_t next = records.count > 0 ? row_number(records.rows[0].name, 1) : is_latest ? state->next_record : 0;
+                              const struct shard_page *page) {
+    const struct row_page records = page->records;
+    const bool is_latest = iterator->stream_began_ms == table->stream.began_ms && page->version <= table->version;
+    const uint64_t next = records.count > 0 ? row_number(records.rows[0].name, 1) : is_latest ? page->next_record : 0;
     return iterator->sequence == 0 || next <= iterator->sequence ||
            api_fail(call, API_TRIMMED_DATA,
                     VIEW("The records at this position are more than 24 hours old, and have been trimmed"));
@@ -255,12 +368,11 @@ static uint64_t read_timestamp_ms(struct api_call *call, enum presence presence)
 /* Moves the iterator from the oldest record to the first one that is not older than the time, by binary search. */
 static void seek_time(struct api_call *call, const struct table *table, uint64_t time_ms, struct iterator *iterator) {
     struct iterator probe = *iterator;
-    struct row_page records;
-    struct bucket_state state;
-    for (uint64_t end = UINT64_MAX; iterator->sequence < end && read_shard(call, table, &probe, 1, &records, &state);) {
-        if (records.count > 0 && stream_record_decode(records.rows[0].value).time_ms < time_ms) {
-            iterator->sequence = row_number(records.rows[0].name, 1) + 1;
-            end = end < state.next_record ? end : state.next_record;
+    struct shard_page page;
+    for (uint64_t end = UINT64_MAX; iterator->sequence < end && read_shard(call, table, &probe, 1, &page);) {
+        if (page.records.count > 0 && stream_record_decode(page.records.rows[0].value).time_ms < time_ms) {
+            iterator->sequence = row_number(page.records.rows[0].name, 1) + 1;
+            end = end < page.next_record ? end : page.next_record;
         } else {
             end = probe.sequence;
         }
@@ -280,12 +392,16 @@ void api_get_shard_iterator(struct api_call *call) {
     if (table == NULL) {
         return;
     }
+    const struct listed_shard found = find_shard(call, table, shard);
     struct iterator iterator = {.table_name = table->name,
                                 .stream_began_ms = table->stream.began_ms,
-                                .bucket = bucket_of_shard(call, table, shard)};
+                                .bucket = found.bucket,
+                                .opened_ms = found.start.opened_ms,
+                                .first_sequence = found.start.first_sequence};
     if (type == AT_NUMBER || type == AFTER_NUMBER) {
         const uint64_t sequence = trailing_number(number, NUMBER_DIGITS) / BUCKETS_MAX;
-        (void)api_check(call, view_equal(number, sequence_number(iterator.bucket, sequence, call->arena))
+        (void)api_check(call, sequence >= iterator.first_sequence &&
+                                      view_equal(number, sequence_number(iterator.bucket, sequence, call->arena))
                                   ? VIEW("")
                                   : VIEW("This ShardIteratorType needs a SequenceNumber of the shard"));
         iterator.sequence = sequence + (type == AFTER_NUMBER ? 1 : 0);
@@ -293,14 +409,13 @@ void api_get_shard_iterator(struct api_call *call) {
     if (!call_is_valid(call)) {
         return;
     }
-    struct row_page records;
-    struct bucket_state state;
+    struct shard_page page;
     if (type == AT_TIME) {
         seek_time(call, table, time_ms, &iterator);
-    } else if (type != TRIM_HORIZON && read_shard(call, table, &iterator, 1, &records, &state) &&
-               check_not_trimmed(call, table, &iterator, records, &state) && type == LATEST) {
+    } else if (type != TRIM_HORIZON && read_shard(call, table, &iterator, 1, &page) &&
+               check_not_trimmed(call, table, &iterator, &page) && type == LATEST) {
         /* A bucket without records may still give its next numbers to the table's previous stream. */
-        iterator.sequence = records.count > 0 ? state.next_record : 0;
+        iterator.sequence = page.records.count > 0 ? page.next_record : 0;
     }
     write_iterator(call, VIEW("ShardIterator"), &iterator);
 }
@@ -339,34 +454,34 @@ static void write_record(struct api_call *call, const struct table *table, uint6
     json_end(output, '}');
 }
 
-/* A shard has ended once its bucket has a schema without the stream, and all its records have been read. A stream that
- * was replaced after a loss ends with an error instead, because its reader may have missed records. */
+/* A shard has ended once it is closed or its bucket has a schema without the stream, and all its records have been
+ * read. A stream that was replaced after a loss ends with an error instead, because its reader may have missed records.
+ */
 void api_get_records(struct api_call *call) {
     const int64_t limit = field_integer(fields_of(call), "Limit", OPTIONAL, BETWEEN(1, RECORDS_MAX), RECORDS_MAX);
     struct iterator iterator;
-    struct row_page records;
-    struct bucket_state state;
+    struct shard_page page;
     const struct table *table = read_iterator(call, &iterator) ? call_table(call, iterator.table_name) : NULL;
-    if (table != NULL && (iterator.bucket >= table->bucket_count || iterator.stream_began_ms > table->stream.began_ms ||
-                          iterator.stream_began_ms < table->created_ms)) {
+    if (table != NULL &&
+        (iterator.bucket >= table_buckets(table) || iterator.stream_began_ms > table->stream.began_ms ||
+         iterator.stream_began_ms < table->created_ms)) {
         (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE));
     }
-    if (!call_is_valid(call) || table == NULL ||
-        !read_shard(call, table, &iterator, (uint32_t)limit, &records, &state) ||
-        (state.version > table->version && (table = call_latest_table(call, iterator.table_name)) == NULL) ||
-        !check_not_trimmed(call, table, &iterator, records, &state)) {
+    if (!call_is_valid(call) || table == NULL || !read_shard(call, table, &iterator, (uint32_t)limit, &page) ||
+        (page.version > table->version && (table = call_latest_table(call, iterator.table_name)) == NULL) ||
+        !check_not_trimmed(call, table, &iterator, &page)) {
         return;
     }
     json_begin(&call->output, VIEW("Records"), '[');
-    for (uint32_t i = 0; i < records.count; i++) {
-        write_record(call, table, iterator.bucket, records.rows[i]);
-        iterator.sequence = row_number(records.rows[i].name, 1) + 1;
+    for (uint32_t i = 0; i < page.records.count; i++) {
+        write_record(call, table, iterator.bucket, page.records.rows[i]);
+        iterator.sequence = row_number(page.records.rows[i].name, 1) + 1;
     }
     json_end(&call->output, ']');
     const bool is_current = table->stream.is_enabled && table->stream.began_ms == iterator.stream_began_ms;
     const bool predates_loss = iterator.stream_began_ms < loss_ms_of_version(table->version);
-    if (is_current || state.version < table->version || records.count < records.total ||
-        (predates_loss && records.count > 0)) {
+    if (((is_current || page.version < table->version) && !page.is_closed) || page.records.count < page.records.total ||
+        (predates_loss && page.records.count > 0)) {
         write_iterator(call, VIEW("NextShardIterator"), &iterator);
     } else if (predates_loss) {
         (void)api_fail(call, API_TRIMMED_DATA,

@@ -1,6 +1,7 @@
 #include "dynamodb/operations/table_fields.h"
 
 #include "items/text.h"
+#include "tables/growth.h"
 
 enum { KEY_NAME_BYTES_MAX = 255, DEFINITIONS_MAX = 1000, INCLUDED_MAX = 20, INCLUDED_IN_TABLE_MAX = 100 };
 enum { TAGS_MAX = 50, TAG_KEY_LENGTH_MAX = 128, TAG_VALUE_LENGTH_MAX = 256 };
@@ -244,6 +245,13 @@ void read_tags(struct fields fields, enum presence presence, struct table *table
     }
     if (attribute_count(table->tags) > TAGS_MAX) {
         (void)api_check(fields.call, VIEW(INVALID_PARAMETER "A table can have at most 50 tags"));
+    }
+    if (!table->grows && view_equal(attribute_get(table->tags, BUCKETS_TAG).bytes, VIEW("auto"))) {
+        table->grows = true;
+        if (!core_all_known_to_support(fields.call->task.scheduler->core, PROTOCOL_WITH_SPLITS)) {
+            (void)api_check(fields.call, VIEW("A table can grow only once every member runs a release after 0.4.0; "
+                                              "finish the upgrade, and start any member that is down"));
+        }
     }
 }
 

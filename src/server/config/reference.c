@@ -176,6 +176,10 @@ static const struct description network[] = {
              "(CORS). A page needs the same access key as any other client. There is no wildcard, because any site "
              "that you visit could then write to a cluster whose `default` user has no password. A browser remembers "
              "the permission for ten minutes."},
+    {"dynamodb-tables-grow",
+     .text = "With `yes`, a new table without the tag `gramme:buckets` starts with one bucket, which splits as the "
+             "table grows. The shards of its stream then close and have children. A table still gets 64 fixed buckets "
+             "while any member may run release 0.4.0. Use the same value on all nodes."},
     {"dynamodb-encrypted-disks",
      .text = "Declares that you have encrypted the disks of all nodes, for example with LUKS. Gramme neither encrypts "
              "nor checks them. Only with `yes-i-know` does `DescribeTable` report `SSEDescription`, for tables with an "

@@ -38,6 +38,7 @@ static const struct {
     {"gramme_dynamodb_index_updates", NULL, "Changes of items that this node has delivered to global indexes"},
     {"gramme_dynamodb_index_backlog", NULL, "Changes of items that wait for delivery to global indexes"},
     {"gramme_dynamodb_expired_items", NULL, "Items that this node has deleted because of their TTL"},
+    {"gramme_dynamodb_splits", NULL, "Buckets of tables and global indexes that this node has split"},
     {"gramme_dynamodb_connections", NULL, "Open connections to the DynamoDB port"},
     {"gramme_dynamodb_connections_accepted", NULL, "Connections to the DynamoDB port that were accepted"},
     {"gramme_dynamodb_refused_signatures", NULL, "DynamoDB requests refused for their signature or access key"},

@@ -106,6 +106,25 @@ def create_orders(node):
     return in_order(items)
 
 
+def test_a_table_that_has_split_is_restored_and_exported():
+    with Folder() as folder, Cluster(1, settings={**ALONE, "dynamodb-tables-grow": "yes"}) as cluster:
+        node = cluster.nodes[0]
+
+        def buckets():
+            return call(node, "DescribeTable", TableName="grown", GrammeBuckets=True)["Table"]["GrammeBuckets"]
+
+        create(node, "grown", Tags=[{"Key": "gramme:split-bytes", "Value": "1000"}])
+        assert len(buckets()) == 1
+        items = in_order([item(n) for n in range(1500)])
+        put(node, "grown", items)
+        wait_until(lambda: len(buckets()) > 1, "the bucket splits")
+        gramme("export", f"{folder}/s3", "--table", "grown", address(cluster))
+        assert restore(cluster, collect(cluster, folder)["path"], "--table", "grown", "--replace")["items"] == 1500
+        create(node, "copy")
+        gramme("import", f"{folder}/s3", "--table", "copy", address(cluster))
+        assert scan(node, "grown") == scan(node, "copy") == items
+
+
 def test_a_backup_restores_tables_with_their_definitions():
     with Folder() as folder, Cluster(3, settings=SMALL) as old, Cluster(1, settings=ALONE) as new:
         node, target = old.nodes[0], new.nodes[0]

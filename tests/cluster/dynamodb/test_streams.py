@@ -13,9 +13,9 @@ HOUR_S = 3600
 class Consumer(Client):
     """Reads a new table with one shard. It uses the Redis port, where a request needs no timely signature."""
 
-    def __init__(self, node):
+    def __init__(self, node, buckets=1):
         self.node = node
-        self.create("logged", ["id"], {"id": "N"}, buckets=1,
+        self.create("logged", ["id"], {"id": "N"}, buckets=buckets,
                     StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
         self.arn = self.DescribeTable(TableName="logged")["Table"]["LatestStreamArn"]
         (self.shard,) = self.DescribeStream(StreamArn=self.arn)["StreamDescription"]["Shards"]
@@ -79,6 +79,26 @@ def test_positions_in_a_stream_that_is_a_day_old():
         set_clock_ahead(node, 28)
         for hours, ids in {0: [3, 4, 5, 6, 7], 25: [6, 7], 27: [], 29: "ValidationException"}.items():
             assert consumer.read("AT_TIMESTAMP", Timestamp=time.time() + hours * HOUR_S) == ids, hours
+
+
+def test_a_shard_of_a_growing_table_closes_after_four_hours():
+    with Cluster(1) as cluster:
+        consumer = Consumer(cluster.nodes[0], "auto")
+        consumer.write(1, 2)
+        set_clock_ahead(cluster.nodes[0], 5)
+        consumer.write(3)
+        parent, child = consumer.DescribeStream(StreamArn=consumer.arn)["StreamDescription"]["Shards"]
+        children = consumer.DescribeStream(StreamArn=consumer.arn,
+                                           ShardFilter={"Type": "CHILD_SHARDS", "ShardId": parent["ShardId"]})
+        assert children["StreamDescription"]["Shards"] == [child] and child["ParentShardId"] == parent["ShardId"]
+        end = parent["SequenceNumberRange"]["EndingSequenceNumber"]
+        (start,) = child["SequenceNumberRange"].values()
+        assert end < start and consumer.read("TRIM_HORIZON") == [1, 2]
+        for position in consumer.position("LATEST"), consumer.position("AFTER_SEQUENCE_NUMBER", SequenceNumber=end):
+            assert consumer.GetRecords(**position) == {"Records": []}
+        consumer.shard = child
+        assert consumer.read("TRIM_HORIZON") == consumer.read("AT_SEQUENCE_NUMBER", SequenceNumber=start) == [3]
+        assert consumer.read("AT_TIMESTAMP", Timestamp=1) == [3]
 
 
 if __name__ == "__main__":

@@ -109,8 +109,8 @@ static void buckets_are_spread_evenly_over_the_slots(void **state) {
             assert_true(key_is_internal(key));
             assert_true(view_equal(bucket_key(&table, &indexes[1], bucket, &arena), key));
         }
-        assert_int_equal(bucket_of_hash(&table, 0), 0);
-        assert_int_equal(bucket_of_hash(&table, HASHES - 1), count - 1);
+        assert_int_equal(directory_find(&table, indexes, 0).bucket, 0);
+        assert_int_equal(directory_find(&table, indexes, HASHES - 1).bucket, count - 1);
         arena_reset(&arena);
     }
     arena_release(&arena);

@@ -4,7 +4,7 @@
 import {copiesOf, drawRing, marksOf} from './ring.js';
 import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
 import {HISTORY_MS, History} from './history.js';
-import {TableList} from './tables.js';
+import {TableList, describeActivity} from './tables.js';
 
 /**
  * @typedef {import('./judge.js').State} State
@@ -418,6 +418,11 @@ function showTables({keyspaces, figures}) {
     at('tables-list').hidden = tables.rows.length === 0;
     fillRows('table-rows', tables.rows.map(({name, status, items, indexes}) =>
         [name, status, items === null ? '' : number(items), indexes.join(', ') || 'none']));
+    fillRows('bucket-rows', tables.rows.flatMap(({groups}) => groups).map(({name, leader, buckets}) => {
+        const sizes = buckets.map(({Bytes}) => Bytes);
+        return [name, leader, number(buckets.length), size(sizes.reduce((sum, bytes) => sum + bytes)),
+            size(Math.max(...sizes)), describeActivity(buckets)];
+    }));
     showCalls('table-requests', tableHistory,
         {what: 'Requests to this node', limit: TABLE_REQUESTS_SHOWN, label: (name) => name.split(' ')});
     setText(at('tables-words'), tables.remark);

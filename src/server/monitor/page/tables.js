@@ -2,11 +2,14 @@
 // less often than the rest of the page, and only while the page is visible.
 
 /**
- * @typedef {{IndexName: string, IndexStatus?: string}} Index
+ * @typedef {{Bucket: number, Items: number, Bytes: number, Leader?: string, Activity?: string,
+ *            Percent?: number}} Bucket
+ * @typedef {{name: string, leader: string, buckets: Bucket[]}} BucketGroup
+ * @typedef {{IndexName: string, IndexStatus?: string, GrammeBuckets?: Bucket[]}} Index
  * @typedef {{TableStatus: string, ItemCount: number, LocalSecondaryIndexes?: Index[],
- *            GlobalSecondaryIndexes?: Index[]}} Description
+ *            GlobalSecondaryIndexes?: Index[], GrammeBuckets?: Bucket[]}} Description
  * @typedef {{TableNames?: string[], Table?: Description, __type?: string}} Reply
- * @typedef {{name: string, status: string, items: number | null, indexes: string[]}} TableRow
+ * @typedef {{name: string, status: string, items: number | null, indexes: string[], groups: BucketGroup[]}} TableRow
  */
 
 const REFRESH_MS = 30000;
@@ -28,18 +31,37 @@ async function ask(name) {
 }
 
 /**
+ * @param {string} name of a table or an index
+ * @param {Bucket[]} buckets
+ * @returns {BucketGroup[]}
+ */
+function groupByLeader(name, buckets = []) {
+    return [...new Set(buckets.map(({Leader}) => Leader))].sort().map((leader) =>
+        ({name, leader: leader ?? 'unknown', buckets: buckets.filter(({Leader}) => Leader === leader)}));
+}
+
+/** @param {Bucket[]} buckets */
+export function describeActivity(buckets) {
+    const active = buckets.filter(({Activity}) => Activity !== undefined);
+    const percent = Math.floor(active.reduce((sum, {Percent = 0}) => sum + Percent, 0) / active.length);
+    return active.length === 0 ? 'none' : `${active[0]?.Activity}, ${percent}% copied`;
+}
+
+/**
  * @param {string} name
  * @returns {Promise<TableRow>}
  */
 async function describe(name) {
     const {Table: table, isDenied} = await ask(name);
     if (table === undefined) {
-        return {name, status: isDenied ? 'no access' : 'unknown', items: null, indexes: ['unknown']};
+        return {name, status: isDenied ? 'no access' : 'unknown', items: null, indexes: ['unknown'], groups: []};
     }
     const indexes = [...table.LocalSecondaryIndexes ?? [], ...table.GlobalSecondaryIndexes ?? []].map(
         ({IndexName, IndexStatus = 'ACTIVE'}) =>
             IndexStatus === 'ACTIVE' ? IndexName : `${IndexName} (${IndexStatus.toLowerCase()})`);
-    return {name, status: table.TableStatus.toLowerCase(), items: table.ItemCount, indexes};
+    const groups = [...groupByLeader(name, table.GrammeBuckets), ...(table.GlobalSecondaryIndexes ?? []).flatMap(
+        ({IndexName, GrammeBuckets}) => groupByLeader(`${name}/${IndexName}`, GrammeBuckets))];
+    return {name, status: table.TableStatus.toLowerCase(), items: table.ItemCount, indexes, groups};
 }
 
 export class TableList {

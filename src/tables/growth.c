@@ -1,0 +1,170 @@
+#include "tables/growth.h"
+
+enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
+/* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
+enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
+enum { BUSY_RUNS_PER_S = 500, BUSY_PER_SHARD = 16 };
+
+/* ---- sizes ---- */
+
+struct measurement {
+    const struct table *table;
+    const struct table_index *index;
+    const struct submission *reads;
+    struct bucket_size **sizes; /* for each read */
+};
+
+static uint32_t percent_before(struct view name, uint64_t first, uint64_t end) {
+    if (name.size > 0 && name.data[0] != ROW_ITEM) {
+        return name.data[0] > ROW_ITEM ? 100 : 0;
+    }
+    const uint64_t hash = row_hash(name);
+    return hash > first && hash < end ? (uint32_t)(100 * (hash - first) / (end - first)) : 0;
+}
+
+static uint32_t copied_percent(const struct table *table, struct bucket_range range, struct bucket_state state) {
+    if (state.split.id != 0) {
+        return percent_before(state.copied_until, state.split.pivot, range.end);
+    }
+    return state.built_version >= table->rebuilt_in ? 100 : percent_before(state.built_until, range.first, range.end);
+}
+
+static void take_sample(void *self, const struct submission *read, const struct result *result, struct arena *scratch) {
+    const struct measurement *measurement = self;
+    struct bucket_size *size = measurement->sizes[read - measurement->reads];
+    struct row_page pages[3];
+    uint64_t sampled = 0;
+    if (!rows_decode(result->object, scratch, pages, 3)) {
+        return;
+    }
+    size->copied_percent =
+        copied_percent(measurement->table, size->range, bucket_state_decode(row_page_value(pages[2])));
+    for (uint32_t i = 0; i < pages[0].count; i++) {
+        const struct attribute item = item_of_row(pages[0].rows[i].value);
+        sampled += attribute_item_size(item_in_index(measurement->table, measurement->index, item, scratch));
+    }
+    if (pages[0].count > 0 && pages[1].count > 0) {
+        const uint32_t low = row_hash(pages[0].rows[0].name);
+        const uint32_t high = row_hash(pages[1].rows[0].name);
+        size->items = pages[0].total;
+        size->bytes = sampled * pages[0].total / pages[0].count;
+        size->pivot = low < high ? high - (high - low) / 2 : 0;
+    }
+}
+
+struct bucket_size *buckets_measure(struct task *task, const struct table *table, const struct table_index *index,
+                                    bool only_own) {
+    const uint32_t bucket_count = directory_count(table, index);
+    struct bucket_size *sizes = ARENA_ARRAY(task->arena, struct bucket_size, bucket_count);
+    struct submission *reads = ARENA_ARRAY(task->arena, struct submission, bucket_count);
+    struct measurement measurement = {table, index, reads,
+                                      ARENA_ARRAY(task->arena, struct bucket_size *, bucket_count)};
+    const struct view first = row_prefix_of_hash(index, 0, task->arena);
+    size_t count = 0;
+    for (uint32_t bucket = 0; bucket < bucket_count; bucket++) {
+        struct bucket_size *size = &sizes[bucket];
+        *size = (struct bucket_size){.key = bucket_key(table, index, bucket, task->arena)};
+        if (only_own && !sweep_covers(task->scheduler->core, size->key)) {
+            continue;
+        }
+        size->range = directory_range(table, index, bucket);
+        const struct view end = row_prefix_of_hash(index, size->range.end, task->arena);
+        const struct row_range ranges[] = {
+            {.first = first, .end = end, .count_max = SAMPLED_ROWS, .bytes_max = SAMPLED_BYTES},
+            {.first = first, .end = end, .is_backwards = true, .count_max = 1, .bytes_max = 1},
+            row_named(STATE_ROW)};
+        measurement.sizes[count] = size;
+        reads[count++].operation = rows_read_operation(size->key, rows_query(ranges, 3, task->arena), false);
+    }
+    task_visit_reads(task, reads, count, &(struct read_visitor){&measurement, take_sample});
+    return sizes;
+}
+
+/* ---- when ---- */
+
+static bool may_split(const struct table *table) {
+    const struct attribute tag = attribute_get(table->tags, BUCKETS_TAG);
+    return table->grows && (!attribute_exists(tag) || view_equal(tag.bytes, VIEW("auto")));
+}
+
+bool growth_has_new_rules(const struct table *old, const struct table *new) {
+    return may_split(new) && (!may_split(old) || !attribute_equal(attribute_get(old->tags, SPLIT_BYTES_TAG),
+                                                                  attribute_get(new->tags, SPLIT_BYTES_TAG)));
+}
+
+static uint64_t width_of(struct bucket_range range) {
+    return range.end - range.first;
+}
+
+static bool should_split(const struct shard *core, const struct table *table, const struct bucket_size *size,
+                         uint32_t runs) {
+    const uint64_t shards = ring_preference_length(core_cluster(core).ring) * core_facts(core).shard_count;
+    const uint64_t per_shard = HASHES / (width_of(size->range) * shards);
+    uint64_t bytes_max = per_shard < LARGE_PER_SHARD ? LARGE_BYTES : HUGE_BYTES;
+    uint64_t tagged;
+    if (view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged)) {
+        bytes_max = tagged;
+    }
+    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS_PER_S * SWEEP_MS / 1000);
+}
+
+void growth_consider(struct task *task, const struct table *table, uint32_t index, const uint32_t *runs,
+                     struct split_candidate *best) {
+    const uint32_t count = directory_count(table, &table->indexes[index]);
+    if (count == BUCKETS_MAX || !may_split(table)) {
+        return;
+    }
+    const struct bucket_size *sizes = buckets_measure(task, table, &table->indexes[index], true);
+    for (const struct bucket_size *size = sizes; size < sizes + count; size++) {
+        if (size->pivot != 0 && width_of(size->range) > width_of(best->size.range) &&
+            should_split(task->scheduler->core, table, size, runs[load_slot(size->key)])) {
+            *best = (struct split_candidate){index, *size};
+        }
+    }
+}
+
+/* ---- where ---- */
+
+static uint16_t usual_leader(const struct ring *ring, struct view key) {
+    return ring_preference(ring, ring_partition_of_key(ring, key))[0].value;
+}
+
+/* The id decides the child's slot. Of some random ones, this takes the one whose node leads the fewest hashes. */
+static struct split place_child(struct task *task, const struct table *table, const struct split_candidate *candidate) {
+    enum { DRAWS_PER_MEMBER = 4 };
+    const struct table_index *index = &table->indexes[candidate->index];
+    const struct ring *ring = core_cluster(task->scheduler->core).ring;
+    const size_t members = ring_member_count(ring);
+    uint64_t *led = memset(ARENA_ARRAY(task->arena, uint64_t, members), 0, members * sizeof(*led));
+    for (uint32_t bucket = 0; bucket < directory_count(table, index); bucket++) {
+        led[usual_leader(ring, bucket_key(table, index, bucket, task->arena))] +=
+            width_of(directory_range(table, index, bucket));
+    }
+    led[usual_leader(ring, candidate->size.key)] -= candidate->size.range.end - candidate->size.pivot;
+    struct split best = {0};
+    uint64_t fewest = UINT64_MAX;
+    for (size_t draw = 0; draw < DRAWS_PER_MEMBER * members; draw++) {
+        const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), candidate->size.pivot};
+        const uint64_t hashes = led[usual_leader(ring, child_key(index, split, task->arena))];
+        if (hashes < fewest) {
+            best = split;
+            fewest = hashes;
+        }
+    }
+    return best;
+}
+
+void growth_plan(struct tables *tables, struct task *task, const struct table *table,
+                 const struct split_candidate *candidate) {
+    if (table->plan.id != 0 || table_is_changing(table)) {
+        return;
+    }
+    struct table planned = *table;
+    planned.plan = place_child(task, table, candidate);
+    planned.plan_index = candidate->index;
+    const struct result result = catalogue_swap(&tables->catalogue, task, table->name, table_encode(table, task->arena),
+                                                table_encode(&planned, task->arena));
+    if (result.outcome == OUTCOME_DONE) {
+        tables_start_change(tables, table->name);
+    }
+}

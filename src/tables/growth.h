@@ -1,0 +1,39 @@
+/* Measures buckets, and decides which one splits next, and where its child goes. */
+#ifndef GRAMME_TABLES_GROWTH_H
+#define GRAMME_TABLES_GROWTH_H
+
+#include "tables/tables.h"
+
+#define BUCKETS_TAG     VIEW("gramme:buckets")
+#define SPLIT_BYTES_TAG VIEW("gramme:split-bytes")
+
+struct bucket_size {
+    struct view key;
+    struct bucket_range range;
+    uint64_t items;
+    uint64_t bytes;          /* estimated from a few items */
+    uint32_t pivot;          /* halfway between its items; 0 if they all have one hash */
+    uint32_t copied_percent; /* of the items that a split or a backfill is copying from it */
+};
+
+/* Reads one replica of each bucket, or only of those that this shard coordinates. Any other bucket, and any that fails,
+ * counts as empty. */
+struct bucket_size *buckets_measure(struct task *task, const struct table *table, const struct table_index *index,
+                                    bool only_own);
+
+/* Whether a change of the tags can make buckets split. */
+bool growth_has_new_rules(const struct table *old, const struct table *new);
+
+struct split_candidate {
+    uint32_t index;
+    struct bucket_size size; /* without a pivot if there is no candidate */
+};
+
+/* Keeps the widest of this shard's buckets that should split. `runs` has the load of one sweep period. */
+void growth_consider(struct task *task, const struct table *table, uint32_t index, const uint32_t *runs,
+                     struct split_candidate *best);
+/* Records the split in the catalogue and starts it, unless it has to wait. */
+void growth_plan(struct tables *tables, struct task *task, const struct table *table,
+                 const struct split_candidate *candidate);
+
+#endif

@@ -1,0 +1,188 @@
+#include "tables/split.h"
+
+#include "base/mutant.h"
+#include "items/text.h"
+#include "tables/shards.h"
+
+/* Clients wait for a step, so it is small. It must still take more dirty rows than they write between two steps. */
+enum { STEP_ROWS = 256, STEP_BYTES = 128 * 1024, STEP_DIRTY_ROWS = 2048 };
+
+/* The rows between these two names are those that have a hash. */
+#define FIRST_HASHED VIEW("E")
+#define HASHED_END   VIEW("M")
+
+static size_t key_count_of(enum split_command command) {
+    return command == SPLIT_PRUNE ? 1 : command == SPLIT_HAND_OVER ? 3 : 2;
+}
+
+struct operation split_operation(const struct split_step *step, struct arena *arena) {
+    const struct view keys[] = {step->parent_key, step->child_key, catalogue_key(arena)};
+    struct buffer text = {0};
+    write_u8(&text, (uint8_t)step->command);
+    split_write(&text, step->split);
+    write_sized(&text, step->argument);
+    return program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
+}
+
+/* ---- rows ---- */
+
+/* Expiry rows are in the order of their times. Among the others, a scan can skip to the pivot. */
+static struct view next_candidate(struct view name, uint32_t pivot, struct arena *arena) {
+    if (name.size < 2 || (name.data[0] != ROW_ITEM && name.data[0] != ROW_LOCAL) || row_hash(name) >= pivot) {
+        return row_after(name, arena);
+    }
+    const struct table_index index = {.kind = name.data[0] == ROW_LOCAL ? INDEX_LOCAL : INDEX_PRIMARY,
+                                      .id = name.data[1]};
+    return row_prefix_of_hash(&index, pivot, arena);
+}
+
+/* Copies a page of the moving rows, or removes them if the child is NULL. Returns where the next page begins. */
+static struct view move_page(struct bucket *parent, struct bucket *child, uint32_t pivot, struct view first) {
+    const struct row_range range = {.first = first.size > 0 ? first : FIRST_HASHED,
+                                    .end = HASHED_END,
+                                    .count_max = STEP_ROWS,
+                                    .bytes_max = STEP_BYTES};
+    const struct row_page page = bucket_read_page(parent, range);
+    for (uint32_t i = 0; i < page.count; i++) {
+        if (row_hash(page.rows[i].name) >= pivot) {
+            rows_add_change(child != NULL ? &child->changes : &parent->changes, page.rows[i].name,
+                            child != NULL ? page.rows[i].value : VIEW(""));
+        }
+    }
+    return page.count < page.total ? next_candidate(page.rows[page.count - 1].name, pivot, parent->call->memory)
+                                   : HASHED_END;
+}
+
+/* Only removes the marks if the child is NULL. Returns whether none are left. */
+static bool take_dirty_rows(struct bucket *parent, struct bucket *child) {
+    struct arena *arena = parent->call->memory;
+    const struct row_page marks = bucket_read_page(parent, rows_of_kind(ROW_DIRTY, STEP_DIRTY_ROWS, arena));
+    struct row_range *names = ARENA_ARRAY(arena, struct row_range, marks.count);
+    struct row_page *rows = ARENA_ARRAY(arena, struct row_page, marks.count);
+    for (uint32_t i = 0; i < marks.count; i++) {
+        names[i] = row_named(view_slice(marks.rows[i].name, 1, marks.rows[i].name.size - 1));
+    }
+    const size_t count = child != NULL ? bucket_read_some(parent, names, rows, marks.count) : marks.count;
+    for (size_t i = 0; i < count; i++) {
+        rows_add_change(&parent->changes, marks.rows[i].name, VIEW(""));
+        if (child != NULL) {
+            rows_add_change(&child->changes, names[i].first, row_page_value(rows[i]));
+        }
+    }
+    return count == marks.total;
+}
+
+/* ---- the commands ---- */
+
+/* Returns whether the child has all rows now. */
+static bool copy_rows(struct bucket *parent, struct bucket *child, struct split split) {
+    struct bucket_state *state = &parent->state;
+    if (state->split.id != split.id) {
+        state->split = (struct split){0};
+        if (!take_dirty_rows(parent, NULL)) { /* of a split that the catalogue has lost */
+            return false;
+        }
+        state->split = split;
+        state->copied_until = FIRST_HASHED;
+    } else if (!take_dirty_rows(parent, child)) {
+        return false;
+    }
+    state->copied_until = move_page(parent, child, split.pivot, state->copied_until);
+    return view_equal(state->copied_until, HASHED_END);
+}
+
+static void inherit_state(const struct bucket *parent, struct bucket *child) {
+    const struct row_page marks =
+        bucket_read_page(parent, rows_of_kind(ROW_DELIVERED, BUCKETS_MAX, parent->call->memory));
+    for (uint32_t i = 0; i < marks.count && !MUTANT(CHILD_LACKS_MARKS); i++) {
+        rows_add_change(&child->changes, marks.rows[i].name, marks.rows[i].value);
+    }
+    child->state.version = parent->state.version;
+    child->state.built_version = parent->state.built_version;
+    if (bucket_has_outbox(parent) && !MUTANT(CHILD_DELIVERS_EARLY)) {
+        child->state.held_until = parent->state.outbox_tail.sequence;
+    }
+}
+
+static enum bucket_status hand_over(struct bucket *parent, struct bucket *child, struct view definition) {
+    struct arena *arena = parent->call->memory;
+    const struct split split = parent->state.split;
+    struct table *table = table_decode(definition, arena);
+    if (table == NULL || !directory_add(table, &table->indexes[table->plan_index], split, arena)) {
+        return BUCKET_REJECTED;
+    }
+    inherit_state(parent, child);
+    if (table->plan_index == 0 && table->stream.is_enabled && !MUTANT(SHARD_STAYS_OPEN)) {
+        parent->table = child->table = table;
+        shards_split(parent, directory_find(table, table_primary(table), split.pivot - 1).bucket, child);
+    }
+    parent->state.moved_from = split.pivot;
+    parent->state.split = (struct split){0};
+    rows_add_change(&parent->changes, row_of_pair(ROW_CHILD, split.id, split.pivot, arena), ROW_PRESENT);
+    return program_swap_row(parent->call, catalogue_key(arena), table->name, definition, table_encode(table, arena));
+}
+
+/* Returns whether the child may deliver. After a lost majority, the parent may never reach the sequence. */
+static bool release(const struct bucket *parent, struct bucket *child) {
+    if (!bucket_has_outbox(parent) || parent->state.outbox_head.sequence >= child->state.held_until) {
+        child->state.held_until = 0;
+    }
+    return child->state.held_until == 0;
+}
+
+/* Returns where to go on. Every removal comes with the state, because a replica may have missed the hand-over. */
+static struct view prune(struct bucket *parent, struct split split, struct view first) {
+    struct bucket_state *state = &parent->state;
+    if (state->split.id == split.id) {
+        state->split = (struct split){0};
+    }
+    if (state->split.id == 0 && !take_dirty_rows(parent, NULL)) {
+        return FIRST_HASHED;
+    }
+    if (split.pivot == 0) {
+        return HASHED_END;
+    }
+    state->moved_from = hash_has_moved(state, split.pivot) ? state->moved_from : split.pivot;
+    parent->stored_state = VIEW("");
+    return move_page(parent, NULL, split.pivot, first);
+}
+
+static enum bucket_status run_step(const struct split_step *step, struct bucket *parent, struct bucket *child,
+                                   struct view *next) {
+    if (step->command == SPLIT_PRUNE) {
+        *next = prune(parent, step->split, step->argument);
+    } else if (step->command == SPLIT_RELEASE) {
+        *next = release(parent, child) ? HASHED_END : FIRST_HASHED;
+    } else if (hash_has_moved(&parent->state, step->split.pivot)) {
+        return BUCKET_REJECTED;
+    } else if (!copy_rows(parent, child, step->split)) {
+        *next = FIRST_HASHED;
+    } else if (step->command == SPLIT_HAND_OVER) {
+        return hand_over(parent, child, step->argument);
+    }
+    return BUCKET_DONE;
+}
+
+void split_run(const struct program_call *call) {
+    const struct script_message *message = call->message;
+    struct reader reader = reader_of(message->text);
+    struct split_step step = {.command = (enum split_command)read_u8(&reader)};
+    step.split = split_read(&reader);
+    step.argument = read_sized(&reader);
+    if (!reader_finished(&reader) || step.command > SPLIT_PRUNE || message->key_count != key_count_of(step.command)) {
+        program_refuse_malformed(call);
+        return;
+    }
+    struct bucket parent;
+    struct bucket child = {.call = call};
+    struct view next = HASHED_END;
+    enum bucket_status status = bucket_open(&parent, call, NULL, message->keys[0], NULL, NULL, 0);
+    if (status == BUCKET_DONE && step.command != SPLIT_PRUNE) {
+        status = bucket_open(&child, call, NULL, message->keys[1], NULL, NULL, 0);
+    }
+    status = status == BUCKET_DONE ? run_step(&step, &parent, &child, &next) : status;
+    bucket_close(&parent, status == BUCKET_DONE);
+    bucket_close(&child, status == BUCKET_DONE && step.command != SPLIT_PRUNE);
+    write_u8(call->reply, (uint8_t)status);
+    write_bytes(call->reply, view_equal(next, HASHED_END) ? VIEW("") : next);
+}

@@ -1,0 +1,37 @@
+/* Splits a bucket while it serves. The *parent* gives the rows from the pivot on to a new bucket, its *child*.
+ *
+ *     planned --COPY*--> all replicas have the copy --HAND_OVER--> in the directory --RELEASE--> --PRUNE*--> done
+ *        +-- the table is changed before the hand-over --> the child is deleted --PRUNE*--> cancelled
+ *
+ * Each step is a transaction that takes its rows from the parent as it is then, so a step can be repeated or come late.
+ *
+ * Invariant: until the hand-over, each moving row before the parent's `copied_until` is equal in the child, or is
+ * marked as dirty in the parent. No request knows of the child until then. Afterwards the parent refuses the moved
+ * hashes. */
+#ifndef GRAMME_TABLES_SPLIT_H
+#define GRAMME_TABLES_SPLIT_H
+
+#include "tables/programs.h"
+
+/* The values are sent. */
+enum split_command {
+    SPLIT_COPY,      /* copies the dirty rows, and some new ones */
+    SPLIT_HAND_OVER, /* likewise; if none are left, it also changes the directory and the parent's range */
+    SPLIT_RELEASE,   /* lets the child deliver its outbox, if the parent has delivered the older entries */
+    SPLIT_PRUNE,     /* ends the copy with that id, and removes some rows from the pivot on, unless the pivot is 0 */
+};
+
+struct split_step {
+    enum split_command command;
+    struct split split;
+    struct view parent_key;
+    struct view child_key;
+    struct view argument; /* HAND_OVER: the definition that the catalogue must have. PRUNE: the first row to look at */
+};
+
+/* The reply has a status, which is BUCKET_REJECTED if the step is outdated. While the command has work left, the name
+ * of a row follows, which is the argument for the next PRUNE. */
+struct operation split_operation(const struct split_step *step, struct arena *arena);
+void split_run(const struct program_call *call);
+
+#endif

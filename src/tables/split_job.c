@@ -1,0 +1,174 @@
+/* Runs the steps of a split (split.h), as a part of the table's change job. */
+#include "tables/jobs.h"
+
+#include "base/mutant.h"
+#include "ring/regions.h"
+#include "tables/split.h"
+#include "version/object_codec.h"
+
+static const struct result done = {.outcome = OUTCOME_DONE};
+static const struct result outdated = {.outcome = OUTCOME_UNCHANGED};
+static const struct result postponed = {.outcome = OUTCOME_BUSY};
+
+/* Repeats the step until its work is done. Returns OUTCOME_UNCHANGED if it is outdated, or if `steps_max` were too few.
+ */
+static struct result run_steps(struct task *task, struct split_step step, uint32_t steps_max) {
+    struct arena *lasting = task->arena;
+    struct arena arenas[2] = {0};
+    enum outcome outcome = OUTCOME_UNCHANGED;
+    for (uint32_t i = 0; i < steps_max && outcome == OUTCOME_UNCHANGED; i++) {
+        task->arena = &arenas[i % 2];
+        arena_reset(task->arena);
+        struct submission submission = {.operation = split_operation(&step, task->arena)};
+        task_renew(task);
+        task_submit(task, &submission, 1);
+        const struct view reply = submission.result.object;
+        if (submission.result.outcome != OUTCOME_DONE) {
+            outcome = OUTCOME_BUSY;
+        } else if (program_status(reply) != BUCKET_DONE) {
+            break;
+        } else if (reply.size == 1) {
+            outcome = OUTCOME_DONE;
+        } else if (step.command == SPLIT_PRUNE) {
+            step.argument = view_slice(reply, 1, reply.size - 1);
+        }
+    }
+    task->arena = lasting;
+    arena_release(&arenas[0]);
+    arena_release(&arenas[1]);
+    return (struct result){.outcome = outcome};
+}
+
+static struct result read_children(struct task *task, struct view key, struct row_page *ret_page) {
+    const struct row_range range = rows_of_kind(ROW_CHILD, BUCKETS_MAX, task->arena);
+    struct submission read = {.operation = rows_read_operation(key, rows_query(&range, 1, task->arena), true)};
+    task_renew(task);
+    task_submit(task, &read, 1);
+    return rows_take_result(&read.result, task->arena, ret_page, 1);
+}
+
+static bool replicas_are_equal(struct task *task, struct view key) {
+    const struct ring *ring = core_cluster(task->scheduler->core).ring;
+    struct member_index members[ALL_REPLICAS_MAX];
+    const uint32_t member_count = ring_all_replicas(ring, ring_partition_of_key(ring, key), members);
+    struct submission *copies = ARENA_ARRAY(task->arena, struct submission, member_count);
+    size_t count = 0;
+    for (uint32_t i = 0; i < member_count; i++) {
+        if (ring_is_awaited(ring, members[i])) {
+            copies[count++].operation =
+                (struct operation){.kind = OPERATION_INSPECT, .key = key, .target = ring_member(ring, members[i])->id};
+        }
+    }
+    task_submit(task, copies, count);
+    for (size_t i = 0; i < count; i++) {
+        if (copies[i].result.outcome != OUTCOME_DONE ||
+            !view_equal(object_bytes_shared(copies[i].result.object), object_bytes_shared(copies[0].result.object))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A replica without the copy would lack old items, for eventually consistent reads and after the loss of a region. The
+ * consistent read waits until the child's leader has stored the last step. */
+static bool await_replicas(struct task *task, struct view key) {
+    struct row_page unused;
+    bool goes_on = read_children(task, key, &unused).outcome == OUTCOME_DONE;
+    while (goes_on && !MUTANT(SPLIT_SKIPS_REPLICAS) && !replicas_are_equal(task, key)) {
+        goes_on = task_sleep(task);
+    }
+    return goes_on;
+}
+
+/* A long copy returns now and then, to see whether the table has changed. */
+static struct result copy_and_hand_over(struct task *task, struct split_step step, struct view definition) {
+    enum { STEPS_PER_TURN = 128, LAST_STEPS = 16 };
+    const struct result result = run_steps(task, step, STEPS_PER_TURN);
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    step.command = SPLIT_HAND_OVER;
+    step.argument = definition;
+    return await_replicas(task, step.child_key) ? run_steps(task, step, LAST_STEPS) : postponed;
+}
+
+static uint32_t bucket_at(const struct table *table, uint32_t hash) {
+    return directory_find(table, &table->indexes[table->plan_index], hash).bucket;
+}
+
+struct view split_parent_key(const struct table *table, struct arena *arena) {
+    return bucket_key(table, &table->indexes[table->plan_index], bucket_at(table, table->plan.pivot - 1), arena);
+}
+
+static struct result release_child(struct tables *tables, struct task *task, const struct table *table,
+                                   struct split_step step) {
+    enum { ATTEMPTS = 8 };
+    struct result result = outdated;
+    step.command = SPLIT_RELEASE;
+    for (uint32_t i = 0; i < ATTEMPTS && result.outcome == OUTCOME_UNCHANGED && (i < 2 || task_sleep(task)); i++) {
+        tables_start_upkeep(tables, table, bucket_at(table, step.split.pivot - 1));
+        result = run_steps(task, step, 1);
+    }
+    tables_start_upkeep(tables, table, bucket_at(table, step.split.pivot));
+    return result.outcome == OUTCOME_DONE ? done : postponed;
+}
+
+/* Cancelling is safe, because a hand-over needs a definition that is not changing, and a change outlasts the plan. Only
+ * the parent's coordinator copies, or the child's replicas might never be found equal. */
+struct result split_finish(struct tables *tables, struct task *task, struct table *table) {
+    struct table_index *index = &table->indexes[table->plan_index];
+    struct split_step step = {.command = SPLIT_COPY,
+                              .split = table->plan,
+                              .parent_key = split_parent_key(table, task->arena),
+                              .child_key = child_key(index, table->plan, task->arena)};
+    struct result result = done;
+    if (directory_find(table, index, step.split.pivot).first != step.split.pivot) {
+        if (table_is_changing(table) && !MUTANT(SPLIT_IGNORES_CHANGE)) {
+            result = remove_bucket_keys(task, &step.child_key, 1);
+            step.split.pivot = 0;
+        } else {
+            result = sweep_covers(task->scheduler->core, step.parent_key)
+                         ? copy_and_hand_over(task, step, table_encode(table, task->arena))
+                         : postponed;
+            tables->counts.splits += result.outcome == OUTCOME_DONE ? 1 : 0;
+            (void)directory_add(table, index, step.split, task->arena);
+        }
+    }
+    if (result.outcome == OUTCOME_DONE && step.split.pivot != 0 && index->kind == INDEX_PRIMARY) {
+        result = release_child(tables, task, table, step);
+    }
+    step.command = SPLIT_PRUNE;
+    result = result.outcome == OUTCOME_DONE ? run_steps(task, step, UINT32_MAX) : result;
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    const struct view before = table_encode(table, task->arena);
+    table->plan = (struct split){0};
+    table->plan_index = 0;
+    return catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
+}
+
+struct result splits_recover(struct tables *tables, struct task *task, struct table *table) {
+    const struct view before = table_encode(table, task->arena);
+    struct result result = done;
+    for (uint32_t bucket = 0; bucket < table_buckets(table) && result.outcome == OUTCOME_DONE; bucket++) {
+        struct row_page children;
+        result = read_children(task, bucket_key(table, table->indexes, bucket, task->arena), &children);
+        for (uint32_t i = 0; result.outcome == OUTCOME_DONE && i < children.count; i++) {
+            table->grows |=
+                directory_add(table, table->indexes, split_of_child_row(children.rows[i].name), task->arena);
+        }
+    }
+    if (result.outcome != OUTCOME_DONE || !table->grows) {
+        return result;
+    }
+    result = catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
+    for (uint32_t bucket = 0; bucket < table_buckets(table) && result.outcome == OUTCOME_DONE; bucket++) {
+        const struct split_step step = {.command = SPLIT_PRUNE,
+                                        .split.pivot =
+                                            (uint32_t)(directory_range(table, table->indexes, bucket).end % HASHES),
+                                        .parent_key = bucket_key(table, table->indexes, bucket, task->arena)};
+        result = run_steps(task, step, UINT32_MAX);
+    }
+    return result;
+}
