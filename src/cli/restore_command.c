@@ -4,12 +4,12 @@
 #include "ring/database.h"
 #include "server/config.h"
 
-enum { INTO, PREFIX, DATABASE, TABLE, TIMEOUT, LOGIN };
+enum { INTO, PREFIX, DATABASE, TABLE, AS, TIMEOUT, LOGIN };
 enum { TIMEOUT_S_DEFAULT = 60 };
 
 static int run_restore(const struct command *command, int argc, char **argv) {
-    struct option options[] = {{"--into", NULL},    {"--prefix", NULL}, {"--database", NULL}, {"--table", NULL},
-                               {"--timeout", NULL}, LOGIN_OPTIONS,      {NULL, NULL}};
+    struct option options[] = {{"--into", NULL}, {"--prefix", NULL},  {"--database", NULL}, {"--table", NULL},
+                               {"--as", NULL},   {"--timeout", NULL}, LOGIN_OPTIONS,        {NULL, NULL}};
     struct restore_run run = {.job = {.command = command, .timeout_s = TIMEOUT_S_DEFAULT},
                               .options = {.database = ALL_DATABASES}};
     const char *folders[LIMIT_MEMBERS];
@@ -19,6 +19,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     run.options.accepts_missing = options_take_flag(&argc, argv, "--accept-missing");
     run.options.ignores_unseen = options_take_flag(&argc, argv, "--ignore-unseen");
     run.options.replaces = options_take_flag(&argc, argv, "--replace");
+    run.options.omits_ttl = options_take_flag(&argc, argv, "--no-ttl");
     run.options.sets_settings = options_take_flag(&argc, argv, "--settings");
     enum options_status parsed = options_parse(command, options, argc, argv, folders, LIMIT_MEMBERS, &count);
     if (parsed != OPTIONS_OK) {
@@ -41,12 +42,16 @@ static int run_restore(const struct command *command, int argc, char **argv) {
         return command_usage_error(command,
                                    "--table restores no keys, so it cannot be used with --prefix or --database");
     }
+    if (options[AS].value != NULL && (options[TABLE].value == NULL || options[AS].value[0] == '\0')) {
+        return command_usage_error(command, "--as needs a name, and --table to choose the table");
+    }
     if (!option_number(command, &options[DATABASE], 0, DATABASE_COUNT - 1, &run.options.database) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &run.job.timeout_s)) {
         return EXIT_CODE_USAGE;
     }
     run.options.prefix = view_of_string(options[PREFIX].value != NULL ? options[PREFIX].value : "");
     run.options.table = view_of_string(options[TABLE].value != NULL ? options[TABLE].value : "");
+    run.options.new_name = view_of_string(options[AS].value != NULL ? options[AS].value : "");
     int code = login_read(command, options[INTO].value, &options[LOGIN], &run.options.address);
     if (code != EXIT_CODE_OK) {
         return code;
@@ -80,6 +85,8 @@ const struct command command_restore = {
             "  --prefix TEXT     restore only the keys that start with TEXT\n"
             "  --database N      restore only the keys of database N\n"
             "  --table NAME      restore only this DynamoDB table\n"
+            "  --as NAME         give that table another name, and leave the original alone\n"
+            "  --no-ttl          leave the TTL of tables off, so that expired items stay\n"
             "  --replace         also overwrite keys that exist, and delete tables that exist\n"
             "                    before restoring them\n"
             "  --settings        also set users, keyspaces and functions as in the backup\n"

@@ -1,18 +1,17 @@
 #include "cli/dynamodb/definition.h"
 
 #include "dynamodb/operations/table_fields.h"
-#include "items/text.h"
 
-static struct json begin_request(struct buffer *body, const struct table *table) {
-    struct json json = {.output = body};
-    json_begin(&json, JSON_NO_NAME, '{');
-    json_text(&json, VIEW("TableName"), table->name);
-    return json;
+static bool index_comes_after_items(const struct table_index *index) {
+    return index_is_live_global(index) && index->added_in != 0;
 }
 
-static struct view end_request(struct json *json, struct arena *arena) {
-    json_end(json, '}');
-    return arena_adopt(arena, json->output);
+/* The cluster refuses to repeat a change. That is a success, unless another client may have created the table. */
+static const char *change(struct remote *remote, const char *operation, struct json *json, struct arena *arena) {
+    const struct table_request request = table_request_run(remote, operation, request_end(json, arena), arena);
+    const bool is_repeated = text_contains(request.message, "already") &&
+                             (request.was_in_doubt || !table_request_failed_with(&request, "ResourceInUseException"));
+    return request.reply != NULL || is_repeated ? NULL : table_request_problem(&request, arena);
 }
 
 static void write_throughput(struct json *json, const struct table *table, const struct table_index *index) {
@@ -66,7 +65,7 @@ static void write_tags(struct json *json, const struct table *table) {
     json_end(json, ']');
 }
 
-struct view request_to_create(const struct table *table, struct arena *arena) {
+const char *definition_create(struct remote *remote, const struct table *table, struct arena *arena) {
     struct table initial = *table;
     initial.indexes = ARENA_ARRAY(arena, struct table_index, table->index_count);
     initial.index_count = 0;
@@ -76,7 +75,7 @@ struct view request_to_create(const struct table *table, struct arena *arena) {
         }
     }
     struct buffer body = {0};
-    struct json json = begin_request(&body, table);
+    struct json json = request_begin(&body, "TableName", table->name);
     write_definitions(&json, &initial, arena);
     write_key_schema(&json, table_primary(table));
     json_text(&json, VIEW("BillingMode"),
@@ -86,45 +85,73 @@ struct view request_to_create(const struct table *table, struct arena *arena) {
     write_indexes(&json, VIEW("GlobalSecondaryIndexes"), &initial, INDEX_GLOBAL, arena);
     write_tags(&json, table);
     write_settings_request(&json, table, table_primary(table), arena);
-    return end_request(&json, arena);
+    return change(remote, "CreateTable", &json, arena);
 }
 
-struct view request_to_enable_ttl(const struct table *table, struct arena *arena) {
+const char *definition_enable_ttl(struct remote *remote, const struct table *table, struct arena *arena) {
+    if (table->ttl_attribute.size == 0) {
+        return NULL;
+    }
     struct buffer body = {0};
-    struct json json = begin_request(&body, table);
+    struct json json = request_begin(&body, "TableName", table->name);
     json_begin(&json, VIEW("TimeToLiveSpecification"), '{');
     json_bool(&json, VIEW("Enabled"), true);
     json_text(&json, VIEW("AttributeName"), table->ttl_attribute);
     json_end(&json, '}');
-    return end_request(&json, arena);
+    return change(remote, "UpdateTimeToLive", &json, arena);
 }
 
-struct view request_to_add_index(const struct table *table, const struct table_index *index, struct arena *arena) {
+static const char *add_index(struct remote *remote, const struct table *table, const struct table_index *index,
+                             struct arena *arena) {
     struct table_index only = *index;
     struct buffer body = {0};
-    struct json json = begin_request(&body, table);
+    struct json json = request_begin(&body, "TableName", table->name);
     write_definitions(&json, &(struct table){.indexes = &only, .index_count = 1}, arena);
     json_begin(&json, VIEW("GlobalSecondaryIndexUpdates"), '[');
     json_begin(&json, JSON_NO_NAME, '{');
     write_index(&json, VIEW("Create"), table, index, arena);
     json_end(&json, '}');
     json_end(&json, ']');
-    return end_request(&json, arena);
+    return change(remote, "UpdateTable", &json, arena);
 }
 
-struct view request_to_enable_stream(const struct table *table, struct arena *arena) {
-    struct buffer body = {0};
-    struct json json = begin_request(&body, table);
-    json_begin(&json, VIEW("StreamSpecification"), '{');
-    json_bool(&json, VIEW("StreamEnabled"), true);
-    json_text(&json, VIEW("StreamViewType"), view_of_string(stream_view_names[table->stream.view]));
-    json_end(&json, '}');
-    return end_request(&json, arena);
+/* The timeout does not apply, because building an index takes as long as the table's size demands. */
+static void await_index(struct remote *remote, struct view name) {
+    enum { PAUSE_MS_MIN = 20, PAUSE_MS_MAX = 2000 };
+    struct arena arena = {0};
+    int64_t pause_ms = PAUSE_MS_MIN;
+    while (view_equal(member_text(table_describe(remote, name, "", &arena), "TableStatus"), VIEW("UPDATING"))) {
+        job_progress(remote->job, "table %s: building an index", quote(name).text);
+        job_sleep(remote->job, pause_ms);
+        pause_ms = pause_ms * 2 < PAUSE_MS_MAX ? pause_ms * 2 : PAUSE_MS_MAX;
+        arena_reset(&arena);
+    }
+    arena_release(&arena);
 }
 
-struct view request_to_protect(const struct table *table, struct arena *arena) {
+const char *definition_add_indexes(struct remote *remote, const struct table *table, struct arena *arena) {
+    const char *problem = NULL;
+    for (uint32_t i = 0; i < table->index_count && problem == NULL; i++) {
+        if (index_comes_after_items(&table->indexes[i]) &&
+            (problem = add_index(remote, table, &table->indexes[i], arena)) == NULL) {
+            await_index(remote, table->name);
+        }
+    }
+    return problem;
+}
+
+const char *definition_finish(struct remote *remote, const struct table *table, struct arena *arena) {
+    if (!table->stream.is_enabled && !table->is_protected) {
+        return NULL;
+    }
     struct buffer body = {0};
-    struct json json = begin_request(&body, table);
-    json_bool(&json, VIEW("DeletionProtectionEnabled"), true);
-    return end_request(&json, arena);
+    struct json json = request_begin(&body, "TableName", table->name);
+    json_bool(&json, VIEW("DeletionProtectionEnabled"), table->is_protected);
+    if (table->stream.is_enabled) {
+        json_begin(&json, VIEW("StreamSpecification"), '{');
+        json_bool(&json, VIEW("StreamEnabled"), true);
+        json_text(&json, VIEW("StreamViewType"), view_of_string(stream_view_names[table->stream.view]));
+        json_end(&json, '}');
+    }
+    return change(remote, "UpdateTable", &json, arena);
 }

@@ -1,22 +1,18 @@
-/* The requests that give a new table the definition of an old one. Their JSON is in the arena. */
+/* The steps that give a new table the definition of an old one. Each returns what went wrong, or NULL. All but the
+ * first can be repeated. */
 #ifndef GRAMME_CLI_DYNAMODB_DEFINITION_H
 #define GRAMME_CLI_DYNAMODB_DEFINITION_H
 
-#include "tables/table.h"
+#include "cli/dynamodb/requests.h"
 
-/* An index that was added to an existing table must be added after the items again. Older items may have a value of
- * another type under its key, and a table that has the index refuses those. */
-static inline bool index_comes_after_items(const struct table_index *index) {
-    return index_is_live_global(index) && index->added_in != 0;
-}
-
-/* CreateTable, without those indexes, the TTL, the stream and the protection against deletion. */
-struct view request_to_create(const struct table *table, struct arena *arena);
-/* UpdateTimeToLive. */
-struct view request_to_enable_ttl(const struct table *table, struct arena *arena);
-/* These three are for UpdateTable. */
-struct view request_to_add_index(const struct table *table, const struct table_index *index, struct arena *arena);
-struct view request_to_enable_stream(const struct table *table, struct arena *arena);
-struct view request_to_protect(const struct table *table, struct arena *arena);
+/* Leaves out what the other steps add. */
+const char *definition_create(struct remote *remote, const struct table *table, struct arena *arena);
+const char *definition_enable_ttl(struct remote *remote, const struct table *table, struct arena *arena);
+/* Builds the global indexes that were added to an existing table. Call it after writing the items: an older item may
+ * have a value of another type under the index's key, and a table that has the index refuses such an item. */
+const char *definition_add_indexes(struct remote *remote, const struct table *table, struct arena *arena);
+/* Enables the stream, whose readers must not take the copied items for new ones, and the protection against deletion,
+ * which an unfinished table must not have. */
+const char *definition_finish(struct remote *remote, const struct table *table, struct arena *arena);
 
 #endif

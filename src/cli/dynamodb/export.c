@@ -1,7 +1,7 @@
 /* Scans the segments of a table concurrently, each into a data file of its own. The summary is written last, so an
  * export without one is unfinished. */
 #include "cli/dynamodb/export_files.h"
-#include "cli/dynamodb/requests.h"
+#include "cli/dynamodb/item_reads.h"
 #include "cli/dynamodb/transfer.h"
 #include "cli/random_number.h"
 #include "dynamodb/request/item_json.h"
@@ -13,15 +13,10 @@
 #include <inttypes.h>
 #include <time.h>
 
-/* The limit on items bounds the JSON of a page of tiny items, which is many times their size. */
-enum { SEGMENTS = 8, PAGE_ITEMS = 2000 };
-
 struct segment {
     const char *name; /* of its file, within the export's folder */
     gzFile file;
-    struct buffer last_key; /* as JSON; empty before the first page */
     uint64_t item_count;
-    bool is_done;
 };
 
 struct table_export {
@@ -31,7 +26,7 @@ struct table_export {
     uint64_t began_ms;
     const char *id;
     const char *folder;
-    struct segment segments[SEGMENTS];
+    struct segment segments[SCAN_SEGMENTS];
     uint64_t item_count;
     uint64_t item_bytes;
     struct arena arena;
@@ -48,29 +43,10 @@ static bool check_written(struct table_export *export, bool is_written, const ch
 
 /* ---- data files ---- */
 
-static struct view scan_request(const struct table_export *export, const struct segment *segment, struct arena *arena) {
-    struct buffer body = {0};
-    struct json json = {.output = &body};
-    json_begin(&json, JSON_NO_NAME, '{');
-    json_text(&json, VIEW("TableName"), member_text(export->description, "TableName"));
-    json_bool(&json, VIEW("ConsistentRead"), true);
-    json_number(&json, VIEW("Limit"), PAGE_ITEMS);
-    json_number(&json, VIEW("Segment"), (uint64_t)(segment - export->segments));
-    json_number(&json, VIEW("TotalSegments"), SEGMENTS);
-    if (buffer_size(&segment->last_key) > 0) {
-        json_as_is(&json, VIEW("ExclusiveStartKey"), buffer_view(&segment->last_key));
-    }
-    json_end(&json, '}');
-    return arena_adopt(arena, &body);
-}
-
-static void write_page(struct table_export *export, struct segment *segment, const struct json_value *page,
-                       struct arena *arena) {
-    const struct json_value *last_key = member(page, "LastEvaluatedKey");
-    struct item_reader reader = {.arena = arena};
+static void write_page(struct table_export *export, struct segment *segment, struct items page) {
     struct buffer lines = {0};
-    for (const struct json_value *json = member_first(page, "Items"); json != NULL; json = json->next) {
-        const struct attribute item = item_from_json(&reader, json);
+    for (size_t i = 0; i < page.count; i++) {
+        const struct attribute item = page.all[i];
         buffer_append_view(&lines, VIEW("{\"Item\":"));
         json_item(&(struct json){.output = &lines}, JSON_NO_NAME, item);
         buffer_append_view(&lines, VIEW("}\n"));
@@ -78,61 +54,33 @@ static void write_page(struct table_export *export, struct segment *segment, con
         export->item_count++;
         export->item_bytes += attribute_item_size(item);
     }
-    segment->is_done = last_key == NULL;
-    buffer_clear(&segment->last_key);
-    if (last_key != NULL) {
-        json_item(&(struct json){.output = &segment->last_key}, JSON_NO_NAME, item_from_json(&reader, last_key));
-    }
     const struct view text = buffer_view(&lines);
-    if (reader.problem.size > 0) {
-        job_fail(export->job, "the cluster sent an invalid item: %s", quote(reader.problem).text);
-    } else if (text.size > 0) {
+    if (text.size > 0) {
         (void)check_written(export, gzfwrite(text.data, 1, text.size, segment->file) == text.size, segment->name);
     }
     buffer_release(&lines);
 }
 
-/* Reads the next page of each unfinished segment. Returns false if there was none. */
-static bool scan_pages(struct table_export *export, struct arena *arena) {
-    struct table_request requests[SEGMENTS];
-    struct segment *segments[SEGMENTS];
-    size_t count = 0;
-    for (struct segment *segment = export->segments; segment < export->segments + SEGMENTS; segment++) {
-        if (!segment->is_done) {
-            segments[count] = segment;
-            requests[count++] =
-                (struct table_request){.operation = "Scan", .json = scan_request(export, segment, arena)};
-        }
-    }
-    (void)table_requests_run(export->remote, requests, count, arena);
-    for (size_t i = 0; i < count && job_ok(export->job); i++) {
-        if (requests[i].reply == NULL) {
-            return job_fail(export->job, "%s", table_request_problem(&requests[i], arena));
-        }
-        write_page(export, segments[i], requests[i].reply, arena);
-    }
-    return count > 0;
-}
-
 static bool write_data_files(struct table_export *export) {
-    struct arena pages = {0};
-    for (size_t i = 0; i < SEGMENTS && job_ok(export->job); i++) {
+    struct table_scan scan = {.remote = export->remote, .table = member_text(export->description, "TableName")};
+    for (size_t i = 0; i < SCAN_SEGMENTS && job_ok(export->job); i++) {
         struct segment *segment = &export->segments[i];
         segment->name = arena_printf(&export->arena, "data/segment-%zu.json.gz", i);
         segment->file = gzopen(path_of(export, segment->name), "wbxe3");
         (void)check_written(export, segment->file != NULL, segment->name);
     }
-    while (job_ok(export->job) && scan_pages(export, &pages)) {
+    while (table_scan_next(&scan)) {
+        for (size_t i = 0; i < SCAN_SEGMENTS; i++) {
+            write_page(export, &export->segments[i], scan.pages[i]);
+        }
         const uint64_t estimate = text_number(member_text(export->description, "ItemCount"));
         job_progress(export->job, "%" PRIu64 " of about %" PRIu64 " items exported", export->item_count,
                      estimate > export->item_count ? estimate : export->item_count);
-        arena_reset(&pages);
     }
-    for (struct segment *segment = export->segments; segment < export->segments + SEGMENTS; segment++) {
+    for (struct segment *segment = export->segments; segment < export->segments + SCAN_SEGMENTS; segment++) {
         (void)check_written(export, segment->file == NULL || gzclose(segment->file) == Z_OK, segment->name);
-        buffer_release(&segment->last_key);
     }
-    arena_release(&pages);
+    arena_release(&scan.arena);
     return job_ok(export->job) && check_written(export, folder_sync(path_of(export, "data")), "data");
 }
 
@@ -166,7 +114,7 @@ static bool write_file_list(struct table_export *export) {
     struct buffer text = {0};
     struct file_md5 md5 = {0};
     for (const struct segment *segment = export->segments;
-         segment < export->segments + SEGMENTS &&
+         segment < export->segments + SCAN_SEGMENTS &&
          file_md5(export->job, path_of(export, segment->name), &export->arena, &md5);
          segment++) {
         struct json json = {.output = &text};

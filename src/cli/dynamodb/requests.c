@@ -1,8 +1,9 @@
 #include "cli/dynamodb/requests.h"
 
 #include "cli/remote/topology.h"
-#include "http/json.h"
+#include "items/number.h"
 #include "items/text.h"
+#include "server/clock.h"
 
 /* ---- JSON ---- */
 
@@ -31,6 +32,22 @@ enum answer_kind { ANSWER_LASTING, ANSWER_THROTTLED, ANSWER_NODE_FAILED };
 const char *table_request_problem(const struct table_request *request, struct arena *arena) {
     return arena_string(arena, FORMAT(arena, "% failed with %: %", view_of_string(request->operation), request->error,
                                       request->message));
+}
+
+bool table_request_expect(const struct table_request *request, struct job *job, struct arena *arena) {
+    return request->reply != NULL ? job_ok(job) : job_fail(job, "%s", table_request_problem(request, arena));
+}
+
+struct json request_begin(struct buffer *body, const char *name, struct view text) {
+    struct json json = {.output = body};
+    json_begin(&json, JSON_NO_NAME, '{');
+    json_text(&json, view_of_string(name), text);
+    return json;
+}
+
+struct view request_end(struct json *json, struct arena *arena) {
+    json_end(json, '}');
+    return arena_adopt(arena, json->output);
 }
 
 static enum answer_kind take_answer(struct remote *remote, struct table_request *request,
@@ -107,11 +124,8 @@ struct table_request table_request_run(struct remote *remote, const char *operat
 struct table_request table_request_about(struct remote *remote, const char *operation, struct view table,
                                          struct arena *arena) {
     struct buffer body = {0};
-    struct json json = {.output = &body};
-    json_begin(&json, JSON_NO_NAME, '{');
-    json_text(&json, VIEW("TableName"), table);
-    json_end(&json, '}');
-    return table_request_run(remote, operation, arena_adopt(arena, &body), arena);
+    struct json json = request_begin(&body, "TableName", table);
+    return table_request_run(remote, operation, request_end(&json, arena), arena);
 }
 
 /* ---- descriptions ---- */
@@ -164,4 +178,13 @@ struct table table_of_description(const struct json_value *description, struct a
         add_index(&table, INDEX_GLOBAL, at, description);
     }
     return table;
+}
+
+bool item_expires(const struct table *table, struct attribute item, uint64_t after_s) {
+    enum { IGNORED_AGE_S = 5 * 365 * 24 * 3600 }; /* DynamoDB takes an older time for a mistake */
+    const struct attribute time = attribute_get(item, table->ttl_attribute);
+    const uint64_t now_s = unix_time_ms() / 1000;
+    uint64_t time_s;
+    return time.type == ATTRIBUTE_NUMBER && number_to_count(time.bytes, &time_s) && time_s <= now_s + after_s &&
+           time_s + IGNORED_AGE_S >= now_s;
 }

@@ -5,6 +5,7 @@
 
 #include "cli/remote/remote.h"
 #include "dynamodb/request/json_value.h"
+#include "http/json.h"
 #include "tables/table.h"
 
 struct table_request {
@@ -16,6 +17,10 @@ struct table_request {
     struct view message;
     bool was_in_doubt; /* an earlier attempt may have taken effect */
 };
+
+/* Begins the JSON of a request with one field. request_end() moves the JSON into the arena. */
+struct json request_begin(struct buffer *body, const char *name, struct view text);
+struct view request_end(struct json *json, struct arena *arena);
 
 /* Runs the requests concurrently, and keeps their answers in the arena. Returns false if the job has failed. */
 bool table_requests_run(struct remote *remote, struct table_request *requests, size_t count, struct arena *arena);
@@ -31,12 +36,16 @@ static inline bool table_request_failed_with(const struct table_request *request
 
 /* What went wrong, as a sentence without a full stop. */
 const char *table_request_problem(const struct table_request *request, struct arena *arena);
+/* Fails the job unless the request has succeeded. Returns job_ok(). */
+bool table_request_expect(const struct table_request *request, struct job *job, struct arena *arena);
 
 /* The result of DescribeTable. Returns NULL and fails the job if there is no such table; `advice` ends that message. */
 const struct json_value *table_describe(struct remote *remote, struct view name, const char *advice,
                                         struct arena *arena);
 /* A definition that has only the table's name, and the names and keys of its indexes. */
 struct table table_of_description(const struct json_value *description, struct arena *arena);
+/* Whether the table's TTL would have deleted the item `after_s` seconds from now. */
+bool item_expires(const struct table *table, struct attribute item, uint64_t after_s);
 
 /* ---- JSON; each function accepts NULL ---- */
 

@@ -44,7 +44,7 @@ void job_progress(struct job *job, const char *format, ...) {
     if (job->progress_at_ms == 0) {
         job->progress_at_ms = now_ms;
     }
-    if (now_ms - job->progress_at_ms < 1000 || !job_ok(job)) {
+    if (now_ms - job->progress_at_ms < 1000 || job->hides_progress || !job_ok(job)) {
         return;
     }
     erase_progress(job);

@@ -15,6 +15,7 @@ struct job {
     /* May be NULL. Called between requests and while waiting; must not send requests through a `struct remote`. */
     void (*on_tick)(void *self);
     void *self;
+    bool hides_progress;
     int64_t progress_at_ms;
     bool has_open_line; /* of progress, on a terminal */
 };

@@ -50,9 +50,7 @@ bool barrier_await(struct restore_run *run) {
             return job_fail(&run->job, "the restore could hide newer writes; run it again when the cluster is healthy, "
                                        "or take that risk with --ignore-unseen");
         }
-        if (run->shows_progress) {
-            job_progress(&run->job, "waiting, because %s", obstacle);
-        }
+        job_progress(&run->job, "waiting, because %s", obstacle);
         job_sleep(&run->job, POLL_DELAY_MS);
     }
     return true;

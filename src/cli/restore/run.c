@@ -37,9 +37,7 @@ bool restore_is_key(const struct backup_key *key) {
 }
 
 void restore_show_progress(struct restore_run *run) {
-    if (run->shows_progress) {
-        job_progress(&run->job, "%" PRIu64 " keys read, %" PRIu64 " restored", run->keys, run->restored);
-    }
+    job_progress(&run->job, "%" PRIu64 " keys read, %" PRIu64 " restored", run->keys, run->restored);
 }
 
 static bool is_linearizable(const struct restore_run *run, struct view stored) {
@@ -227,7 +225,7 @@ void restore_run(struct restore_run *run, const char *const *arguments, size_t c
             command_complain(run->job.command, "using the newest complete backup, %s", folders.chosen);
             history_check_newest(arguments[0], run->reader, &run->report, &run->job);
         }
-        run->shows_progress = isatty(STDERR_FILENO) != 0 || !run->options.json;
+        run->job.hides_progress = isatty(STDERR_FILENO) == 0 && run->options.json;
         restore_init(&run->sender, &run->options.address, &run->report, run->job.timeout_s);
         restore_from_reader(run);
         restore_release(&run->sender);

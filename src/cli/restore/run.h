@@ -11,8 +11,10 @@
 struct restore_options {
     struct address address;
     struct view prefix;
-    uint32_t database; /* or ALL_DATABASES */
-    struct view table; /* restores only this DynamoDB table; empty: all, unless the keys are filtered */
+    uint32_t database;    /* or ALL_DATABASES */
+    struct view table;    /* restores only this DynamoDB table; empty: all, unless the keys are filtered */
+    struct view new_name; /* of that table; empty: it keeps its name */
+    bool omits_ttl;
     bool replaces;
     bool sets_settings;
     bool accepts_missing;
@@ -27,7 +29,6 @@ struct restore_run {
     struct backup_coverage *coverage;
     struct restore_report report;
     struct restore sender;
-    bool shows_progress;
     bool has_linearizable_keys; /* among those that the options select */
     bool is_checked;            /* the cluster supports the barrier, and all of wire/restore_message.h */
 

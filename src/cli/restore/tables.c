@@ -7,6 +7,8 @@
 
 #include <inttypes.h>
 
+enum { EXPIRY_WARNING_S = 3600 };
+
 struct table_restore {
     struct restore_run *run;
     struct remote remote;
@@ -16,6 +18,7 @@ struct table_restore {
     const struct table *table;
     struct arena arena;
     struct item_writer writer;
+    uint64_t expiring;     /* restored items whose TTL ends within EXPIRY_WARNING_S */
     bool has_missed_split; /* a bucket in the backup has split, but the definition is from before that */
 };
 
@@ -34,10 +37,8 @@ static bool expect(struct table_restore *restore, const struct table_request *re
     return request->reply != NULL || fail_table(restore, table_request_problem(request, &restore->arena));
 }
 
-/* The cluster refuses to repeat a change of a table. That is a success if an earlier attempt may have made it. */
-static bool change(struct table_restore *restore, const char *operation, struct view json) {
-    const struct table_request request = table_request_run(&restore->remote, operation, json, &restore->arena);
-    return (request.was_in_doubt && text_contains(request.message, "already")) || expect(restore, &request);
+static bool succeeds(struct table_restore *restore, const char *problem) {
+    return problem == NULL ? job_ok(&restore->run->job) : fail_table(restore, problem);
 }
 
 /* ---- the table's status ---- */
@@ -51,26 +52,8 @@ static bool ask_status(struct table_restore *restore, struct view *ret_status) {
 }
 
 static void show_progress(struct table_restore *restore, const char *activity) {
-    if (restore->run->shows_progress) {
-        job_progress(&restore->run->job, "table %s: %" PRIu64 " items restored%s", quote(restore->table->name).text,
-                     restore->writer.written, activity);
-    }
-}
-
-/* The timeout does not apply, because building an index takes as long as the table's size demands. */
-static bool await_index(struct table_restore *restore) {
-    enum { PAUSE_MS_MIN = 20, PAUSE_MS_MAX = 2000 };
-    struct view status;
-    for (int64_t pause_ms = PAUSE_MS_MIN; ask_status(restore, &status);) {
-        if (!view_equal(status, VIEW("UPDATING"))) {
-            return true;
-        }
-        show_progress(restore, "; building an index");
-        arena_reset(&restore->arena);
-        job_sleep(&restore->run->job, pause_ms);
-        pause_ms = pause_ms * 2 < PAUSE_MS_MAX ? pause_ms * 2 : PAUSE_MS_MAX;
-    }
-    return false;
+    job_progress(&restore->run->job, "table %s: %" PRIu64 " items restored%s", quote(restore->table->name).text,
+                 restore->writer.written, activity);
 }
 
 static bool await_deletion(struct table_restore *restore) {
@@ -101,9 +84,11 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
         if (row.name.size > 0 && row.name.data[0] == ROW_CHILD && split_of_child_row(row.name).pivot < ends[i]) {
             restore->has_missed_split = true;
         }
-        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM && row_hash(row.name) < ends[i] &&
-            !item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
-            return false;
+        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM && row_hash(row.name) < ends[i]) {
+            restore->expiring += item_expires(restore->table, item_of_row(row.value), EXPIRY_WARNING_S) ? 1 : 0;
+            if (!item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
+                return false;
+            }
         }
     }
     return has_rows;
@@ -180,19 +165,15 @@ static bool delete_existing(struct table_restore *restore) {
     return request.was_in_doubt || expect(restore, &request);
 }
 
-/* The stream comes after the items, so that its readers do not take them for new ones. The protection comes last, so
- * that --replace can delete what an interrupted restore has left. */
-static bool finish_definition(struct table_restore *restore) {
-    const struct table *table = restore->table;
-    struct arena *arena = &restore->arena;
-    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
-        if (index_comes_after_items(index) &&
-            !(change(restore, "UpdateTable", request_to_add_index(table, index, arena)) && await_index(restore))) {
-            return false;
-        }
+static void warn_of_expiry(struct table_restore *restore) {
+    if (restore->expiring > 0) {
+        finding_add_item(restore_report_add(&restore->run->report, FINDING_NOTE, "expiring-items",
+                                            "the TTL deletes %" PRIu64
+                                            " restored item%s now or within an hour; to prevent that, restore this "
+                                            "table again with --no-ttl --replace",
+                                            restore->expiring, plural(restore->expiring)),
+                         finding_text(restore->table->name));
     }
-    return (!table->stream.is_enabled || change(restore, "UpdateTable", request_to_enable_stream(table, arena))) &&
-           (!table->is_protected || change(restore, "UpdateTable", request_to_protect(table, arena)));
 }
 
 static bool restore_table(struct table_restore *restore) {
@@ -205,12 +186,14 @@ static bool restore_table(struct table_restore *restore) {
     if ((exists && !delete_existing(restore)) || (status.size > 0 && !await_deletion(restore))) {
         return false;
     }
-    if (!change(restore, "CreateTable", request_to_create(table, &restore->arena))) {
+    if (!succeeds(restore, definition_create(&restore->remote, table, &restore->arena))) {
         return false;
     }
-    const bool is_restored = (table->ttl_attribute.size == 0 ||
-                              change(restore, "UpdateTimeToLive", request_to_enable_ttl(table, &restore->arena))) &&
-                             write_items(restore, exists) && finish_definition(restore);
+    const bool is_restored = succeeds(restore, definition_enable_ttl(&restore->remote, table, &restore->arena)) &&
+                             write_items(restore, exists) &&
+                             succeeds(restore, definition_add_indexes(&restore->remote, table, &restore->arena)) &&
+                             succeeds(restore, definition_finish(&restore->remote, table, &restore->arena));
+    warn_of_expiry(restore);
     if (!is_restored) {
         finding_add_item(restore_report_add(&restore->outcomes, FINDING_MISSING, "unfinished-tables",
                                             "a table was created but not finished; restore it again with --table NAME "
@@ -249,7 +232,11 @@ bool restore_tables(struct restore_run *run) {
     restore_report_init(&restore.outcomes);
     if (tables.count > 0 && remote_open_gramme(&restore.remote, &run->job, &run->options.address)) {
         for (size_t i = 0; i < tables.count && job_ok(&run->job); i++) {
-            restore.table = &tables.all[i];
+            struct table table = tables.all[i];
+            table.name = run->options.new_name.size > 0 ? run->options.new_name : table.name;
+            table.ttl_attribute = run->options.omits_ttl ? VIEW("") : table.ttl_attribute;
+            restore.table = &table;
+            restore.expiring = 0;
             restore.writer = (struct item_writer){.remote = &restore.remote, .table = restore.table};
             run->restored_tables += restore_table(&restore) ? 1 : 0;
             item_writer_release(&restore.writer);

@@ -8,6 +8,7 @@ import json
 import pathlib
 import re
 import sys
+import time
 import urllib.error
 import urllib.request
 
@@ -162,6 +163,25 @@ def test_a_backup_restores_tables_with_their_definitions():
         call(node, "DeleteTable", TableName="blobs")
         assert restore(old, path, "--table", "blobs")["items"] == 7
         assert result_of("backup", "--verify", path)["tables"] == 2
+
+
+def test_a_table_is_restored_under_another_name_and_without_its_ttl():
+    with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
+        node = cluster.nodes[0]
+        create(node, "carts")
+        call(node, "UpdateTimeToLive", TableName="carts",
+             TimeToLiveSpecification={"Enabled": True, "AttributeName": "t"})
+        now = int(time.time())
+        items = [item(n) | {"t": {"N": str(at)}} for n, at in enumerate((0, now + 900, now + 9000))]
+        put(node, "carts", items)
+        path = collect(cluster, folder)["path"]
+        put(node, "carts", [item("newer")])
+        warning = restore(cluster, path, "--table", "carts", "--as", "old")["notes"][0]
+        assert warning["items"] == ["old"] and re.search("deletes 1 restored item .*--no-ttl", warning["message"])
+        result = restore(cluster, path, "--table", "carts", "--as", "old", "--no-ttl", "--replace")
+        assert kinds(result["notes"]) == {"linearizable-keys"}
+        assert definition(node, "old")[1] == {"TimeToLiveDescription": {"TimeToLiveStatus": "DISABLED"}}
+        assert scan(node, "old") == items and len(scan(node, "carts")) == 4
 
 
 def lines_of(records):
