@@ -11,6 +11,7 @@ x-node: &node
     GRAMME_AUTO_JOIN: "yes"
     GRAMME_REDIS_MODE: standalone # changes some replies, so leave it out for a cluster that ran without it
     GRAMME_DYNAMODB_PORT: "9001"
+    GRAMME_DYNAMODB_TABLES_GROW: "yes"
     GRAMME_CLUSTER_SECRET_FILE: /run/secrets/cluster-secret
     GRAMME_REQUIREPASS_FILE: /run/secrets/password
   secrets: [cluster-secret, password]

@@ -54,6 +54,8 @@ spec:
               value: standalone
             - name: GRAMME_DYNAMODB_PORT
               value: "9001"
+            - name: GRAMME_DYNAMODB_TABLES_GROW
+              value: "yes"
             - name: GRAMME_TLS_NAMES
               value: gramme,gramme.$(NAMESPACE),gramme.$(NAMESPACE).svc,gramme.$(NAMESPACE).svc.cluster.local
             - name: GRAMME_CLUSTER_SECRET_FILE

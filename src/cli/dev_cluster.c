@@ -215,8 +215,8 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
         fprintf(file, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
     }
     fprintf(file, "http-port %u\n", cluster->nodes[own].http_port);
-    (void)fprintf(file, "dynamodb-port %u\ndynamodb-secret %s\n", cluster->nodes[own].dynamodb_port,
-                  birth->dynamodb_secret);
+    (void)fprintf(file, "dynamodb-port %u\ndynamodb-secret %s\ndynamodb-tables-grow yes\n",
+                  cluster->nodes[own].dynamodb_port, birth->dynamodb_secret);
     /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
     fprintf(file, "object-buffer %llumb\n",
             (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);

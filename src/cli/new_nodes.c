@@ -96,6 +96,7 @@ static const char *const shared_settings[] = {
     "cluster-secret",
     "previous-cluster-secret",
     "dynamodb-secret",
+    "dynamodb-tables-grow",
     "tls-clients",
     "tls-auth-clients",
     "tls-auth-clients-user",
@@ -233,7 +234,7 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
     }
     (void)fprintf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
     (void)fprintf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
-    (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\n", DEV_MOVED_PORT_STEP);
+    (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\ndynamodb-tables-grow yes\n", DEV_MOVED_PORT_STEP);
     if (nodes->speaks_tls) {
         (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);
