@@ -4,6 +4,8 @@ enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
 enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
 enum { BUSY_RUNS_PER_S = 500, BUSY_PER_SHARD = 16 };
+/* A node that leads too much of an index, as after a join, splits narrower ranges too, and so gives some away. */
+enum { OVERLOADED_PERCENT = 115, OVERLOADED_FACTOR = 4 };
 
 /* ---- sizes ---- */
 
@@ -96,10 +98,34 @@ static uint64_t width_of(struct bucket_range range) {
     return range.end - range.first;
 }
 
+static uint16_t usual_leader(const struct ring *ring, struct view key) {
+    return ring_preference(ring, ring_partition_of_key(ring, key))[0].value;
+}
+
+/* For each member. */
+static uint64_t *hashes_led(const struct ring *ring, const struct table *table, const struct table_index *index,
+                            struct arena *arena) {
+    const size_t members = ring_member_count(ring);
+    uint64_t *led = memset(ARENA_ARRAY(arena, uint64_t, members), 0, members * sizeof(*led));
+    for (uint32_t bucket = 0; bucket < directory_count(table, index); bucket++) {
+        led[usual_leader(ring, bucket_key(table, index, bucket, arena))] +=
+            width_of(directory_range(table, index, bucket));
+    }
+    return led;
+}
+
+/* The share of the key's leader is its share of the partitions, which follows its weight. */
+static uint64_t percent_of_share(const struct ring *ring, const uint64_t *led, struct view key) {
+    const struct member_index leader = {usual_leader(ring, key)};
+    return 100 * led[leader.value] * ring_partition_count(ring) / (HASHES * ring_first_owned_count(ring, leader));
+}
+
 static bool should_split(const struct shard *core, const struct table *table, const struct bucket_size *size,
-                         uint32_t runs) {
-    const uint64_t shards = ring_preference_length(core_cluster(core).ring) * core_facts(core).shard_count;
-    const uint64_t per_shard = HASHES / (width_of(size->range) * shards);
+                         uint32_t runs, const uint64_t *led) {
+    const struct ring *ring = core_cluster(core).ring;
+    const uint64_t shards = ring_preference_length(ring) * core_facts(core).shard_count;
+    const uint64_t factor = percent_of_share(ring, led, size->key) > OVERLOADED_PERCENT ? OVERLOADED_FACTOR : 1;
+    const uint64_t per_shard = HASHES / (width_of(size->range) * shards * factor);
     uint64_t bytes_max = per_shard < LARGE_PER_SHARD ? LARGE_BYTES : HUGE_BYTES;
     uint64_t tagged;
     if (view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged)) {
@@ -115,9 +141,11 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
         return;
     }
     const struct bucket_size *sizes = buckets_measure(task, table, &table->indexes[index], true);
+    const uint64_t *led =
+        hashes_led(core_cluster(task->scheduler->core).ring, table, &table->indexes[index], task->arena);
     for (const struct bucket_size *size = sizes; size < sizes + count; size++) {
         if (size->pivot != 0 && width_of(size->range) > width_of(best->size.range) &&
-            should_split(task->scheduler->core, table, size, runs[load_slot(size->key)])) {
+            should_split(task->scheduler->core, table, size, runs[load_slot(size->key)], led)) {
             *best = (struct split_candidate){index, *size};
         }
     }
@@ -125,30 +153,22 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
 
 /* ---- where ---- */
 
-static uint16_t usual_leader(const struct ring *ring, struct view key) {
-    return ring_preference(ring, ring_partition_of_key(ring, key))[0].value;
-}
-
-/* The id decides the child's slot. Of some random ones, this takes the one whose node leads the fewest hashes. */
+/* The id decides the child's slot. Of some random ones, this takes the one whose node leads least for its share. */
 static struct split place_child(struct task *task, const struct table *table, const struct split_candidate *candidate) {
     enum { DRAWS_PER_MEMBER = 4 };
     const struct table_index *index = &table->indexes[candidate->index];
     const struct ring *ring = core_cluster(task->scheduler->core).ring;
     const size_t members = ring_member_count(ring);
-    uint64_t *led = memset(ARENA_ARRAY(task->arena, uint64_t, members), 0, members * sizeof(*led));
-    for (uint32_t bucket = 0; bucket < directory_count(table, index); bucket++) {
-        led[usual_leader(ring, bucket_key(table, index, bucket, task->arena))] +=
-            width_of(directory_range(table, index, bucket));
-    }
+    uint64_t *led = hashes_led(ring, table, index, task->arena);
     led[usual_leader(ring, candidate->size.key)] -= candidate->size.range.end - candidate->size.pivot;
     struct split best = {0};
-    uint64_t fewest = UINT64_MAX;
+    uint64_t lowest = UINT64_MAX;
     for (size_t draw = 0; draw < DRAWS_PER_MEMBER * members; draw++) {
         const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), candidate->size.pivot};
-        const uint64_t hashes = led[usual_leader(ring, child_key(index, split, task->arena))];
-        if (hashes < fewest) {
+        const uint64_t percent = percent_of_share(ring, led, child_key(index, split, task->arena));
+        if (percent < lowest) {
             best = split;
-            fewest = hashes;
+            lowest = percent;
         }
     }
     return best;
