@@ -14,6 +14,7 @@ systems: Any = untyped_systems
 
 LOOPBACK = "127.0.0.1"
 SERVERS = 3
+DYNAMODB_PORT_OFFSET = 2000
 PATIENCE_S = 1800
 
 
@@ -139,7 +140,8 @@ class Gramme(System):
         if not original.exists():
             original.write_text(configuration.read_text())
         settings = {line.split()[0]: line for line in
-                    ["durability interval", "shards 1", f"memory-limit {self.memory_mb}mb", *self.settings]}
+                    ["durability interval", "shards 1", f"memory-limit {self.memory_mb}mb",
+                     f"dynamodb-port {self.ports[0] + number + DYNAMODB_PORT_OFFSET}", *self.settings]}
         kept = [line for line in original.read_text().splitlines() if line.partition(" ")[0] not in settings]
         configuration.write_text("\n".join([*kept, *settings.values(), ""]))
         return [self.binary, "server", "--config", str(configuration)]
@@ -163,11 +165,12 @@ class Gramme(System):
             return False
 
     def stage_join(self) -> str:
-        """Starts a fourth node, stages its join, and returns the digest of the plan."""
-        self.run("init", self.address(SERVERS), "--join", self.node_folder(0) / "gramme.conf",
-                 "--folder", self.node_folder(SERVERS))
+        """Starts another node, stages its join, and returns the digest of the plan."""
+        address = self.address(len(self.servers))
+        self.run("init", address, "--join", self.node_folder(0) / "gramme.conf",
+                 "--folder", self.node_folder(len(self.servers)))
         self.start_server()
-        processes.await_true(lambda: self.address(SERVERS).encode() in systems.ask(self.ports[0], "GRAMME.MEMBERS"),
-                             60, "the fourth node is waiting to join")
-        self.run("cluster", "join", self.address(SERVERS), self.address(0))
+        processes.await_true(lambda: address.encode() in systems.ask(self.ports[0], "GRAMME.MEMBERS"),
+                             60, "the new node is waiting to join")
+        self.run("cluster", "join", address, self.address(0))
         return str(json.loads(self.run("cluster", "plan", "--json", self.address(0)))["digest"])
