@@ -53,12 +53,13 @@ bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid
         *ret = needed;
         return true;
     }
-    if (above.value >= own.value) {
+    if (above.value >= own.value && clock_is_far_behind(clock, now, above)) {
         /* One key's far future; taking it over would drag every other key's times, and the bound, after it. */
         note_ahead(clock, now, needed);
         *ret = needed;
         return true;
     }
+    clock_advance(clock, above); /* so that the next bound is high enough */
     return false;
 }
 

@@ -46,9 +46,9 @@ void clock_advance(struct hybrid_clock *clock, struct hybrid_time time);
  * must not move all later timestamps far ahead. */
 void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time remote);
 /* A new time above everything issued or merged and above `above` (the greatest time that the new value replaces).
- * False when that needs a time at or above the bound: extend the bound and retry. `above` may exceed the bound (a
- * replaced value from a far future): then the result is above + 1, allowed, since no restart can issue it twice on that
- * key without having read `above` again. */
+ * False when that needs a time at or above the bound: extend the bound and retry. If the clock is far behind
+ * `above`, the result is above + 1 whatever the bound, because no restart can issue that time twice for the key
+ * without having read `above` again. */
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret);
 /* True, with the bound to persist, when less than half of the lease is left before the bound. clock_extend() once it is
  * durable. A restart begins at the bound, so the lease counts from the wall clock: otherwise the jumps of successive

@@ -165,7 +165,7 @@ static void test_monotone_over_random_lives(void **state) {
                 continue;
             }
             assert_true(time.value > above.value);
-            if (time.value == above.value + 1 && time.value >= persisted.value) {
+            if (time.value == above.value + 1 && clock_is_far_behind(&clock, wall(now), above)) {
                 continue;
             }
             assert_true(time.value > last.value);
