@@ -97,6 +97,12 @@ static void watch(void *self, struct sim_shard *shard, const struct trace_record
     }
 }
 
+static void watch_summary(void *self, const struct node *node, const char *problem) {
+    if (problem != NULL) {
+        play_fail(self, "node %u %s", node->index, problem);
+    }
+}
+
 static void ignore_node(void *self, struct node *node) {
     (void)self;
     (void)node;
@@ -148,6 +154,7 @@ static void create_cluster(struct player *player, struct view *line) {
     cluster->mixes_protocols = false;
     cluster->trusts_own_clocks = take_option(player, line, "own-clocks", 0) != 0;
     cluster->watch = watch;
+    cluster->watch_summary = watch_summary;
     cluster->watcher = player;
     take_delays(player, line);
     play_pass_ms(player, 1000); /* the core reads instant 0 as never */

@@ -466,7 +466,9 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
     struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place),
                                     prunable_min_of(shard->due, reader, place, object));
     if (pass->purges && object_is_key(object) && due_is_reapable(shard, object)) {
-        state->segments[hash_tree_segment(place)].purging++;
+        if (state->segments[hash_tree_segment(place)].purging++ == 0) {
+            save_segments(shard, pass->partition, hash_tree_segment(place), 1);
+        }
         state->retry_ms = sooner_ms(state->retry_ms, now_ms(shard) + DUE_EXPIRED_MS);
         shard->due->retry_ms = sooner_ms(shard->due->retry_ms, state->retry_ms);
         time.at_ms = time.prunes ? time.at_ms : 0;
