@@ -97,6 +97,7 @@ struct node {
     struct sim_shard shards[SIM_SHARDS_MOST];
     int64_t clock_offset_ms;
     int64_t clock_drift_ppm;
+    int64_t drift_base_ns; /* keeps monotonic time continuous when the drift changes */
     uint64_t now_last_ns;
     bool was_clean;
     struct rng disk_rng;

@@ -32,10 +32,14 @@ struct disk_operation {
     bool is_get;
 };
 
+static int64_t drift_ns(const struct node *node, int64_t drift_ppm) {
+    return (int64_t)(node->cluster->world->now.ns / NS_PER_MS) * drift_ppm;
+}
+
 /* Monotonic time runs as fast as the node's clock drifts. */
 static uint64_t monotonic_ns(const struct node *node) {
     uint64_t now_ns = node->cluster->world->now.ns;
-    uint64_t drifted_ns = now_ns + (uint64_t)((int64_t)(now_ns / 1000000) * node->clock_drift_ppm);
+    uint64_t drifted_ns = now_ns + (uint64_t)(node->drift_base_ns + drift_ns(node, node->clock_drift_ppm));
     return drifted_ns > node->now_last_ns ? drifted_ns : node->now_last_ns;
 }
 
@@ -744,6 +748,7 @@ void node_set_clock(struct node *node, int64_t offset_ms, int64_t drift_ppm) {
     world_trace(node->cluster->world, "node %u's clock is off by %lld ms, drifts %lld ppm", node->index,
                 (long long)offset_ms, (long long)drift_ppm);
     node->clock_offset_ms = offset_ms;
+    node->drift_base_ns += drift_ns(node, node->clock_drift_ppm - drift_ppm);
     node->clock_drift_ppm = drift_ppm;
 }
 
