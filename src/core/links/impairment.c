@@ -171,7 +171,8 @@ void impairment_tick(struct shard *shard) {
         return;
     }
     observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
-    if ((impairment->history & LAST_TWO_SECONDS) != 0 && __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN &&
+    const bool is_lasting = shard->load.disk_is_full || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
+    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting &&
         lanes_all_speak(shard, PROTOCOL_WITH_IMPAIRMENT) && announce(shard, impairment->symptom)) {
         for (uint32_t index = 0; index < shard->options.shard_count; index++) {
             if (index != shard->options.shard_index) {

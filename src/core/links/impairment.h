@@ -4,6 +4,8 @@
  *
  *     healthy --symptoms in 3 of the last 10 seconds--> impaired --no symptom for 3 to 4 seconds--> healthy
  *
+ * A full disk does not pass by itself, so it impairs the node at once.
+ *
  * Only the node itself decides, and it repeats its announcement in every tick. All members therefore
  * change a key's coordinator at nearly the same moment. If half of a partition's replicas are impaired, as when all
  * disks are slow or full, none of them yields. */

@@ -70,8 +70,9 @@ bool load_takes_put(struct shard *shard) {
     return is_taken;
 }
 
+/* An operation that does not fit goes to the next replica. A lock must not, or two transactions could hold the key. */
 bool load_fits_disk(const struct shard *shard, const struct operation *operation) {
-    return !shard->load.disk_is_full || !brings_values(operation);
+    return !shard->load.disk_is_full || operation->kind == OPERATION_LOCK || !brings_values(operation);
 }
 
 void load_began(struct shard *shard, size_t bytes) {
