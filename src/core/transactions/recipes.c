@@ -262,7 +262,7 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, execution->run.job.wall)) {
         return replied(VIEW(":0\r\n"));
     }
-    bool is_alone = execution->run.steps != STEPS_NEVER;
+    bool is_alone = execution->run.steps != STEPS_NEVER && operation->kind == OPERATION_STORE;
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);

@@ -2,6 +2,9 @@
  * keys is stored on W nodes, its keepers (replica/redo_log.h). Merging a delta is idempotent, so any keeper can finish
  * the commit if the transaction's node fails.
  *
+ *         +------> WRITING --all at W--------+
+ *         |           | it fails or is slow  |
+ *         |           v                      v
  *     BUILDING --> STORING --W keepers--> DECIDED --redo_finish()--> MERGING --all at W--> dropped everywhere
  *                   ^  |                     |                          ^
  *        a replay --+  +-----------------> CHECKING --the condition holds, or there is none
