@@ -16,9 +16,9 @@
 #include <string.h>
 
 static const struct command *const commands[] = {
-    &command_server, &command_init,     &command_dev,      &command_check_config, &command_cluster,
-    &command_backup, &command_restore,  &command_import,   &command_export,       &command_key,
-    &command_cert,   &command_commands, &command_settings, &command_version,
+    &command_server,  &command_init,   &command_dev,      &command_sandbox,  &command_check_config,
+    &command_cluster, &command_backup, &command_restore,  &command_import,   &command_export,
+    &command_key,     &command_cert,   &command_commands, &command_settings, &command_version,
 };
 
 enum { COMMAND_COUNT = sizeof(commands) / sizeof(commands[0]) };
@@ -31,7 +31,7 @@ void command_print_help(const struct command *command) {
 }
 
 static void print_overview(FILE *to) {
-    fprintf(to, "Gramme - a highly available key-value store for Redis clients\n"
+    fprintf(to, "Gramme - a highly available key-value store for Redis and DynamoDB clients\n"
                 "\n"
                 "Usage: gramme COMMAND [ARGUMENTS]\n"
                 "\n"

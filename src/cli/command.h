@@ -22,6 +22,7 @@ struct command {
 
 extern const struct command command_server;
 extern const struct command command_dev;
+extern const struct command command_sandbox;
 extern const struct command command_init;
 extern const struct command command_check_config;
 extern const struct command command_cluster;

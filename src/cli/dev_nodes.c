@@ -1,6 +1,7 @@
 #include "cli/dev_nodes.h"
 
 #include "cli/command.h"
+#include "cli/remote/reply.h"
 #include "server/client.h"
 #include "server/clock.h"
 
@@ -180,26 +181,15 @@ uint32_t dev_nodes_running(const struct dev_nodes *nodes) {
 
 /* --- Readiness --------------------------------------------------------------------------------------------------- */
 
-static bool reply_is(const struct resp_reply *reply, enum resp_reply_kind kind, struct view text) {
-    return reply->kind == kind && view_equal(reply->text, text);
-}
-
-static bool contains(struct view text, struct view part) {
-    return memmem(text.data, text.size, part.data, part.size) != NULL;
-}
-
 static bool node_is_ready(const struct dev_node *node) {
-    static const struct view ping[] = {{(const uint8_t *)"PING", 4}};
     static const struct view info[] = {{(const uint8_t *)"INFO", 4}};
     const struct resp_reply *reply;
     struct client client;
     client_init(&client);
     bool is_open = (node->unix_socket[0] != '\0' && client_connect(&client, node->unix_socket, 0, PROBE_TIMEOUT_MS)) ||
                    client_connect(&client, "127.0.0.1", node->client_port, PROBE_TIMEOUT_MS);
-    bool ready = is_open && client_ask(&client, ping, 1, PROBE_TIMEOUT_MS, &reply) &&
-                 reply_is(reply, RESP_REPLY_SIMPLE, VIEW("PONG")) &&
-                 client_ask(&client, info, 1, PROBE_TIMEOUT_MS, &reply) && reply->kind == RESP_REPLY_BULK &&
-                 contains(reply->text, VIEW("\ngramme_ready:1\r"));
+    bool ready = is_open && client_ask(&client, info, 1, PROBE_TIMEOUT_MS, &reply) && reply->kind == RESP_REPLY_BULK &&
+                 text_contains(reply->text, "\ngramme_ready:1\r");
     client_release(&client);
     return ready;
 }

@@ -61,7 +61,7 @@ const struct command command_export = {
     .arguments = "FILE [--replace] [--rdb-version N] [--new-listpacks]\n"
                  "                     [HOST:PORT]\n"
                  "       gramme export FOLDER --table NAME [HOST:PORT]",
-    .summary = "write all keys to an RDB file that Redis and Valkey load",
+    .summary = "write all keys to an RDB file, or a table to a DynamoDB export",
     .help = "Writes all databases to FILE, with TTLs and consumer groups. FILE appears only\n"
             "when it is complete. It is a snapshot only if no client writes meanwhile. Of a\n"
             "key's siblings, it has the value that GET returns.\n"

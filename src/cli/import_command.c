@@ -201,7 +201,7 @@ const struct command command_import = {
     .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
                  "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]\n"
                  "       gramme import FOLDER --table NAME [--check] [HOST:PORT]",
-    .summary = "copy data from an RDB file, or from a running Redis or Valkey",
+    .summary = "copy data from Redis, Valkey or DynamoDB, or from their files",
     .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
             "everything that Gramme cannot store. If an import is interrupted, run the same\n"
             "command again. Keep other clients from writing to Gramme until it has finished.\n"

@@ -8,18 +8,20 @@ enum { LINE_COLUMNS_MAX = 120, SECTION_COMMANDS_MAX = 128 };
 
 static const char *const introduction[] = {
     "This page lists every command that Gramme supports, what it costs, and how it differs from Redis 7.4. "
-    "`gramme commands` prints it from the tables in `src/front`. To change the page, edit those tables and run `make "
-    "docs`.",
+    "`gramme commands` prints it from the tables in `src/front`, and `make docs` saves it.",
     "Any node accepts any command. A read waits for R replicas of the key and a write waits for W, as set by the key's "
     "keyspace; see [Concepts](../concepts.md). A command that reads a key before it writes runs at the key's "
     "coordinator, its first reachable replica, which orders such commands. Apart from that, a command without a note "
     "behaves as in Redis. See also [Compatibility](../guide/compatibility.md), [Errors](../guide/errors.md) and "
     "[Limitations](../limitations.md).",
+    "**The notes on quorums, siblings, concurrent writes and network partitions describe eventually consistent keys,** "
+    "the default. Commands on [linearizable keys](../guide/linearizable.md#what-is-different) take effect in one order "
+    "whatever fails, or get an error. A pop whose reply is lost or is `-INDOUBT` can lose its element there too.",
     "Costs count a request to a quorum as O(1). Every command on a key also reads or writes the key's stored object, "
     "which is the whole value of a string. For collections, N is the size of the collection, and M is the number of "
     "elements that the command names, returns or removes.",
     ("A collection of any size is stored as a tree, and a command reads only the nodes that it needs. Only disk space "
-     "limits the size of a collection, but one reply can be at most 64 MiB."),
+     "limits the size of a collection, but commands and replies have [limits](../guide/compatibility.md#size-limits)."),
 };
 
 struct section {

@@ -7,15 +7,15 @@
     "Reads each key to count it, then writes a tombstone. The tombstone is purged only after every replica has it, "   \
     "so a deleted key does not come back. Several keys are deleted in one transaction."
 #define RENAMES                                                                                                        \
-    NOTE_ATOMIC " After a failure both keys may exist, but never neither. A value written concurrently to the old "    \
-                "key stays there. Siblings move with the key, and a counter becomes a plain number."
+    NOTE_ATOMIC " A value written concurrently to the old key stays there. Siblings move with the key, and a counter " \
+                "becomes a plain number."
 #define RESTORES                                                                                                       \
     "Accepts payloads from Redis 5 to 8 and Valkey, except module types, arrays and "                                  \
     "very large collections, for which there is `gramme import`. `IDLETIME` and `FREQ` are ignored. Without "          \
     "`REPLACE`, the command checks for the key as `SETNX` does. To restore a backup, use `gramme restore` instead."
 #define EXPIRES                                                                                                        \
-    "The expiry time is stored separately from the value, and the latest change wins, so changing a TTL never brings " \
-    "back an older value. A time in the past deletes the key. Each node expires keys by its own clock, unless "        \
+    "The expiry time is stored separately from the value, so [changing a TTL](../guide/data-types.md#ttls) never "     \
+    "brings back an older value. A time in the past deletes the key. Each node expires keys by its own clock, unless " \
     "most members disagree with that clock."
 #define LISTS_KEYS                                                                                                     \
     "With `answers-for cluster`, any node answers for the whole cluster, even while nodes are down, and reports each " \

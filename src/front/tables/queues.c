@@ -33,12 +33,12 @@ static const struct command rows[] = {
      COUNTED_KEYS(2, KEY_RW | KEY_ACCESS | KEY_DELETE), NULL, "7.0.0",
      "Pops members from the first non-empty sorted set, or waits for them", COST_PER_ELEMENT, NOTE_POPS, LEAF},
     {"lmove", run_lmove, 5, COMMAND_JOINT | MOVES_LIST, GROUP_LIST, TWO_KEYS(KEY_RW | KEY_ACCESS | KEY_DELETE), NULL,
-     "6.2.0", "Moves an item from one list to another", COST_LOOKUP, NOTE_MOVES, TARGET(KEY_RW | KEY_INSERT)},
+     "6.2.0", "Moves an item from one list to another", COST_LOOKUP, NOTE_ATOMIC, TARGET(KEY_RW | KEY_INSERT)},
     {"blmove", run_blmove, 6, MOVES_LIST | COMMAND_BLOCKING, GROUP_LIST, TWO_KEYS(KEY_RW | KEY_ACCESS | KEY_DELETE),
      NULL, "6.2.0", "Moves an item from one list to another, or waits for one", COST_LOOKUP, NOTE_MOVES,
      TARGET(KEY_RW | KEY_INSERT)},
     {"rpoplpush", run_rpoplpush, 3, COMMAND_JOINT | MOVES_LIST, GROUP_LIST, TWO_KEYS(KEY_RW | KEY_ACCESS | KEY_DELETE),
-     NULL, "1.2.0", "Moves a list's last item to the front of another list", COST_LOOKUP, NOTE_MOVES,
+     NULL, "1.2.0", "Moves a list's last item to the front of another list", COST_LOOKUP, NOTE_ATOMIC,
      TARGET(KEY_RW | KEY_INSERT)},
     {"brpoplpush", run_brpoplpush, 4, MOVES_LIST | COMMAND_BLOCKING, GROUP_LIST,
      TWO_KEYS(KEY_RW | KEY_ACCESS | KEY_DELETE), NULL, "2.2.0",
@@ -46,7 +46,7 @@ static const struct command rows[] = {
      TARGET(KEY_RW | KEY_INSERT)},
     {"smove", run_smove, 4, COMMAND_JOINT | COMMAND_WRITE | COMMAND_FAST, GROUP_SET,
      TWO_KEYS(KEY_RW | KEY_ACCESS | KEY_DELETE), NULL, "1.0.0", "Moves a member from one set to another", COST_LOOKUP,
-     NOTE_MOVES, TARGET(KEY_RW | KEY_INSERT)},
+     NOTE_ATOMIC, TARGET(KEY_RW | KEY_INSERT)},
 };
 
 const struct command_part queue_command_part = PART_OF_ROWS(rows);

@@ -5,12 +5,12 @@
 
 #define CONDITIONAL                                                                                                    \
     "Reads the key and then writes it at the key's coordinator. During a failure or a network partition, two clients " \
-    "can both act on the same old value, so `SETNX` is not a safe lock."
+    "can both act on the same old value, so `SETNX` is a safe lock only on a linearizable key."
 #define COUNTS                                                                                                         \
     "The key becomes a replicated counter (a CRDT). Each increment counts once, including those made on both sides "   \
     "of a network partition. The reply reflects only what the coordinator has read, so two clients can receive the "   \
-    "same number: do not use it for unique IDs. `SET` and `DEL` replace only the increments that they have seen. If "  \
-    "concurrent increments together overflow 64 bits, the sum wraps around."
+    "same number: unique IDs need a linearizable key. `SET` and `DEL` replace only the increments that they have "     \
+    "seen. If concurrent increments together overflow 64 bits, the sum wraps around."
 #define EDITS                                                                                                          \
     "Reads the value and writes the result at the key's coordinator. If two nodes do this at once, as during a "       \
     "network partition, both results are kept as siblings and `GET` returns the later one."
