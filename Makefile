@@ -140,8 +140,7 @@ models-large: dependencies
 	@models/check --large
 
 docs: build
-	@build/release/gramme commands >docs/reference/commands.md
-	@build/release/gramme settings >docs/reference/configuration.md
+	@scripts/references
 	@bench/chart >docs/performance.svg
 
 screenshots: dependencies build

@@ -8,6 +8,7 @@ With PAGE arguments, only those pages are checked, and no build is needed.
 
 import argparse
 import collections
+import filecmp
 import functools
 import os
 import re
@@ -23,8 +24,6 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 
 LINE_MAX = 120
 CELL_MAX = 120
-# Each generated page, the gramme command that prints it, and how many entries it must have at least.
-GENERATED = [("docs/reference/commands.md", "commands", 80), ("docs/reference/configuration.md", "settings", 30)]
 CHART = "docs/performance.svg"
 WORDS_MAX = 80_000
 REFERENCE = "docs/reference/"
@@ -179,14 +178,17 @@ def old_terms(page):
             yield f"{page}:{line_of(text, match.start())}: '{' '.join(match[0].split())}': write '{replacement}'"
 
 
-def stale_reference(binary, page, command, entries_min):
-    printed = subprocess.run([binary, command], capture_output=True, text=True, check=False)
-    if printed.returncode != 0:
-        yield f"'gramme {command}' failed: {printed.stderr.strip()}"
-    elif not os.path.exists(page) or read_text(page) != printed.stdout:
-        yield f"{page} differs from the output of 'gramme {command}'; run 'make docs'"
-    elif len(re.findall(r"(?m)^(?:\||#+) \[?`", printed.stdout)) < entries_min:
-        yield f"{page} has fewer than {entries_min} entries"
+def stale_pages(saved, generated):
+    names = sorted({*os.listdir(saved), *os.listdir(generated)})
+    _, different, missing = filecmp.cmpfiles(saved, generated, names, shallow=False)
+    return [f"{os.path.join(saved, name)} is not what the code gives; run 'make docs'" for name in different + missing]
+
+
+def stale_references(binary):
+    with tempfile.TemporaryDirectory() as generated:
+        done = subprocess.run(["scripts/references", "--program", binary, "--to", generated], capture_output=True,
+                              text=True, check=False)
+        return stale_pages(REFERENCE, generated) if done.returncode == 0 else [done.stderr.strip()]
 
 
 def stale_chart():
@@ -227,9 +229,8 @@ def main():
     os.chdir(ROOT)
     report = Report()
     check_pages(report, chosen)
-    for page, command, entries_min in [] if chosen else GENERATED:
-        report.check(f"{page} is current", stale_reference(binary, page, command, entries_min))
     if not chosen:
+        report.check(f"the pages in {REFERENCE} are current", stale_references(binary))
         report.check(f"{CHART} is current", stale_chart())
         report.check(f"the pages outside {REFERENCE} have at most {WORDS_MAX:,} words", excess_words())
     return report.finish()

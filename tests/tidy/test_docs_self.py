@@ -60,7 +60,11 @@ def main():
         found = problems_in({**CLEAN_TREE, path: f"{CLEAN_TREE[path]}\n{text}\n"})
         is_reported = len(found) == 1 and found[0].startswith(f"{path}:") and message in found[0]
         report.check(f"{path}: {text[:30]!r}", [] if is_reported else [f"expected '{message}', got {found}"])
-    stale = list(test_docs.stale_reference("echo", __file__, "other text", 0))
+    with tempfile.TemporaryDirectory() as saved, tempfile.TemporaryDirectory() as generated:
+        for folder in saved, generated:
+            with open(os.path.join(folder, "page.md"), "w", encoding="utf-8") as page:
+                page.write(folder)
+        stale = test_docs.stale_pages(saved, generated)
     report.check("a stale reference", [] if stale and "make docs" in stale[0] else [f"got {stale}"])
     return report.finish()
 
