@@ -7,9 +7,9 @@
 #include "members/witness.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
+#include "sim/invariants.h"
 #include "wire/member_record.h"
 #include "sim/summary_check.h"
-#include "transactions/invariants.h"
 #include "sim/machine_faults.h"
 
 /* What the driver keeps of a link of a shard. */

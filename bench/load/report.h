@@ -2,7 +2,7 @@
 #ifndef GRAMME_BENCH_LOAD_REPORT_H
 #define GRAMME_BENCH_LOAD_REPORT_H
 
-#include "base/histogram.h"
+#include "load/histogram.h"
 #include "load/tally.h"
 
 #include <stdbool.h>

@@ -1,6 +1,6 @@
 #include "load/workload.h"
 
-#include "base/histogram.h"
+#include "load/histogram.h"
 #include "load/collections.h"
 #include "load/cpu.h"
 #include "load/history.h"

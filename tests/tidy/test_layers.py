@@ -80,6 +80,7 @@ ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router_choice", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
+COORDINATOR_CHECKER = "sim/invariants.c"  # only reads them
 CIRCLE_MOST = 6  # modules of one room that know each other, directly or by way of others
 PURE = ["base", "users", "http", "tree", "rdb", "ring", "version", "orset", "wire", "script", "types", "front", *ROOMS,
         "api", "core", "store", "items", "tables", "dynamodb", "node"]
@@ -208,7 +209,8 @@ def include_problems(root, layer):
                 yield f"{where}:{line}: include without its layer: {name}"
             elif first in DEPENDS and not is_system and first not in allowed:
                 yield f"{where}:{line}: {layer} may not use {first}: {name}"
-            elif first == "coordinator" and name not in COORDINATOR_PUBLIC and layer not in COORDINATOR_FRIENDS:
+            elif (first == "coordinator" and name not in COORDINATOR_PUBLIC and layer not in COORDINATOR_FRIENDS
+                  and where != COORDINATOR_CHECKER):
                 yield f"{where}:{line}: {name} is private to the coordinator"
             elif not is_system and first not in DEPENDS:
                 yield f"{where}:{line}: no such layer: {name}"

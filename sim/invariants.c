@@ -1,4 +1,4 @@
-#include "transactions/invariants.h"
+#include "sim/invariants.h"
 
 #include "base/mutant.h"
 #include "coordinator/key_lock.h"

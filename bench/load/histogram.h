@@ -7,8 +7,8 @@
  *
  * Memory is fixed (about 30 KiB), and recording is a handful of instructions.
  */
-#ifndef GRAMME_BASE_HISTOGRAM_H
-#define GRAMME_BASE_HISTOGRAM_H
+#ifndef GRAMME_BENCH_LOAD_HISTOGRAM_H
+#define GRAMME_BENCH_LOAD_HISTOGRAM_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* Checks the invariants that coordinator/request.h, key_lock.h, locks.h and transactions/transactions.h state about a
- * shard between two steps. Only the simulator calls this; it has other checkers for replies and disks. */
-#ifndef GRAMME_CORE_TRANSACTIONS_INVARIANTS_H
-#define GRAMME_CORE_TRANSACTIONS_INVARIANTS_H
+ * shard between two steps. Other checkers look at replies and disks. */
+#ifndef GRAMME_SIM_INVARIANTS_H
+#define GRAMME_SIM_INVARIANTS_H
 
 struct shard;
 

@@ -1,4 +1,4 @@
-#include "base/histogram.h"
+#include "load/histogram.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
