@@ -9,4 +9,8 @@
 void *sort_stable(void *items, size_t count, size_t item_bytes, int (*compare)(const void *a, const void *b),
                   struct arena *arena);
 
+/* Binary search, as by bsearch(). `compare` gets the wanted item first. Returns NULL if no item equals it. */
+void *sorted_find(const void *wanted, const void *items, size_t count, size_t item_bytes,
+                  int (*compare)(const void *wanted, const void *item));
+
 #endif

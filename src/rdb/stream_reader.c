@@ -1,6 +1,7 @@
 #include "rdb/stream_reader.h"
 
 #include "base/limits.h"
+#include "base/sort.h"
 #include "rdb/format.h"
 #include "rdb/group.h"
 #include "rdb/packed.h"
@@ -112,16 +113,7 @@ static void read_pending(struct rdb_reader *reader, struct rdb_group *group) {
 }
 
 static struct rdb_pending *find_pending(const struct rdb_group *group, struct rdb_id id) {
-    for (size_t low = 0, high = group->pending_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        int order = rdb_id_compare(&group->pending[middle], &id);
-        if (order == 0) {
-            return &group->pending[middle];
-        }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
-    }
-    return NULL;
+    return sorted_find(&id, group->pending, group->pending_count, sizeof(*group->pending), rdb_id_compare);
 }
 
 static void read_owned_ids(struct rdb_reader *reader, const struct rdb_group *group, size_t consumer, uint64_t count) {

@@ -1,5 +1,6 @@
 #include "ring/plan.h"
 
+#include "base/sort.h"
 #include "ring/memory.h"
 
 #include "base/limits.h"
@@ -60,22 +61,14 @@ static void add_members(struct plan *plan, const struct ring *ring, const struct
     }
 }
 
+static int compare_with_member(const void *id, const void *member) {
+    return node_id_compare(*(const struct node_id *)id, ((const struct plan_member *)member)->record.id);
+}
+
 static uint16_t place_of(const struct plan *plan, struct node_id id) {
-    size_t low = 0;
-    size_t high = plan->member_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = node_id_compare(plan->members[middle].record.id, id);
-        if (order == 0) {
-            return (uint16_t)middle;
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return NOBODY;
+    const struct plan_member *found =
+        sorted_find(&id, plan->members, plan->member_count, sizeof(*found), compare_with_member);
+    return found != NULL ? (uint16_t)(found - plan->members) : NOBODY;
 }
 
 static struct plan_part *part_of(struct plan_member *member, bool after) {

@@ -86,16 +86,8 @@ void function_index_release(struct function_index *index) {
 }
 
 const struct function_entry *function_index_find(const struct function_index *index, struct view name) {
-    for (size_t low = 0, high = index->function_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare_names(name, index->entries[middle].name);
-        if (order == 0) {
-            return &index->entries[middle];
-        }
-        low = order > 0 ? middle + 1 : low;
-        high = order < 0 ? middle : high;
-    }
-    return NULL;
+    const struct function_entry wanted = {.name = name};
+    return sorted_find(&wanted, index->entries, index->function_count, sizeof(wanted), compare_entries);
 }
 
 /* ---- changes ---- */

@@ -3,6 +3,7 @@
 #include "base/codec.h"
 #include "base/hash.h"
 #include "base/heap.h"
+#include "base/sort.h"
 #include "store/leaf.h"
 
 enum {
@@ -13,7 +14,6 @@ enum {
     SEGMENTS_FIRST = 4,
     PARTITIONS_FIRST = 16,
     RANGE_PARTITIONS = (UINT16_MAX + 1) / MEMORY_TABLE_RANGES,
-    SORTED_FIRST = 16,
 };
 
 /* next, varint length of the key, varint length of the value, key, value */
@@ -374,38 +374,13 @@ struct table_scan {
     void *self;
     const struct memory_record **found;
     size_t count;
-    size_t capacity;
+    struct arena arena;
 };
 
-static bool sorts_before(const struct memory_record *a, const struct memory_record *b) {
-    return view_compare(parts_of(a).key, parts_of(b).key) < 0;
-}
-
-static void sift_down(const struct memory_record **records, size_t root, size_t count) {
-    for (size_t child = 2 * root + 1; child < count; child = 2 * root + 1) {
-        if (child + 1 < count && sorts_before(records[child], records[child + 1])) {
-            child++;
-        }
-        if (!sorts_before(records[root], records[child])) {
-            return;
-        }
-        const struct memory_record *other = records[root];
-        records[root] = records[child];
-        records[child] = other;
-        root = child;
-    }
-}
-
-static void heap_sort(const struct memory_record **records, size_t count) {
-    for (size_t root = count / 2; root-- > 0;) {
-        sift_down(records, root, count);
-    }
-    for (size_t last = count; last-- > 1;) {
-        const struct memory_record *greatest = records[0];
-        records[0] = records[last];
-        records[last] = greatest;
-        sift_down(records, 0, last);
-    }
+static int compare_keys(const void *a, const void *b) {
+    const struct memory_record *const *one = a;
+    const struct memory_record *const *other = b;
+    return view_compare(parts_of(*one).key, parts_of(*other).key);
 }
 
 static void gather(struct table_scan *scan, const struct memory_record *record) {
@@ -414,24 +389,21 @@ static void gather(struct table_scan *scan, const struct memory_record *record) 
         if (view_compare(key, scan->from) < 0 || (scan->to != NULL && view_compare(key, *scan->to) >= 0)) {
             continue;
         }
-        if (scan->count == scan->capacity) {
-            size_t capacity = scan->capacity == 0 ? SORTED_FIRST : 2 * scan->capacity;
-            scan->found = replace((void *)scan->found, scan->count * sizeof(record), capacity * sizeof(record));
-            scan->capacity = capacity;
-        }
+        scan->found = arena_grow(&scan->arena, scan->found, scan->count, sizeof(record));
         scan->found[scan->count++] = record;
     }
 }
 
 /* What was gathered, in order; false once the visitor has enough. */
 static bool visit_gathered(struct table_scan *scan) {
-    heap_sort(scan->found, scan->count);
+    scan->found = sort_stable(scan->found, scan->count, sizeof(*scan->found), compare_keys, &scan->arena);
     bool goes_on = true;
     for (size_t i = 0; i < scan->count && goes_on; i++) {
         struct parts parts = parts_of(scan->found[i]);
         goes_on = scan->visit(scan->self, parts.key, parts.value);
     }
     scan->count = 0;
+    arena_reset(&scan->arena);
     return goes_on;
 }
 
@@ -485,5 +457,5 @@ void memory_table_scan(const struct memory_table *table, struct view from, const
         }
         visit_gathered(&scan);
     }
-    heap_give((void *)scan.found);
+    arena_release(&scan.arena);
 }

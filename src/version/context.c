@@ -1,6 +1,7 @@
 #include "version/context.h"
 
 #include "base/ensure.h"
+#include "base/sort.h"
 
 /* A run of dots in ascending order that is being consumed. */
 struct cursor {
@@ -399,41 +400,16 @@ struct context context_add(const struct context *context, struct dot dot, struct
     return added;
 }
 
-static void sift_down(struct dot *dots, size_t root, size_t count) {
-    for (;;) {
-        size_t child = 2 * root + 1;
-        if (child >= count) {
-            return;
-        }
-        if (child + 1 < count && dot_compare(dots[child], dots[child + 1]) < 0) {
-            child++;
-        }
-        if (dot_compare(dots[root], dots[child]) >= 0) {
-            return;
-        }
-        struct dot swap = dots[root];
-        dots[root] = dots[child];
-        dots[child] = swap;
-        root = child;
-    }
+static int compare_dots(const void *a, const void *b) {
+    return dot_compare(*(const struct dot *)a, *(const struct dot *)b);
 }
 
-/* A copy in ascending order. A heap sort: no worst case for a stranger to find, and no malloc, which qsort() may do. */
 static struct cursor sorted_copy(const struct dot *dots, uint32_t count, struct arena *arena) {
     struct dot *copy = ARENA_ARRAY(arena, struct dot, count);
     if (count > 0) {
         memcpy(copy, dots, sizeof(*copy) * count);
     }
-    for (size_t root = count / 2; root-- > 0;) {
-        sift_down(copy, root, count);
-    }
-    for (size_t left = count; left-- > 1;) {
-        struct dot greatest = copy[0];
-        copy[0] = copy[left];
-        copy[left] = greatest;
-        sift_down(copy, 0, left);
-    }
-    return cursor_of(copy, count);
+    return cursor_of(sort_stable(copy, count, sizeof(*copy), compare_dots, arena), count);
 }
 
 struct context context_normalise(const struct dot *vector, uint32_t vector_count, const struct dot *detached,

@@ -136,18 +136,8 @@ static void sort_live(struct shard *shard) {
 }
 
 static bool is_live(const struct buffer *live, uint64_t generation) {
-    size_t low = 0;
-    size_t high = buffer_size(live) / sizeof(uint64_t);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare_generations(live->data + middle * sizeof(uint64_t), &generation);
-        if (order == 0) {
-            return true;
-        }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
-    }
-    return false;
+    const size_t count = buffer_size(live) / sizeof(generation);
+    return sorted_find(&generation, live->data, count, sizeof(generation), compare_generations) != NULL;
 }
 
 static void delete_orphans(struct shard *shard, const struct storage_scanned *records, uint32_t count) {

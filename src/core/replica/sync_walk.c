@@ -21,16 +21,7 @@ void sync_entries_sort(struct shard *shard, uint8_t *entries, size_t bytes) {
 
 bool sync_entries_have(struct view sorted, uint64_t entry) {
     const uint64_t wanted = htole64(entry);
-    for (size_t low = 0, high = sorted.size / sizeof(wanted); low < high;) {
-        size_t middle = low + (high - low) / 2;
-        int order = compare_entries(sorted.data + middle * sizeof(wanted), &wanted);
-        if (order == 0) {
-            return true;
-        }
-        low = order < 0 ? middle + 1 : low;
-        high = order < 0 ? high : middle;
-    }
-    return false;
+    return sorted_find(&wanted, sorted.data, sorted.size / sizeof(wanted), sizeof(wanted), compare_entries) != NULL;
 }
 
 /* ---- ranges ---- */
