@@ -1,13 +1,10 @@
 #include "base/fixed.h"
 
+#include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/float_text.h"
 
 enum { PLACES = 17 };
-
-static bool is_digit(uint8_t letter) {
-    return letter >= '0' && letter <= '9';
-}
 
 /* The digits behind the point, as parts. */
 static bool read_parts(struct view digits, int64_t *ret) {
@@ -17,7 +14,7 @@ static bool read_parts(struct view digits, int64_t *ret) {
     }
     for (size_t place = 0; place < PLACES; place++) {
         uint8_t digit = place < digits.size ? digits.data[place] : '0';
-        if (!is_digit(digit)) {
+        if (!ascii_is_digit(digit)) {
             return false;
         }
         parts = parts * 10 + (digit - '0');

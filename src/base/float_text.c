@@ -1,15 +1,12 @@
 #include "base/float_text.h"
 
+#include "base/ascii.h"
 #include "base/decimal.h"
 #include "base/ensure.h"
 
 #include <float.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-static bool is_digit(char letter) {
-    return letter >= '0' && letter <= '9';
-}
 
 /* Whether a text that was read as zero says so: a digit that is none stands before the exponent of 1e-5000. */
 static bool says_zero(const char *text) {
@@ -30,7 +27,7 @@ static bool says_zero(const char *text) {
 /* "inf", and not 1e5000. */
 static bool says_infinity(const char *text) {
     char first = text[*text == '-' || *text == '+' ? 1 : 0];
-    return !is_digit(first) && first != '.';
+    return !ascii_is_digit(first) && first != '.';
 }
 
 static bool copy_text(struct view text, char copy[FLOAT_TEXT_BYTES_MOST]) {
@@ -109,7 +106,7 @@ struct scaled_decimal {
 static struct scaled_decimal read_scientific(const char *text, int places) {
     struct scaled_decimal decimal = {0};
     for (; *text != 'e'; text++) {
-        decimal.digits = is_digit(*text) ? 10 * decimal.digits + (uint64_t)(*text - '0') : decimal.digits;
+        decimal.digits = ascii_is_digit(*text) ? 10 * decimal.digits + (uint64_t)(*text - '0') : decimal.digits;
     }
     for (const char *at = text + 2; *at != '\0'; at++) {
         decimal.exponent = 10 * decimal.exponent + (*at - '0');

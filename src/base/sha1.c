@@ -1,5 +1,7 @@
 #include "base/sha1.h"
 
+#include "base/ascii.h"
+
 enum { BLOCK_BYTES = 64, WORDS = 5, ROUNDS = 80, LENGTH_BYTES = 8 };
 
 static uint32_t rotate_left(uint32_t word, unsigned bits) {
@@ -81,8 +83,5 @@ void sha1(struct view bytes, uint8_t ret[SHA1_BYTES]) {
 void sha1_text(struct view bytes, char ret[SHA1_TEXT_BYTES]) {
     uint8_t digest[SHA1_BYTES];
     sha1(bytes, digest);
-    for (size_t i = 0; i < SHA1_BYTES; i++) {
-        ret[2 * i] = "0123456789abcdef"[digest[i] >> 4];
-        ret[2 * i + 1] = "0123456789abcdef"[digest[i] & 15];
-    }
+    hex_encode(view_of(digest, sizeof(digest)), ret);
 }

@@ -35,3 +35,14 @@ bool utf8_is_valid(struct view bytes) {
     }
     return true;
 }
+
+size_t utf8_store(uint8_t to[UTF8_BYTES_MAX], uint32_t character) {
+    static const uint8_t first_bits[] = {0, 0x00, 0xc0, 0xe0, 0xf0};
+    const size_t size = character < 0x80 ? 1 : character < 0x800 ? 2 : character < 0x10000 ? 3 : 4;
+    for (size_t i = size - 1; i > 0; i--) {
+        to[i] = (uint8_t)(0x80 | (character & 0x3f));
+        character >>= 6;
+    }
+    to[0] = (uint8_t)(first_bits[size] | character);
+    return size;
+}

@@ -1,5 +1,7 @@
 #include "http/request.h"
 
+#include "base/ascii.h"
+
 enum { BAD_REQUEST = 400, TOO_LARGE = 413, HEAD_TOO_LARGE = 431, WRONG_VERSION = 505 };
 
 /* The next line without its end, of bytes that have one: LF, or CR LF. */
@@ -55,15 +57,6 @@ static size_t head_size(struct view bytes, size_t start) {
         }
     }
     return 0;
-}
-
-static bool has_control_bytes(struct view line) {
-    for (size_t i = 0; i < line.size; i++) {
-        if ((line.data[i] < ' ' && line.data[i] != '\t') || line.data[i] == 0x7f) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* Reads a target in origin form, "/path?query", or absolute form, "http://host/path?query" (RFC 9112, 3.2). Only the
@@ -153,10 +146,10 @@ static uint16_t read_field(struct view line, struct http_request *request) {
 static uint16_t read_head(struct view head, struct http_request *request) {
     struct view line = take_line(&head);
     struct view target_host = {0};
-    uint16_t problem = has_control_bytes(line) ? BAD_REQUEST : read_first_line(line, request, &target_host);
+    uint16_t problem = ascii_has_control(line) ? BAD_REQUEST : read_first_line(line, request, &target_host);
     bool needs_host = request->stays;
     while (problem == 0 && (line = take_line(&head)).size > 0) {
-        problem = has_control_bytes(line) ? BAD_REQUEST : read_field(line, request);
+        problem = ascii_has_control(line) ? BAD_REQUEST : read_field(line, request);
     }
     if (problem == 0 && needs_host && request->host.size == 0) {
         return BAD_REQUEST;

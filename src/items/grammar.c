@@ -1,5 +1,6 @@
 #include "items/grammar.h"
 
+#include "base/ascii.h"
 #include "items/number.h"
 #include "items/text.h"
 
@@ -7,12 +8,8 @@ enum { IN_OPERANDS_MAX = 100 };
 
 /* ---- tokens ---- */
 
-static bool is_digit(uint8_t byte) {
-    return byte >= '0' && byte <= '9';
-}
-
 static bool is_word_byte(uint8_t byte) {
-    return is_digit(byte) || byte == '_' || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
+    return ascii_is_digit(byte) || byte == '_' || ((byte | 0x20) >= 'a' && (byte | 0x20) <= 'z');
 }
 
 static size_t skip_word(struct view text, size_t at) {
@@ -90,7 +87,7 @@ static struct token token_after(const struct grammar *grammar, struct token toke
         return (struct token){TOKEN_END, rest};
     }
     const uint8_t first = rest.data[0];
-    if (is_digit(first) || (is_partiql && first == '.' && rest.size > 1 && is_digit(rest.data[1]))) {
+    if (ascii_is_digit(first) || (is_partiql && first == '.' && rest.size > 1 && ascii_is_digit(rest.data[1]))) {
         return (struct token){TOKEN_NUMBER, view_slice(rest, 0, skip_number(rest, 1))};
     }
     if (is_word_byte(first) && (first != '_' || is_partiql)) {

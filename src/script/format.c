@@ -1,5 +1,6 @@
 #include "script/format.h"
 
+#include "base/ascii.h"
 #include "script/libraries.h"
 #include "script/library_text.h"
 
@@ -24,12 +25,8 @@ struct spec {
     char letter;
 };
 
-static bool is_digit(char letter) {
-    return letter >= '0' && letter <= '9';
-}
-
 static const char *skip_digits(const char *at) {
-    for (int i = 0; i < DIGITS_MOST && is_digit(*at); i++) {
+    for (int i = 0; i < DIGITS_MOST && ascii_is_digit(*at); i++) {
         at++;
     }
     return at;
@@ -49,7 +46,7 @@ static const char *read_spec(lua_State *lua, const char *at, struct spec *spec) 
     if (spec->has_precision) {
         at = skip_digits(at + 1);
     }
-    if (is_digit(*at)) {
+    if (ascii_is_digit(*at)) {
         luaL_error(lua, "invalid format (width or precision too long)");
     }
     spec->text[0] = '%';

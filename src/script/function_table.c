@@ -1,5 +1,6 @@
 #include "script/function_table.h"
 
+#include "base/ascii.h"
 #include "base/name_index.h"
 #include "base/sort.h"
 #include "script/script.h"
@@ -47,14 +48,10 @@ bool function_read(struct reader *functions, struct function *ret_function) {
 
 /* ---- the index ---- */
 
-static int lower(uint8_t byte) {
-    return byte >= 'A' && byte <= 'Z' ? byte | 0x20 : byte;
-}
-
 static int compare_names(struct view a, struct view b) {
     int order = (a.size > b.size) - (a.size < b.size);
     for (size_t i = 0; order == 0 && i < a.size; i++) {
-        order = lower(a.data[i]) - lower(b.data[i]);
+        order = ascii_lower(a.data[i]) - ascii_lower(b.data[i]);
     }
     return order;
 }

@@ -3,6 +3,8 @@
  * into it.
  *
  * Lua ends every string with a zero byte, and no token goes beyond one, so nothing here counts what is left. */
+#include "base/ascii.h"
+#include "base/utf8.h"
 #include "script/json.h"
 
 #include "script/library_text.h"
@@ -78,31 +80,13 @@ static _Noreturn void refuse(struct json_reader *reader, const char *expected) {
 
 /* The four digits of \uXXXX, or -1. */
 static int32_t read_unit(const char *from) {
-    int32_t unit = 0;
-    for (int i = 0; i < 4; i++) {
-        char letter = from[i];
-        char small = (char)(letter | 0x20);
-        if (letter >= '0' && letter <= '9') {
-            unit = unit * 16 + (letter - '0');
-        } else if (small >= 'a' && small <= 'f') {
-            unit = unit * 16 + (small - 'a' + 10);
-        } else {
-            return -1;
-        }
-    }
-    return unit;
+    uint8_t bytes[2];
+    return hex_decode(view_of(from, 4), bytes, sizeof(bytes)) ? bytes[0] << 8 | bytes[1] : -1;
 }
 
 static void append_utf8(struct library_text *text, uint32_t point) {
-    char *to = text_reserve(text, 4);
-    size_t size = point < 0x80 ? 1 : point < 0x800 ? 2 : point < 0x10000 ? 3 : 4;
-    static const uint8_t FIRST[] = {0, 0x00, 0xc0, 0xe0, 0xf0};
-    for (size_t i = size - 1; i > 0; i--) {
-        to[i] = (char)(0x80 | (point & 0x3f));
-        point >>= 6;
-    }
-    to[0] = (char)(FIRST[size] | point);
-    text->size += size;
+    uint8_t *to = (uint8_t *)text_reserve(text, UTF8_BYTES_MAX);
+    text->size += utf8_store(to, point);
 }
 
 /* From behind \u; returns where it goes on, or NULL if that is no character. Two halves of one come as two escapes. */
@@ -177,10 +161,6 @@ static void read_string(struct json_reader *reader) {
     }
 }
 
-static bool is_digit(char letter) {
-    return letter >= '0' && letter <= '9';
-}
-
 static bool begins_word(const char *text, const char *word) {
     while (*word != '\0' && (*text | 0x20) == *word) {
         text++;
@@ -196,7 +176,7 @@ static bool is_invalid_number(const char *text) {
     }
     text += *text == '-' ? 1 : 0;
     if (*text == '0') {
-        return is_digit(text[1]) || (text[1] | 0x20) == 'x';
+        return ascii_is_digit(text[1]) || (text[1] | 0x20) == 'x';
     }
     return begins_word(text, "inf") || begins_word(text, "nan");
 }
@@ -206,12 +186,13 @@ static void read_number(struct json_reader *reader) {
     const char *digits = from + (*from == '-' ? 1 : 0);
     const char *end = digits;
     int64_t integer = 0;
-    while (is_digit(*end) && end - digits < SHORT_DIGITS_MOST) {
+    while (ascii_is_digit(*end) && end - digits < SHORT_DIGITS_MOST) {
         integer = integer * 10 + (*end - '0');
         end++;
     }
     reader->kind = TOKEN_NUMBER;
-    bool is_integer = end > digits && !is_digit(*end) && *end != '.' && (*end | 0x20) != 'e' && (*end | 0x20) != 'x';
+    bool is_integer =
+        end > digits && !ascii_is_digit(*end) && *end != '.' && (*end | 0x20) != 'e' && (*end | 0x20) != 'x';
     if (is_integer) {
         reader->number = *from == '-' ? -(double)integer : (double)integer;
         reader->next = end;
@@ -256,7 +237,7 @@ static void read_token(struct json_reader *reader) {
         read_string(reader);
         return;
     }
-    if (first == '-' || is_digit(first)) {
+    if (first == '-' || ascii_is_digit(first)) {
         if (!reader->settings->reads_invalid_numbers && is_invalid_number(reader->next)) {
             set_problem(reader, reader->next, "invalid number");
         } else {

@@ -1,5 +1,6 @@
 #include "script/pattern.h"
 
+#include "base/ascii.h"
 #include "script/libraries.h"
 
 #include <lauxlib.h>
@@ -38,15 +39,11 @@ static bool is_between(unsigned char byte, char first, char last) {
     return byte >= (unsigned char)first && byte <= (unsigned char)last;
 }
 
-static bool is_letter(unsigned char byte) {
-    return is_between(byte | 0x20, 'a', 'z');
-}
-
 static bool is_in_class(unsigned char byte, unsigned char name) {
     bool is_in;
     switch (name | 0x20) {
     case 'a':
-        is_in = is_letter(byte);
+        is_in = ascii_is_letter(byte);
         break;
     case 'c':
         is_in = byte < ' ' || byte == 0x7f;
@@ -58,7 +55,7 @@ static bool is_in_class(unsigned char byte, unsigned char name) {
         is_in = is_between(byte, 'a', 'z');
         break;
     case 'p':
-        is_in = is_between(byte, '!', '~') && !is_letter(byte) && !is_between(byte, '0', '9');
+        is_in = is_between(byte, '!', '~') && !ascii_is_letter(byte) && !is_between(byte, '0', '9');
         break;
     case 's':
         is_in = byte == ' ' || is_between(byte, '\t', '\r');
@@ -67,7 +64,7 @@ static bool is_in_class(unsigned char byte, unsigned char name) {
         is_in = is_between(byte, 'A', 'Z');
         break;
     case 'w':
-        is_in = is_letter(byte) || is_between(byte, '0', '9');
+        is_in = ascii_is_letter(byte) || is_between(byte, '0', '9');
         break;
     case 'x':
         is_in = is_between(byte, '0', '9') || is_between(byte | 0x20, 'a', 'f');
@@ -78,7 +75,7 @@ static bool is_in_class(unsigned char byte, unsigned char name) {
     default:
         return name == byte;
     }
-    return is_letter(name) && is_between(name, 'A', 'Z') ? !is_in : is_in;
+    return ascii_is_letter(name) && is_between(name, 'A', 'Z') ? !is_in : is_in;
 }
 
 /* Behind the item that begins here: a byte, `%` and one, or a set. */

@@ -1,5 +1,6 @@
 /* `struct`: numbers and strings as C lays them out. A format is read from left to right: each letter is a field, or
  * says how the fields behind it are ordered and aligned. */
+#include "base/ascii.h"
 #include "script/libraries.h"
 
 #include "script/library_text.h"
@@ -23,14 +24,6 @@ struct field {
     size_t size; /* 0 for what tells its length itself */
 };
 
-static bool is_digit(char letter) {
-    return letter >= '0' && letter <= '9';
-}
-
-static bool is_letter(char letter) {
-    return (letter | 0x20) >= 'a' && (letter | 0x20) <= 'z';
-}
-
 static struct format read_format(lua_State *lua) {
     size_t size;
     const char *text = luaL_checklstring(lua, 1, &size);
@@ -40,11 +33,11 @@ static struct format read_format(lua_State *lua) {
 
 /* The number behind a letter, if there is one. */
 static int read_count(struct format *format, int otherwise) {
-    if (!is_digit(*format->next)) {
+    if (!ascii_is_digit(*format->next)) {
         return otherwise;
     }
     int64_t count = 0;
-    while (is_digit(*format->next)) {
+    while (ascii_is_digit(*format->next)) {
         count = count * 10 + (*format->next - '0');
         if (count > INT_MAX) {
             luaL_error(format->lua, "integral size overflow");
@@ -314,7 +307,7 @@ static int size_of(lua_State *lua) {
             luaL_argerror(lua, 1, "option 's' has no fixed size");
         } else if (field.letter == 'c' && field.size == 0) {
             luaL_argerror(lua, 1, "option 'c0' has no fixed size");
-        } else if (!is_letter(field.letter) && !is_digit(field.letter)) {
+        } else if (!ascii_is_letter(field.letter) && !ascii_is_digit(field.letter)) {
             set_layout(&format, field.letter);
         }
     }

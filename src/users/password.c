@@ -1,38 +1,21 @@
 #include "users/password.h"
 
+#include "base/ascii.h"
 #include "base/decimal.h"
 #include "users/words.h"
 
-static bool digit_read(uint8_t byte, uint8_t *ret) {
-    if (byte >= '0' && byte <= '9') {
-        *ret = (uint8_t)(byte - '0');
-        return true;
-    }
-    *ret = (uint8_t)(byte - 'a' + 10);
-    return byte >= 'a' && byte <= 'f';
-}
-
 bool hexadecimal_read(struct view text, uint8_t *ret_bytes, size_t size) {
-    if (text.size != size * 2) {
-        return false;
-    }
-    for (size_t i = 0; i < size; i++) {
-        uint8_t high = 0;
-        uint8_t low = 0;
-        if (!digit_read(text.data[2 * i], &high) || !digit_read(text.data[2 * i + 1], &low)) {
+    for (size_t i = 0; i < text.size; i++) {
+        if (ascii_lower(text.data[i]) != text.data[i]) {
             return false;
         }
-        ret_bytes[i] = (uint8_t)(high << 4 | low);
     }
-    return true;
+    return hex_decode(text, ret_bytes, size);
 }
 
 void hexadecimal_write(const uint8_t *bytes, size_t size, struct buffer *text) {
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < size; i++) {
-        buffer_append_byte(text, (uint8_t)digits[bytes[i] >> 4]);
-        buffer_append_byte(text, (uint8_t)digits[bytes[i] & 15]);
-    }
+    hex_encode(view_of(bytes, size), buffer_reserve(text, 2 * size));
+    buffer_commit(text, 2 * size);
 }
 
 /* The part before the next colon, which goes with it. */

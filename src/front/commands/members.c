@@ -1,4 +1,5 @@
 /* GRAMME.MEMBERS: the members of the cluster, told and changed (admin/operator.h). */
+#include "base/ascii.h"
 #include "front/commands/commands.h"
 #include "wire/members_message.h"
 #include "wire/stage_message.h"
@@ -241,16 +242,9 @@ void run_gramme_members_unstage(struct call *call) {
 
 /* 16 hexadecimal digits. */
 static bool read_digest_word(struct view word, uint64_t *ret) {
-    char text[NODE_ID_TEXT_SIZE] = "00000000000000000000000000000000";
-    struct node_id bytes;
-    if (word.size != 16) {
+    if (!hex_decode(word, ret, sizeof(*ret))) {
         return false;
     }
-    memcpy(text, word.data, word.size);
-    if (!node_id_from_text(text, &bytes)) {
-        return false;
-    }
-    memcpy(ret, bytes.bytes, sizeof(*ret));
     *ret = be64toh(*ret);
     return true;
 }

@@ -1,23 +1,6 @@
 #include "server/config/encoding.h"
 
-static void append_utf8(struct buffer *text, uint32_t character) {
-    if (character < 0x80) {
-        buffer_append_byte(text, (uint8_t)character);
-        return;
-    }
-    if (character < 0x800) {
-        buffer_append_byte(text, (uint8_t)(0xc0 | character >> 6));
-    } else {
-        if (character < 0x10000) {
-            buffer_append_byte(text, (uint8_t)(0xe0 | character >> 12));
-        } else {
-            buffer_append_byte(text, (uint8_t)(0xf0 | character >> 18));
-            buffer_append_byte(text, (uint8_t)(0x80 | (character >> 12 & 0x3f)));
-        }
-        buffer_append_byte(text, (uint8_t)(0x80 | (character >> 6 & 0x3f)));
-    }
-    buffer_append_byte(text, (uint8_t)(0x80 | (character & 0x3f)));
-}
+#include "base/utf8.h"
 
 static uint32_t unit_at(struct view bytes, size_t at, bool big_end_first) {
     uint32_t first = bytes.data[at];
@@ -38,7 +21,7 @@ static enum encoding read_utf16(struct view bytes, bool big_end_first, struct bu
             character = 0x10000 + ((character - 0xd800) << 10) + (low - 0xdc00);
             at += 2;
         }
-        append_utf8(text, character);
+        buffer_commit(text, utf8_store(buffer_reserve(text, UTF8_BYTES_MAX), character));
     }
     return at == bytes.size ? ENCODING_UTF16 : ENCODING_UNKNOWN;
 }

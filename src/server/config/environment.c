@@ -1,5 +1,6 @@
 #include "server/config/environment.h"
 
+#include "base/ascii.h"
 #include "server/config/settings.h"
 #include "server/config/text_file.h"
 #include "server/config_text.h"
@@ -96,7 +97,7 @@ static bool expand_reference(struct parser *parser, struct view reference, struc
         return parser_fail(parser, "the environment variable %s is %s; set it, or write $${%s} to keep the text", name,
                            variable.source == VARIABLE_UNSET ? "not set" : "empty", name);
     }
-    if (words_have_control_byte(variable.value)) {
+    if (ascii_has_control(variable.value)) {
         return parser_fail(parser, "the value of %s has several lines, or a control character", name);
     }
     parser->expanded_bytes += variable.value.size;
@@ -188,7 +189,7 @@ static bool read_setting(struct parser *parser, size_t index) {
     if (settings_is_repeatable(index)) {
         return read_entries(parser, setting, variable.value);
     }
-    if (words_have_control_byte(variable.value)) {
+    if (ascii_has_control(variable.value)) {
         return parser_fail(parser, "the value has several lines, or a control character");
     }
     return is_password ? parse_password(parser, variable.value)

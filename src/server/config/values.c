@@ -1,5 +1,6 @@
 #include "server/config/values.h"
 
+#include "base/ascii.h"
 #include "server/config/quantities.h"
 #include "server/config_text.h"
 
@@ -63,33 +64,8 @@ bool parse_choice(struct parser *parser, const char *name, struct view word, con
     return parser_fail(parser, "%s must be %s, not '%.*s'", name, all, SHOWN(word));
 }
 
-static int hex_digit(uint8_t byte) {
-    if (byte >= '0' && byte <= '9') {
-        return byte - '0';
-    }
-    byte |= 0x20;
-    return byte >= 'a' && byte <= 'f' ? byte - 'a' + 10 : -1;
-}
-
-static bool hex16_from_text(struct view text, uint8_t ret_bytes[16]) {
-    if (text.size != 32) {
-        return false;
-    }
-    uint8_t bytes[16];
-    for (size_t i = 0; i < sizeof(bytes); i++) {
-        int high = hex_digit(text.data[2 * i]);
-        int low = hex_digit(text.data[2 * i + 1]);
-        if (high < 0 || low < 0) {
-            return false;
-        }
-        bytes[i] = (uint8_t)(high * 16 + low);
-    }
-    memcpy(ret_bytes, bytes, sizeof(bytes));
-    return true;
-}
-
 bool parse_hex16(struct parser *parser, const char *name, struct view word, uint8_t ret[16]) {
-    if (!hex16_from_text(word, ret)) {
+    if (!hex_decode(word, ret, 16)) {
         return parser_fail(parser, "%s must be 32 hexadecimal digits, not '%.*s'", name, SHOWN(word));
     }
     static const uint8_t zeros[16];

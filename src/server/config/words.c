@@ -1,5 +1,6 @@
 #include "server/config/words.h"
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 
 enum quote { QUOTE_NONE, QUOTE_SINGLE, QUOTE_DOUBLE };
@@ -106,15 +107,6 @@ bool word_is(struct view word, const char *name) {
     return word.size == 0 && *name == '\0';
 }
 
-bool words_have_control_byte(struct view line) {
-    for (size_t i = 0; i < line.size; i++) {
-        if ((line.data[i] < ' ' && line.data[i] != '\t') || line.data[i] == 0x7f) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The word at `at`; *ret_end: behind it. */
 static bool take_plain(struct view line, size_t at, struct word *ret_word, size_t *ret_end) {
     bool is_quoted = line.data[at] == '"';
@@ -188,7 +180,7 @@ static size_t skip_separator(struct view line, size_t at, size_t place) {
 
 enum words_status words_split(struct view line, enum words_style style, struct words *ret_words) {
     ret_words->count = 0;
-    if (words_have_control_byte(line)) {
+    if (ascii_has_control(line)) {
         return WORDS_CONTROL_BYTE;
     }
     size_t at = 0;

@@ -29,9 +29,6 @@ struct words {
 /* A word that begins with # ends the line. */
 enum words_status words_split(struct view line, enum words_style style, struct words *ret_words);
 
-/* A tab does not count. */
-bool words_have_control_byte(struct view line);
-
 /* Without quotes of any kind and special blanks around it. */
 struct view word_strip(struct view word);
 bool word_begins_with_quote(struct view word);
