@@ -64,3 +64,9 @@ bool view_to_int64(struct view view, int64_t *ret) {
     *ret = -(int64_t)(magnitude - 1) - 1;
     return true;
 }
+
+struct view view_take_until(struct view *rest, uint8_t separator) {
+    const struct view part = view_slice(*rest, 0, view_find(*rest, separator));
+    *rest = view_from(*rest, part.size < rest->size ? part.size + 1 : part.size);
+    return part;
+}

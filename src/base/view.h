@@ -28,6 +28,10 @@ static inline struct view view_slice(struct view view, size_t from, size_t size)
     return view_of(view.data == NULL ? NULL : view.data + from, size);
 }
 
+static inline struct view view_from(struct view view, size_t from) {
+    return view_slice(view, from, view.size - from);
+}
+
 static inline bool view_equal(struct view a, struct view b) {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
@@ -46,6 +50,8 @@ bool view_starts_with(struct view view, struct view prefix);
 
 /* The place of the first such byte, or view.size when there is none. */
 size_t view_find(struct view view, uint8_t byte);
+/* Returns the bytes before the first separator, or all of them. Removes those and the separator from `rest`. */
+struct view view_take_until(struct view *rest, uint8_t separator);
 
 /* Whole view as a decimal integer, as Redis reads them: optional '-', no '+', no leading zeros or spaces.
  * False, with *ret untouched, when it is anything else or does not fit. */

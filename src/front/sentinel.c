@@ -25,10 +25,7 @@ bool sentinel_next_name(struct view *names, struct view *ret_name) {
     if (names->size == 0) {
         return false;
     }
-    const size_t comma = view_find(*names, ',');
-    const size_t taken = comma < names->size ? comma + 1 : comma;
-    *ret_name = view_slice(*names, 0, comma);
-    *names = view_slice(*names, taken, names->size - taken);
+    *ret_name = view_take_until(names, ',');
     return true;
 }
 

@@ -6,21 +6,9 @@ enum { BAD_REQUEST = 400, TOO_LARGE = 413, HEAD_TOO_LARGE = 431, WRONG_VERSION =
 
 /* The next line without its end, of bytes that have one: LF, or CR LF. */
 static struct view take_line(struct view *rest) {
-    size_t end = view_find(*rest, '\n');
-    struct view line = view_slice(*rest, 0, end);
-    *rest = view_slice(*rest, end + 1, rest->size - end - 1);
+    struct view line = view_take_until(rest, '\n');
     bool has_return = line.size > 0 && line.data[line.size - 1] == '\r';
     return view_slice(line, 0, line.size - (has_return ? 1 : 0));
-}
-
-static struct view take_word(struct view *line) {
-    size_t end = view_find(*line, ' ');
-    struct view word = view_slice(*line, 0, end);
-    *line = view_slice(*line, end, line->size - end);
-    if (line->size > 0) {
-        *line = view_slice(*line, 1, line->size - 1);
-    }
-    return word;
 }
 
 static struct view without_blanks(struct view text) {
@@ -86,8 +74,8 @@ static bool read_target(struct view target, struct view *ret_host, struct view *
 
 /* 0, or why not. */
 static uint16_t read_first_line(struct view line, struct http_request *request, struct view *ret_target_host) {
-    struct view method = take_word(&line);
-    struct view target = take_word(&line);
+    struct view method = view_take_until(&line, ' ');
+    struct view target = view_take_until(&line, ' ');
     bool is_old = view_equal(line, VIEW("HTTP/1.0"));
     if (!view_starts_with(line, VIEW("HTTP/")) || method.size == 0 || target.size == 0) {
         return BAD_REQUEST;

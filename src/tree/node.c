@@ -17,10 +17,6 @@ static size_t smaller(size_t a, size_t b) {
     return a < b ? a : b;
 }
 
-static struct view after(struct view bytes, size_t offset) {
-    return view_slice(bytes, offset, bytes.size - offset);
-}
-
 static bool is_inner(struct view node) {
     return node.data[1] != 0;
 }
@@ -61,7 +57,7 @@ bool node_find(struct view node, struct view key, struct node_position *ret_posi
             *ret_position = (struct node_position){offset, previous, matched, entry.shared, false};
             return true;
         }
-        struct view rest = after(key, matched);
+        struct view rest = view_from(key, matched);
         size_t common = key_common_prefix(entry.suffix, rest);
         bool has_more = common < entry.suffix.size;
         if (common == rest.size || (has_more && entry.suffix.data[common] > rest.data[common])) {
@@ -69,7 +65,7 @@ bool node_find(struct view node, struct view key, struct node_position *ret_posi
             return true;
         }
         matched += common;
-        key_rank = divergence_rank(matched, after(key, matched));
+        key_rank = divergence_rank(matched, view_from(key, matched));
     }
     *ret_position = (struct node_position){offset, previous, matched, 0, false};
     return true;
@@ -195,7 +191,7 @@ bool node_insert(struct tree_node *node, const struct node_position *position, s
                  struct arena *arena) {
     struct entry_header header;
     struct entry_header next_header;
-    struct view suffix = after(key, position->shared_with_previous);
+    struct view suffix = view_from(key, position->shared_with_previous);
     struct view parts[4] = {header_encode(&header, position->shared_with_previous, suffix.size, value.size), suffix,
                             value};
     size_t end = position->offset;
@@ -301,7 +297,7 @@ bool node_split(struct tree_node *node, size_t offset, struct view key, struct t
     struct entry_header header;
     struct view parts[] = {view_slice(node->bytes, 0, NODE_HEADER_BYTES),
                            header_encode(&header, 0, key.size, first.value.size), key,
-                           after(node->bytes, offset_of(node, first.value))};
+                           view_from(node->bytes, offset_of(node, first.value))};
     replace(right, 0, 0, parts, 4, arena);
     node_splice(node, offset, node->bytes.size - offset, 0, arena);
     return !is_inner(node->bytes) || remove_first_children(right, NODE_HEADER_BYTES, arena);
@@ -325,7 +321,7 @@ bool node_append(struct tree_node *node, struct view right, struct view separato
         (!node_read(right, entry.end, &entry) || !append_entry(node, entry.suffix, entry.value, arena))) {
         return false;
     }
-    struct view rest = after(right, entry.end);
+    struct view rest = view_from(right, entry.end);
     replace(node, node->bytes.size, node->bytes.size, &rest, 1, arena);
     return true;
 }

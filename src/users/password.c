@@ -18,15 +18,6 @@ void hexadecimal_write(const uint8_t *bytes, size_t size, struct buffer *text) {
     buffer_commit(text, 2 * size);
 }
 
-/* The part before the next colon, which goes with it. */
-static struct view take_part(struct view *text) {
-    size_t end = view_find(*text, ':');
-    struct view part = view_slice(*text, 0, end);
-    size_t used = end < text->size ? end + 1 : end;
-    *text = view_slice(*text, used, text->size - used);
-    return part;
-}
-
 static bool number_read(struct view text, uint64_t least, uint64_t most, uint8_t *ret) {
     uint64_t number;
     if (!view_to_uint64(text, &number) || number < least || number > most) {
@@ -38,11 +29,12 @@ static bool number_read(struct view text, uint64_t least, uint64_t most, uint8_t
 
 bool password_hash_read(struct view text, struct password_hash *ret_hash) {
     struct password_hash hash = {0};
-    bool is_scrypt = view_equal(take_part(&text), VIEW("scrypt"));
+    bool is_scrypt = view_equal(view_take_until(&text, ':'), VIEW("scrypt"));
     /* 16 MiB and 50 ms at 14, 8 and 1; at most 64 MiB. */
-    if (!is_scrypt || !number_read(take_part(&text), 10, 16, &hash.log_n) ||
-        !number_read(take_part(&text), 8, 8, &hash.r) || !number_read(take_part(&text), 1, 4, &hash.p) ||
-        !hexadecimal_read(take_part(&text), hash.salt, sizeof(hash.salt)) ||
+    if (!is_scrypt || !number_read(view_take_until(&text, ':'), 10, 16, &hash.log_n) ||
+        !number_read(view_take_until(&text, ':'), 8, 8, &hash.r) ||
+        !number_read(view_take_until(&text, ':'), 1, 4, &hash.p) ||
+        !hexadecimal_read(view_take_until(&text, ':'), hash.salt, sizeof(hash.salt)) ||
         !hexadecimal_read(text, hash.hash, sizeof(hash.hash))) {
         return false;
     }

@@ -16,13 +16,10 @@ bool users_next(struct view *rest, struct user_line *ret_user) {
     if (rest->size == 0) {
         return false;
     }
-    size_t end = view_find(*rest, '\n');
-    struct view line = view_slice(*rest, 0, end);
+    struct view line = view_take_until(rest, '\n');
     struct view words = line;
     struct view user = {0};
     struct view name = {0};
-    size_t used = end < rest->size ? end + 1 : end;
-    *rest = view_slice(*rest, used, rest->size - used);
     words_next(&words, &user);
     words_next(&words, &name);
     *ret_user = (struct user_line){.line = line, .name = name, .rules = words};

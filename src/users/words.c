@@ -2,10 +2,7 @@
 
 bool words_next(struct view *words, struct view *ret_word) {
     while (words->size > 0) {
-        size_t end = view_find(*words, ' ');
-        *ret_word = view_slice(*words, 0, end);
-        size_t used = end < words->size ? end + 1 : end;
-        *words = view_slice(*words, used, words->size - used);
+        *ret_word = view_take_until(words, ' ');
         if (ret_word->size > 0) {
             return true;
         }

@@ -43,24 +43,15 @@ static void write_set_of(struct buffer *reply, uint32_t set, const char *const *
     }
 }
 
-/* The next of the words between blanks; empty at the end. */
-static struct view next_word(struct view *words) {
-    size_t size = view_find(*words, ' ');
-    struct view word = view_slice(*words, 0, size);
-    size_t used = size < words->size ? size + 1 : size;
-    *words = view_slice(*words, used, words->size - used);
-    return word;
-}
-
 static void write_tips(struct buffer *reply, const char *tips) {
     struct view words = view_of_string(tips == NULL ? "" : tips);
     size_t count = 0;
-    for (struct view rest = words; next_word(&rest).size > 0;) {
+    for (struct view rest = words; view_take_until(&rest, ' ').size > 0;) {
         count++;
     }
     resp_write_array(reply, count);
     for (size_t i = 0; i < count; i++) {
-        resp_write_bulk(reply, next_word(&words));
+        resp_write_bulk(reply, view_take_until(&words, ' '));
     }
 }
 

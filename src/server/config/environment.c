@@ -54,10 +54,6 @@ static bool look_up(struct parser *parser, const char *name, struct variable *re
 
 /* ---- ${NAME} ---- */
 
-static struct view skip(struct view text, size_t count) {
-    return view_slice(text, count, text.size - count);
-}
-
 static size_t name_size(struct view text) {
     size_t size = 0;
     while (size < text.size &&
@@ -75,14 +71,14 @@ static size_t reference_size(struct view text) {
         return 0;
     }
     text.size = text.size < REFERENCE_BYTES_MAX ? text.size : REFERENCE_BYTES_MAX;
-    size_t name = name_size(skip(text, 2));
+    size_t name = name_size(view_from(text, 2));
     size_t end = view_find(text, '}');
     return name > 0 && end < text.size && memchr("}:-?", text.data[2 + name], 4) != NULL ? end + 1 : 0;
 }
 
 static bool expand_reference(struct parser *parser, struct view reference, struct buffer *to) {
     struct view inside = view_slice(reference, 2, reference.size - 3);
-    struct view operation = skip(inside, name_size(inside));
+    struct view operation = view_from(inside, name_size(inside));
     struct variable variable;
     char name[VARIABLE_NAME_SIZE];
     (void)snprintf(name, sizeof(name), "%.*s", (int)name_size(inside), (const char *)inside.data);
@@ -101,7 +97,7 @@ static bool expand_reference(struct parser *parser, struct view reference, struc
         return parser_fail(parser, "the value of %s has several lines, or a control character", name);
     }
     parser->expanded_bytes += variable.value.size;
-    buffer_append_view(to, variable.value.size > 0 ? variable.value : skip(operation, 2));
+    buffer_append_view(to, variable.value.size > 0 ? variable.value : view_from(operation, 2));
     return parser->expanded_bytes <= CONFIG_FILE_BYTES_MOST ||
            parser_fail(parser, "the variables add up to more than %d bytes", CONFIG_FILE_BYTES_MOST);
 }
@@ -118,11 +114,11 @@ bool environment_expand(struct parser *parser, struct view *word) {
         if (size > 0) {
             is_valid = expand_reference(parser, view_slice(rest, 0, size), &text);
         } else {
-            bool is_escape = rest.data[0] == '$' && reference_size(skip(rest, 1)) > 0;
+            bool is_escape = rest.data[0] == '$' && reference_size(view_from(rest, 1)) > 0;
             buffer_append_byte(&text, rest.data[0]);
             size = is_escape ? 2 : 1;
         }
-        rest = skip(rest, size);
+        rest = view_from(rest, size);
     }
     *word = buffer_size(&text) > 0 ? arena_copy(&parser->arena, buffer_view(&text)) : VIEW("");
     buffer_release(&text);
@@ -131,8 +127,8 @@ bool environment_expand(struct parser *parser, struct view *word) {
 
 /* Releases up to 0.2.0 took passwords literally, and a generated one can contain anything. */
 bool environment_expand_password(struct parser *parser, struct view *word, size_t prefix_size) {
-    struct view password = skip(*word, prefix_size);
-    password = view_starts_with(password, VIEW("$$")) ? skip(password, 1) : password;
+    struct view password = view_from(*word, prefix_size);
+    password = view_starts_with(password, VIEW("$$")) ? view_from(password, 1) : password;
     bool is_reference = reference_size(password) > 0 && password.data[password.size - 1] == '}';
     return !is_reference || environment_expand(parser, word) ||
            parser_fail(parser, "the password has the form ${NAME}, but that variable cannot be expanded; set it to one "
@@ -151,7 +147,7 @@ static bool read_entries(struct parser *parser, const char *setting, struct view
             if (!parser_read_line(parser, parser_join(parser, view_of_string(setting), view_slice(line, 0, size)))) {
                 return false;
             }
-            line = skip(line, size < line.size ? size + 1 : size);
+            line = view_from(line, size < line.size ? size + 1 : size);
         }
     }
     return true;

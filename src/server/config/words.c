@@ -5,10 +5,6 @@
 
 enum quote { QUOTE_NONE, QUOTE_SINGLE, QUOTE_DOUBLE };
 
-static struct view from(struct view line, size_t at) {
-    return view_slice(line, at, line.size - at);
-}
-
 static bool is_plain_blank(uint8_t byte) {
     return byte == ' ' || byte == '\t';
 }
@@ -70,9 +66,9 @@ static size_t last_of(struct view text) {
 struct view word_strip(struct view word) {
     size_t size = 0;
     while ((size = blank_size(word)) > 0) {
-        word = from(word, size);
+        word = view_from(word, size);
     }
-    while (word.size > 0 && blank_size(from(word, last_of(word))) == word.size - last_of(word)) {
+    while (word.size > 0 && blank_size(view_from(word, last_of(word))) == word.size - last_of(word)) {
         word.size = last_of(word);
     }
     size_t open = 0;
@@ -80,7 +76,7 @@ struct view word_strip(struct view word) {
     enum quote quote = quote_at(word, &open);
     if (quote != QUOTE_NONE && word.size > open) {
         size_t last = last_of(word);
-        if (quote_at(from(word, last), &closed) == quote && last + closed == word.size) {
+        if (quote_at(view_from(word, last), &closed) == quote && last + closed == word.size) {
             return view_slice(word, open, last - open);
         }
     }
@@ -101,7 +97,7 @@ bool word_is(struct view word, const char *name) {
         if (plain != (uint8_t)*name) {
             return false;
         }
-        word = from(word, size);
+        word = view_from(word, size);
         name++;
     }
     return word.size == 0 && *name == '\0';
@@ -132,7 +128,7 @@ static bool is_separator(struct view line, size_t at, size_t place) {
 
 static size_t skip_blanks(struct view line, size_t at) {
     size_t size = 0;
-    while ((size = blank_size(from(line, at))) > 0) {
+    while ((size = blank_size(view_from(line, at))) > 0) {
         at += size;
     }
     return at;
@@ -141,14 +137,14 @@ static size_t skip_blanks(struct view line, size_t at) {
 static bool take_loose(struct view line, size_t at, size_t place, struct word *ret_word, size_t *ret_end) {
     size_t size = 0;
     size_t begin = at;
-    enum quote quote = quote_at(from(line, at), &size);
+    enum quote quote = quote_at(view_from(line, at), &size);
     at += quote == QUOTE_NONE ? 0 : size;
     size_t inside = at;
     for (; at < line.size; at += size) {
-        struct view rest = from(line, at);
+        struct view rest = view_from(line, at);
         if (quote != QUOTE_NONE && quote_at(rest, &size) == quote) {
             size_t end = at + size;
-            if (end == line.size || blank_size(from(line, end)) > 0 || is_separator(line, end, place)) {
+            if (end == line.size || blank_size(view_from(line, end)) > 0 || is_separator(line, end, place)) {
                 struct view text = view_slice(line, inside, at - inside);
                 bool is_plain = line.data[begin] == '"' && line.data[at] == '"';
                 *ret_word = (struct word){text, is_plain ? text : view_slice(line, begin, end - begin), is_plain};
@@ -174,7 +170,8 @@ static size_t skip_separator(struct view line, size_t at, size_t place) {
         return at + 1;
     }
     size_t next = skip_blanks(line, at);
-    bool is_alone = next + 1 < line.size && is_separator(line, next, place) && blank_size(from(line, next + 1)) > 0;
+    bool is_alone =
+        next + 1 < line.size && is_separator(line, next, place) && blank_size(view_from(line, next + 1)) > 0;
     return is_alone ? next + 1 : next;
 }
 
@@ -219,6 +216,6 @@ bool line_take(struct view *rest, struct view *ret_line) {
         step++;
     }
     *ret_line = view_slice(*rest, 0, size);
-    *rest = from(*rest, step);
+    *rest = view_from(*rest, step);
     return true;
 }

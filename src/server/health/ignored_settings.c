@@ -129,12 +129,10 @@ static void check_keyspaces(const struct config *config, const struct keyspace_t
 /* Hashes can be compared as text, because their salt depends only on the user's name and the cluster's id. */
 static bool has_passwords_of(struct view used, struct view configured) {
     while (configured.size > 0) {
-        size_t size = view_find(configured, ' ');
-        if (configured.data[0] == '#' && memmem(used.data, used.size, configured.data, size) == NULL) {
+        const struct view rule = view_take_until(&configured, ' ');
+        if (view_starts_with(rule, VIEW("#")) && memmem(used.data, used.size, rule.data, rule.size) == NULL) {
             return false;
         }
-        size += size < configured.size ? 1 : 0;
-        configured = view_slice(configured, size, configured.size - size);
     }
     return true;
 }
