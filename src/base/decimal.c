@@ -30,3 +30,21 @@ uint8_t *decimal_store_signed(uint8_t *to, int64_t number) {
     *to = '-';
     return decimal_store(to + 1, 0 - (uint64_t)number);
 }
+
+struct view decimal_text(int64_t number, struct arena *arena) {
+    uint8_t *text = arena_take(arena, 1 + DECIMAL_BYTES_MOST);
+    return view_of(text, (size_t)(decimal_store_signed(text, number) - text));
+}
+
+void text_append_number(struct buffer *text, uint64_t number) {
+    uint8_t digits[DECIMAL_BYTES_MOST];
+    buffer_append(text, digits, (size_t)(decimal_store(digits, number) - digits));
+}
+
+void text_append_fraction(struct buffer *text, uint64_t number, uint64_t scale) {
+    text_append_number(text, number / scale);
+    buffer_append_byte(text, '.');
+    for (uint64_t place = scale / 10; place > 0; place /= 10) {
+        buffer_append_byte(text, (uint8_t)('0' + number / place % 10));
+    }
+}

@@ -18,12 +18,7 @@ _Static_assert(LIMIT_SHARDS <= 64, "a bit for each thread");
 
 /* Six digits behind the dot, of which the clock of a turn tells three. */
 static void append_time(struct buffer *line, struct wall_time wall) {
-    uint64_t ms = wall.ms % 1000;
-    text_append_number(line, wall.ms / 1000);
-    buffer_append_byte(line, '.');
-    buffer_append_byte(line, (uint8_t)('0' + ms / 100));
-    buffer_append_byte(line, (uint8_t)('0' + ms / 10 % 10));
-    buffer_append_byte(line, (uint8_t)('0' + ms % 10));
+    text_append_fraction(line, wall.ms, 1000);
     buffer_append_view(line, VIEW("000"));
 }
 

@@ -35,12 +35,11 @@ void exposition_family(struct buffer *output, struct view name, enum exposition_
 }
 
 void exposition_number(struct buffer *output, uint64_t value, uint32_t decimals) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
     uint64_t divisor = 1;
     for (uint32_t i = 0; i < decimals; i++) {
         divisor *= 10;
     }
-    buffer_append(output, digits, (size_t)(decimal_store(digits, value / divisor) - digits));
+    text_append_number(output, value / divisor);
     uint64_t rest = value % divisor;
     if (rest > 0) {
         buffer_append_byte(output, '.');

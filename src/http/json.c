@@ -68,9 +68,8 @@ void json_text(struct json *json, struct view name, struct view text) {
 }
 
 void json_number(struct json *json, struct view name, uint64_t number) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
     begin_value(json, name);
-    buffer_append(json->output, digits, (size_t)(decimal_store(digits, number) - digits));
+    text_append_number(json->output, number);
 }
 
 void json_bool(struct json *json, struct view name, bool value) {

@@ -27,11 +27,6 @@ static void add(struct buffer *output, const char *text) {
     buffer_append_view(output, view_of_string(text));
 }
 
-static void add_number(struct buffer *output, uint64_t number) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    buffer_append(output, digits, (size_t)(decimal_store(digits, number) - digits));
-}
-
 void http_response_write(struct buffer *output, const struct http_response *response) {
     size_t at = 0;
     while (at < STATUS_COUNT && statuses[at].status != response->status) {
@@ -39,13 +34,13 @@ void http_response_write(struct buffer *output, const struct http_response *resp
     }
     ENSURE(at < STATUS_COUNT);
     add(output, "HTTP/1.1 ");
-    add_number(output, response->status);
+    text_append_number(output, response->status);
     add(output, " ");
     add(output, statuses[at].reason);
     add(output, "\r\nContent-Type: ");
     add(output, response->type);
     add(output, "\r\nContent-Length: ");
-    add_number(output, response->body.size);
+    text_append_number(output, response->body.size);
     add(output, "\r\n");
     add(output, statuses[at].more);
     if (response->date != NULL) {

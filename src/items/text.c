@@ -23,11 +23,7 @@ struct view text_format(struct arena *arena, const char *pattern, const struct v
 }
 
 struct view text_of_integer(struct arena *arena, int64_t number) {
-    uint8_t *text = arena_take(arena, 1 + DECIMAL_BYTES_MOST);
-    text[0] = '-';
-    const uint8_t *end = decimal_store(text + 1, number < 0 ? 0 - (uint64_t)number : (uint64_t)number);
-    const uint8_t *start = number < 0 ? text : text + 1;
-    return view_of(start, (size_t)(end - start));
+    return decimal_text(number, arena);
 }
 
 struct view text_of_digits(struct arena *arena, uint64_t number, size_t digits) {

@@ -235,13 +235,12 @@ static void write_end(struct machine *machine, const char *text, const struct sc
     buffer_append_view(&line, view_of_string(text));
     if (machine->end_line > 0) {
         char room[SCRIPT_NAME_BYTES];
-        uint8_t number[DECIMAL_BYTES_MOST];
         buffer_append_view(&line, VIEW(" script: "));
         buffer_append_view(&line, name_of(run, room));
         buffer_append_view(&line, VIEW(", on "));
         buffer_append_view(&line, view_of_string(machine_source(run)));
         buffer_append_byte(&line, ':');
-        buffer_append(&line, number, (size_t)(decimal_store(number, (uint64_t)machine->end_line) - number));
+        text_append_number(&line, (uint64_t)machine->end_line);
         buffer_append_view(&line, VIEW("."));
     }
     resp_write_error(reply, buffer_view(&line));

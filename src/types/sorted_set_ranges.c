@@ -270,11 +270,6 @@ static void type_zlexcount(struct type_call *call) {
     count_range(call, RANGE_OF_NAMES);
 }
 
-static struct view rank_text(int64_t rank, struct arena *arena) {
-    uint8_t *text = arena_take(arena, DECIMAL_BYTES_MOST);
-    return view_of(text, (size_t)(decimal_store_signed(text, rank) - text));
-}
-
 /* A rank stays relative to the end that the client counted from, because others may write before the rest is removed.
  */
 static void reply_partial_removal(struct type_call *call, const struct range *range, struct span rest,
@@ -283,8 +278,8 @@ static void reply_partial_removal(struct type_call *call, const struct range *ra
     memcpy(arguments, call->arguments, sizeof(arguments));
     if (range->kind == RANGE_OF_RANKS) {
         bool first_is_from_end = range->first < 0 && -(range->first + 1) < count_before;
-        arguments[2] = rank_text((int64_t)rest.from - (first_is_from_end ? count_before : removed), call->arena);
-        arguments[3] = rank_text((int64_t)rest.to - 1 - (range->last < 0 ? count_before : removed), call->arena);
+        arguments[2] = decimal_text((int64_t)rest.from - (first_is_from_end ? count_before : removed), call->arena);
+        arguments[3] = decimal_text((int64_t)rest.to - 1 - (range->last < 0 ? count_before : removed), call->arena);
     }
     write_u8(call->reply, 0);
     write_varint(call->reply, removed);

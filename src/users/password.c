@@ -43,8 +43,7 @@ bool password_hash_read(struct view text, struct password_hash *ret_hash) {
 }
 
 static void number_write(uint8_t number, struct buffer *text) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    buffer_append(text, digits, (size_t)(decimal_store(digits, number) - digits));
+    text_append_number(text, number);
     buffer_append_byte(text, ':');
 }
 

@@ -2,11 +2,6 @@
 
 #include "wire/resp_writer.h"
 
-void text_append_number(struct buffer *text, uint64_t number) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    buffer_append(text, digits, (size_t)(decimal_store(digits, number) - digits));
-}
-
 void text_append_hexadecimal(struct buffer *text, uint64_t number) {
     for (int shift = 60; shift >= 0; shift -= 4) {
         buffer_append_byte(text, (uint8_t) "0123456789abcdef"[number >> shift & 15]);

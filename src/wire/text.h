@@ -2,10 +2,9 @@
 #ifndef GRAMME_WIRE_TEXT_H
 #define GRAMME_WIRE_TEXT_H
 
-#include "base/buffer.h"
+#include "base/decimal.h"
 #include "base/figure.h"
 
-void text_append_number(struct buffer *text, uint64_t number);
 void text_append_hexadecimal(struct buffer *text, uint64_t number); /* 16 digits */
 void text_append_upper(struct buffer *text, struct view word);
 /* "name:number\r\n" */

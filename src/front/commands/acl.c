@@ -431,11 +431,7 @@ static void write_age(struct answer *answer, uint64_t since_ms) {
     uint64_t ms = answer->wall.ms > since_ms ? answer->wall.ms - since_ms : 0;
     struct buffer *text = &answer->front->encoding;
     buffer_clear(text);
-    text_append_number(text, ms / 1000);
-    buffer_append_byte(text, '.');
-    buffer_append_byte(text, (uint8_t)('0' + ms / 100 % 10));
-    buffer_append_byte(text, (uint8_t)('0' + ms / 10 % 10));
-    buffer_append_byte(text, (uint8_t)('0' + ms % 10));
+    text_append_fraction(text, ms, 1000);
     resp_write_double(answer->reply, buffer_view(text), answer->pending->protocol);
 }
 

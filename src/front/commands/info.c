@@ -61,20 +61,12 @@ static void append_pair(struct buffer *text, struct view name, uint64_t number) 
     text_append_number(text, number);
 }
 
-/* "8.33": hundredths, since there is no printf in the core. */
-static void append_hundredths(struct buffer *text, uint64_t hundredths) {
-    text_append_number(text, hundredths / 100);
-    buffer_append_byte(text, '.');
-    buffer_append_byte(text, (uint8_t)('0' + hundredths / 10 % 10));
-    buffer_append_byte(text, (uint8_t)('0' + hundredths % 10));
-}
-
 static void describe_rates(const struct front_statistics *statistics, struct buffer *text) {
     text_append_line(text, VIEW("instantaneous_ops_per_sec"), statistics->commands_per_s);
     buffer_append_view(text, VIEW("instantaneous_input_kbps:"));
-    append_hundredths(text, statistics->input_bytes_per_s * 100 / 1024);
+    text_append_fraction(text, statistics->input_bytes_per_s * 100 / 1024, 100);
     buffer_append_view(text, VIEW("\r\ninstantaneous_output_kbps:"));
-    append_hundredths(text, statistics->output_bytes_per_s * 100 / 1024);
+    text_append_fraction(text, statistics->output_bytes_per_s * 100 / 1024, 100);
     buffer_append_view(text, VIEW("\r\n"));
 }
 
@@ -86,7 +78,7 @@ static void describe_commands(const struct figures *figures, struct buffer *text
         append_pair(text, VIEW(":calls="), command->calls);
         append_pair(text, VIEW(",usec="), command->total_us);
         buffer_append_view(text, VIEW(",usec_per_call="));
-        append_hundredths(text, command->calls == 0 ? 0 : 100 * command->total_us / command->calls);
+        text_append_fraction(text, command->calls == 0 ? 0 : 100 * command->total_us / command->calls, 100);
         append_pair(text, VIEW(",rejected_calls="), command->rejected);
         append_pair(text, VIEW(",failed_calls="), command->failed);
         buffer_append_view(text, VIEW("\r\n"));
@@ -328,7 +320,7 @@ static void finish_memory_stats(struct answer *answer) {
         resp_write_integer(answer->reply, fields[i].value);
     }
     buffer_clear(text);
-    append_hundredths(text, allocated > 0 ? (uint64_t)(100 * resident / allocated) : 0);
+    text_append_fraction(text, allocated > 0 ? (uint64_t)(100 * resident / allocated) : 0, 100);
     resp_write_bulk(answer->reply, VIEW("fragmentation"));
     resp_write_double(answer->reply, buffer_view(text), answer->pending->protocol);
 }

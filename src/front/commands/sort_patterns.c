@@ -117,11 +117,6 @@ static const struct sort_value *look_up(struct command_task *task, const struct 
 
 /* ---- the elements and their order ---- */
 
-static struct view number_text(int64_t number, struct arena *arena) {
-    uint8_t *text = arena_take(arena, 1 + DECIMAL_BYTES_MOST);
-    return view_of(text, (size_t)(decimal_store_signed(text, number) - text));
-}
-
 static bool read_elements(struct command_task *task, struct sort *sort) {
     const struct sorting *options = &sort->options;
     struct view arguments[9] = {VIEW("sort_ro"), task->arguments[1]};
@@ -135,8 +130,8 @@ static bool read_elements(struct command_task *task, struct sort *sort) {
     if (options->by.size == 0) {
         arguments[count++] = options->is_descending ? VIEW("desc") : VIEW("asc");
         arguments[count++] = VIEW("limit");
-        arguments[count++] = number_text(options->start, task->scratch);
-        arguments[count++] = number_text(options->count, task->scratch);
+        arguments[count++] = decimal_text(options->start, task->scratch);
+        arguments[count++] = decimal_text(options->count, task->scratch);
     }
     const struct operation query = {
         .kind = OPERATION_QUERY, .key = arguments[1], .value = encode_query(task, arguments, count)};
