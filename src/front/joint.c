@@ -8,12 +8,6 @@
 #include "ring/database.h"
 #include "wire/script_message.h"
 
-static void finish_joint(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
-    }
-}
-
 /* A forwarded command that meets a large collection writes nothing. It runs again in the client's shard, where it can
  * become a transfer. The pending command's `extra` has its message. */
 static bool retry_locally(struct answer *answer, struct operation *ret_operation) {
@@ -51,7 +45,7 @@ static struct view encode_command(struct call *call, const struct view *argument
 }
 
 void joint_run_on_key(struct call *call) {
-    static const struct pending_kind kind = {.finish = finish_joint};
+    static const struct pending_kind kind = {.finish = finish_with_reply};
     ENSURE(!call->session->is_on_copies);
     struct view *typed = ARENA_ARRAY(call->turn->arena, struct view, call->count);
     memcpy(typed, call->arguments, call->count * sizeof(*typed));
@@ -120,7 +114,7 @@ static bool has_several_keys(const struct call *call) {
 }
 
 bool joint_run(struct call *call) {
-    static const struct pending_kind kind = {.next = retry_locally, .finish = finish_joint, .is_alone = true};
+    static const struct pending_kind kind = {.next = retry_locally, .finish = finish_with_reply, .is_alone = true};
     const struct command *command = call->command;
     if (call->session->is_on_copies || ((command->flags & COMMAND_JOINT) == 0 && !needs_isolation(call)) ||
         !has_several_keys(call)) {

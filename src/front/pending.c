@@ -872,3 +872,27 @@ const struct value *answer_count_shown(struct answer *answer) {
     }
     return object_shown(&object, answer->wall, answer->arena);
 }
+
+void finish_with_ok(struct answer *answer) {
+    if (answer_is_good(answer)) {
+        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
+    }
+}
+
+void finish_with_done(struct answer *answer) {
+    if (answer_is_good(answer)) {
+        resp_write_integer(answer->reply, answer->result->outcome == OUTCOME_DONE ? 1 : 0);
+    }
+}
+
+void finish_with_bulk(struct answer *answer) {
+    if (answer_is_good(answer)) {
+        resp_write_bulk(answer->reply, answer->result->object);
+    }
+}
+
+void finish_with_reply(struct answer *answer) {
+    if (answer_is_good(answer)) {
+        answer_relay(answer, answer->result->object);
+    }
+}

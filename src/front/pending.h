@@ -190,6 +190,11 @@ void answer_count_limit(struct answer *answer, struct view text);
 void answer_relay(struct answer *answer, struct view reply);
 /* False, with the error written, unless the operation was done or its condition did not hold. */
 bool answer_is_good(struct answer *answer);
+/* Common `finish` functions for a command of one operation. Each replies with the error if the operation failed. */
+void finish_with_ok(struct answer *answer);
+void finish_with_done(struct answer *answer);  /* 1, or 0 if its condition did not hold */
+void finish_with_bulk(struct answer *answer);  /* the result as a string */
+void finish_with_reply(struct answer *answer); /* the result is a whole reply */
 /* For gather(): counts a part's result by its outcome and keeps the worst. */
 void answer_count(struct answer *answer);
 void answer_count_failure(struct answer *answer, enum outcome outcome, struct view detail);

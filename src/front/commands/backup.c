@@ -70,13 +70,7 @@ static void submit_backup(struct call *call, enum backup_kind kind, struct view 
     }
 }
 
-static void finish_poll(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_bulk(answer->reply, answer->result->object);
-    }
-}
-
-static const struct pending_kind poll_kind = {.finish = finish_poll, .is_alone = true};
+static const struct pending_kind poll_kind = {.finish = finish_with_bulk, .is_alone = true};
 
 /* Returns false if the command is not a commit poll. */
 static bool submit_poll(struct call *call) {

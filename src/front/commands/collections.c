@@ -5,13 +5,7 @@
 #include "types/type_call.h"
 #include "wire/limit_errors.h"
 
-static void finish_on_type(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
-    }
-}
-
-static const struct pending_kind on_type_kind = {.finish = finish_on_type};
+static const struct pending_kind on_type_kind = {.finish = finish_with_reply};
 
 /* How many arguments describe one element that the command adds. An entry of a stream takes all of them. */
 static size_t arguments_per_element(const struct call *call) {

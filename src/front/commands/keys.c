@@ -101,13 +101,7 @@ void run_pexpiretime(struct call *call) {
 
 /* ---- EXPIRE and PERSIST ---- */
 
-static void finish_number(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_integer(answer->reply, answer->result->outcome == OUTCOME_DONE ? 1 : 0);
-    }
-}
-
-static const struct pending_kind expire_kind = {.finish = finish_number};
+static const struct pending_kind expire_kind = {.finish = finish_with_done};
 
 static bool read_expire_options(struct call *call, uint32_t *ret_flags) {
     static const struct {

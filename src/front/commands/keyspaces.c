@@ -8,13 +8,7 @@ void run_gramme_keyspaces(struct call *call) {
     call->front->port.keyspaces(call->front->port.self, call_protocol(call), call->reply);
 }
 
-static void finish_change(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    }
-}
-
-static const struct pending_kind change_kind = {.finish = finish_change, .is_alone = true};
+static const struct pending_kind change_kind = {.finish = finish_with_ok, .is_alone = true};
 
 static bool read_quorum(struct call *call, size_t argument, bool may_be_none, uint8_t *ret) {
     int64_t number;

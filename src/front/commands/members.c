@@ -4,20 +4,8 @@
 #include "wire/members_message.h"
 #include "wire/stage_message.h"
 
-static void finish_change(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    }
-}
-
-static void finish_text(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_bulk(answer->reply, answer->result->object);
-    }
-}
-
-static const struct pending_kind change_kind = {.finish = finish_change, .is_alone = true};
-static const struct pending_kind text_kind = {.finish = finish_text, .is_alone = true};
+static const struct pending_kind change_kind = {.finish = finish_with_ok, .is_alone = true};
+static const struct pending_kind text_kind = {.finish = finish_with_bulk, .is_alone = true};
 
 static void submit(struct call *call, const struct pending_kind *kind, const struct buffer *value) {
     struct operation operation = {.kind = OPERATION_MEMBERS,

@@ -3,12 +3,6 @@
 #include "front/call_apply.h"
 #include "front/commands/commands.h"
 
-static void finish_one_key(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_integer(answer->reply, answer->result->outcome == OUTCOME_DONE ? 1 : 0);
-    }
-}
-
 static struct operation set_of(const struct call *call, size_t key, uint32_t condition) {
     return (struct operation){.kind = OPERATION_PUT,
                               .flags = OPERATION_PLAIN | condition,
@@ -32,7 +26,7 @@ static bool set_all_if_absent(struct call *call) {
 }
 
 void run_msetnx(struct call *call) {
-    static const struct pending_kind one_key_kind = {.finish = finish_one_key, .is_alone = true};
+    static const struct pending_kind one_key_kind = {.finish = finish_with_done, .is_alone = true};
     if (call->count % 2 == 0) {
         call_wrong_arity(call, call->command);
         return;

@@ -59,13 +59,6 @@ static void finish_idletime(struct answer *answer) {
     write_number(answer, value, (int64_t)(age_ms / 1000));
 }
 
-/* What one replica keeps of the key: name, values and their context. */
-static void finish_usage(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        answer_relay(answer, answer->result->object);
-    }
-}
-
 static void finish_frequency(struct answer *answer) {
     const struct value *value;
     if (!answer_is_good(answer) || !answer_shown(answer, &value)) {
@@ -85,7 +78,7 @@ static const struct pending_kind frequency_kind = {.finish = finish_frequency};
 static const struct pending_kind encoding_kind = {.next = next_encoding, .finish = finish_encoding, .is_alone = true};
 static const struct pending_kind refcount_kind = {.finish = finish_refcount};
 static const struct pending_kind idletime_kind = {.finish = finish_idletime};
-static const struct pending_kind usage_kind = {.finish = finish_usage};
+static const struct pending_kind usage_kind = {.finish = finish_with_reply};
 
 static void read_key(struct call *call, const struct pending_kind *kind) {
     call_submit(call, kind, 0, &(struct operation){.kind = OPERATION_READ, .key = call->arguments[2]});

@@ -345,14 +345,7 @@ void run_decrby(struct call *call) {
     }
 }
 
-/* The coordinator tells the sum. */
-static void finish_incrbyfloat(struct answer *answer) {
-    if (answer_is_good(answer)) {
-        resp_write_bulk(answer->reply, answer->result->object);
-    }
-}
-
-static const struct pending_kind incrbyfloat_kind = {.finish = finish_incrbyfloat};
+static const struct pending_kind incrbyfloat_kind = {.finish = finish_with_bulk};
 
 void run_incrbyfloat(struct call *call) {
     struct buffer *edit = &call->front->encoding;
