@@ -4,10 +4,6 @@
 
 enum { LEASE_MS_MIN = 200, AHEAD_MS_MAX = 3 * CLOCK_SKEW_LIMIT_MS };
 
-static struct hybrid_time later(struct hybrid_time a, struct hybrid_time b) {
-    return a.value >= b.value ? a : b;
-}
-
 static struct hybrid_time next(struct hybrid_time time) {
     return (struct hybrid_time){time.value == UINT64_MAX ? UINT64_MAX : time.value + 1};
 }
@@ -27,12 +23,12 @@ bool clock_is_far_behind(const struct hybrid_clock *clock, struct wall_time now,
 }
 
 void clock_advance(struct hybrid_clock *clock, struct hybrid_time time) {
-    clock->last = later(clock->last, time);
+    clock->last = hybrid_time_max(clock->last, time);
 }
 
 static void note_ahead(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time time) {
     if (hybrid_time_wall(time).ms <= reference_ms(clock, now) + AHEAD_MS_MAX) {
-        clock->ahead = later(clock->ahead, time);
+        clock->ahead = hybrid_time_max(clock->ahead, time);
     }
 }
 
@@ -45,9 +41,9 @@ void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybr
 }
 
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret) {
-    struct hybrid_time own = later(next(clock->last), hybrid_time_of_wall(now));
+    struct hybrid_time own = hybrid_time_max(next(clock->last), hybrid_time_of_wall(now));
     above.value = MUTANT(STAMP_NOT_ABOVE) ? 0 : above.value;
-    struct hybrid_time needed = later(own, next(above));
+    struct hybrid_time needed = hybrid_time_max(own, next(above));
     if (needed.value < clock->bound.value) {
         clock->last = needed;
         *ret = needed;
@@ -73,7 +69,7 @@ static uint64_t lease_at_lead_ms(uint64_t full_ms, uint64_t lead_ms) {
 
 bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, uint64_t lease_ms,
                        struct hybrid_time *ret_bound) {
-    struct hybrid_time present = later(clock->last, hybrid_time_of_wall(now));
+    struct hybrid_time present = hybrid_time_max(clock->last, hybrid_time_of_wall(now));
     uint64_t lease = lease_at_lead_ms(lease_ms, hybrid_time_wall(present).ms - now.ms) << 16;
     if (clock->bound.value >= present.value && clock->bound.value - present.value >= lease / 2) {
         return false;
@@ -83,5 +79,5 @@ bool clock_wants_bound(const struct hybrid_clock *clock, struct wall_time now, u
 }
 
 void clock_extend(struct hybrid_clock *clock, struct hybrid_time bound) {
-    clock->bound = later(clock->bound, bound);
+    clock->bound = hybrid_time_max(clock->bound, bound);
 }

@@ -32,10 +32,6 @@ static uint32_t lower_bound(const struct dot *dots, uint32_t count, struct dot d
     return low;
 }
 
-static struct hybrid_time later(struct hybrid_time a, struct hybrid_time b) {
-    return a.value >= b.value ? a : b;
-}
-
 bool context_vector_covers(const struct context *context, struct dot dot) {
     uint32_t at = lower_bound(context->vector, context->vector_count, (struct dot){dot.actor, 0});
     return at < context->vector_count && context->vector[at].actor == dot.actor && context->vector[at].n >= dot.n;
@@ -245,7 +241,7 @@ static struct context join_all(struct cursor vectors[2], struct cursor detached[
 }
 
 static struct context join_events(const struct context *a, const struct context *b, struct arena *arena) {
-    struct hybrid_time greatest = later(a->greatest, b->greatest);
+    struct hybrid_time greatest = hybrid_time_max(a->greatest, b->greatest);
     const struct context *whole = context_is_empty(b) || context_equal(a, b) ? a : context_is_empty(a) ? b : NULL;
     if (whole != NULL) {
         struct context joined = *whole;

@@ -69,8 +69,9 @@ static uint64_t others_parts(const struct object *object, uint64_t actor) {
     return sum;
 }
 
-struct object object_without_values(const struct object *object, bool (*matches)(const struct value *value),
-                                    struct arena *arena) {
+struct object object_without(const struct object *object,
+                             bool (*matches)(const struct value *value, const void *argument), const void *argument,
+                             struct arena *arena) {
     struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
     struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
     struct object left = *object;
@@ -78,7 +79,7 @@ struct object object_without_values(const struct object *object, bool (*matches)
     left.values = kept;
     left.value_count = 0;
     for (uint32_t i = 0; i < object->value_count; i++) {
-        if (matches(&object->values[i])) {
+        if (matches(&object->values[i], argument)) {
             gone[gone_count++] = object->values[i];
         } else {
             kept[left.value_count++] = object->values[i];
@@ -86,6 +87,16 @@ struct object object_without_values(const struct object *object, bool (*matches)
     }
     left.context = counter_reset(&object->context, gone, gone_count, arena);
     return left;
+}
+
+static bool passes_test(const struct value *value, const void *argument) {
+    bool (*const *test)(const struct value *value) = argument;
+    return (*test)(value);
+}
+
+struct object object_without_values(const struct object *object, bool (*matches)(const struct value *value),
+                                    struct arena *arena) {
+    return object_without(object, passes_test, &matches, arena);
 }
 
 struct object counter_add(const struct object *object, const struct stamp *stamp, int64_t addend, struct wall_time now,

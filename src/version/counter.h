@@ -37,6 +37,9 @@ uint64_t counter_sum_so_far(const struct object *object, uint64_t actor);
 struct context counter_reset(const struct context *context, const struct value *values, uint32_t count,
                              struct arena *arena);
 /* The object without the values that match. Its context still covers them, and resets the counters among them. */
+struct object object_without(const struct object *object,
+                             bool (*matches)(const struct value *value, const void *argument), const void *argument,
+                             struct arena *arena);
 struct object object_without_values(const struct object *object, bool (*matches)(const struct value *value),
                                     struct arena *arena);
 /* The object after an addition. It replaces this actor's counter and nothing else: a tombstone and what has expired

@@ -86,25 +86,20 @@ static bool is_left_over(const struct value *value, struct expiry ttl, struct wa
     return value_is_live_in(value, ttl, now) || dead_since_ms + ELEMENT_PATIENCE_MS <= now.ms;
 }
 
+struct replacement {
+    bool replaces_all;
+    struct expiry ttl;
+    struct wall_time now;
+};
+
+static bool is_replaced(const struct value *value, const void *argument) {
+    const struct replacement *write = argument;
+    return write->replaces_all || (!value_is_element_counter(value) && is_left_over(value, write->ttl, write->now));
+}
+
 struct object elements_replace_values(const struct object *object, bool replaces_all, struct wall_time now,
                                       struct arena *arena) {
-    const struct expiry ttl = object_hour(object);
-    struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct object left = *object;
-    uint32_t gone_count = 0;
-    left.values = kept;
-    left.value_count = 0;
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        const struct value *value = &object->values[i];
-        if (replaces_all || (!value_is_element_counter(value) && is_left_over(value, ttl, now))) {
-            gone[gone_count++] = object->values[i];
-        } else {
-            kept[left.value_count++] = object->values[i];
-        }
-    }
-    left.context = counter_reset(&object->context, gone, gone_count, arena);
-    return left;
+    return object_without(object, is_replaced, &(struct replacement){replaces_all, object_hour(object), now}, arena);
 }
 
 struct object elements_remove_counters(const struct object *object, const struct element_write *write,

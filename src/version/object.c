@@ -191,40 +191,20 @@ static void merge_values(const struct object *a, const struct object *b, struct 
     merged->value_count = count;
 }
 
-static bool is_element_until(const struct value *value, struct hybrid_time time) {
-    return value_is_element(value) && value->time.value <= time.value;
+static bool is_value_until(const struct value *value, const void *time) {
+    return value->time.value <= ((const struct hybrid_time *)time)->value;
 }
 
-static bool is_value_until(const struct value *value, struct hybrid_time time) {
-    return value->time.value <= time.value;
+static bool is_element_until(const struct value *value, const void *time) {
+    return value_is_element(value) && is_value_until(value, time);
 }
 
 bool object_has_elements_until(const struct object *object, struct hybrid_time time) {
     bool has_any = false;
     for (uint32_t i = 0; i < object->value_count && !has_any; i++) {
-        has_any = is_element_until(&object->values[i], time);
+        has_any = is_element_until(&object->values[i], &time);
     }
     return has_any;
-}
-
-/* What those that go had counted is reset. */
-static struct object without(const struct object *object, bool (*goes)(const struct value *, struct hybrid_time),
-                             struct hybrid_time time, struct arena *arena) {
-    struct value *kept = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct value *gone = ARENA_ARRAY(arena, struct value, object->value_count);
-    struct object left = *object;
-    uint32_t gone_count = 0;
-    left.values = kept;
-    left.value_count = 0;
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        if (goes(&object->values[i], time)) {
-            gone[gone_count++] = object->values[i];
-        } else {
-            kept[left.value_count++] = object->values[i];
-        }
-    }
-    left.context = counter_reset(&object->context, gone, gone_count, arena);
-    return left;
 }
 
 static bool is_evicted_for(const struct object *copy, const struct object *pinned, const struct value *value) {
@@ -278,7 +258,7 @@ struct object object_merge(const struct object *a, const struct object *b, enum 
         drop_evicted_values(a, b, &merged, arena);
     }
     if (merged.floor.value != 0 && object_has_elements_until(&merged, merged.floor)) {
-        merged = without(&merged, is_element_until, merged.floor, arena);
+        merged = object_without(&merged, is_element_until, &merged.floor, arena);
     }
     return object_ruled(merged, rule, arena);
 }
@@ -340,7 +320,7 @@ struct context object_past(const struct object *object, struct arena *arena) {
 }
 
 struct object object_above(const struct object *object, struct hybrid_time floor, struct arena *arena) {
-    return without(object, is_value_until, floor, arena);
+    return object_without(object, is_value_until, &floor, arena);
 }
 
 bool object_is_key(const struct object *object) {
