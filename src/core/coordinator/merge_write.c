@@ -7,10 +7,10 @@
 #include "coordinator/participants.h"
 #include "coordinator/versioning.h"
 #include "regions/shipping.h"
-#include "replica/catch_ups.h"
 #include "replica/collections.h"
 #include "replica/horizons.h"
 #include "replica/label.h"
+#include "replica/replica_answers.h"
 
 enum merge_pace { MERGE_AT_ONCE, MERGE_MAY_USE_TASK };
 
@@ -201,21 +201,26 @@ static enum storage_status store_at_replica(struct shard *shard, struct partitio
         return STORAGE_ERROR;
     }
     shard->replica->puts++;
-    if (merge->result.progress != MERGE_COMPLETE) {
-        catch_ups_begin(shard, partition, key, holder, &merge->result, CATCH_UP_IN_BACKGROUND);
-    } else if (merge->result.object.collection != NULL) {
-        catch_ups_key_changed(shard, partition, key);
+    if (merge->result.progress != MERGE_COMPLETE || merge->result.object.collection != NULL) {
+        replica_catch_up_after(shard, partition, key, holder, &merge->result, CATCH_UP_IN_BACKGROUND);
     }
     return merge->result.progress == MERGE_BEHIND ? STORAGE_ERROR : STORAGE_FOUND;
 }
 
-static bool grows(const struct delta_merge *merge) {
-    return merge->result.adds_elements ||
-           object_value_bytes(&merge->result.object) > object_value_bytes(&merge->copy.object);
+/* A replica must be in contact with the lock holder. Only the loss of that contact makes it ship the write to other
+ * regions in the holder's place. `granted` is the key's lock at this node, or NULL. */
+static bool is_with_holder(struct shard *shard, struct partition partition, struct member_index holder,
+                           const struct request *granted) {
+    const bool lock_matches =
+        member_index_equal(holder, shard->self) ? granted != NULL && !locks_is_broken(shard, granted) : granted == NULL;
+    return lock_matches && peer_still_answers(shard, holder, partition);
 }
 
-/* A replica must be in contact with the lock holder. Only the loss of that contact makes it ship the write to other
- * regions in the holder's place. */
+static bool may_write_locally(struct shard *shard, struct view key, uint64_t label) {
+    return !label_refuses(shard, label, false) && label_is_learnt(shard) &&
+           !keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key));
+}
+
 enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
                                         const struct redo_lock *lock, uint64_t label) {
     struct request *request = locks_find_granted(shard, entry->key, entry->locked_at);
@@ -223,12 +228,11 @@ enum storage_status merge_write_locally(struct shard *shard, struct partition pa
     struct object sent;
     struct object delta;
     struct delta_merge merge;
-    if (!decode_delta(shard, entry->delta, &sent) || label_refuses(shard, label, false) || !label_is_learnt(shard) ||
-        keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, entry->key)) ||
-        !ring_find_member(shard->ring, lock->holder, &holder) ||
-        member_index_equal(holder, shard->self) != (request != NULL) ||
-        (request != NULL && locks_is_broken(shard, request)) || !peer_still_answers(shard, holder, partition) ||
-        !floor_leaves(shard, entry->key, &sent, &delta)) {
+    if (!may_write_locally(shard, entry->key, label) || !ring_find_member(shard->ring, lock->holder, &holder) ||
+        !is_with_holder(shard, partition, holder, request)) {
+        return STORAGE_ERROR;
+    }
+    if (!decode_delta(shard, entry->delta, &sent) || !floor_leaves(shard, entry->key, &sent, &delta)) {
         return STORAGE_ERROR;
     }
     delta.lifetime = lifetime_of_delta(shard, entry->key, &delta);
@@ -236,7 +240,7 @@ enum storage_status merge_write_locally(struct shard *shard, struct partition pa
     clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
     const enum storage_status status = merge_with_copy(shard, partition, entry->key, &delta, MERGE_AT_ONCE, &merge);
     if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context) ||
-        (request == NULL && grows(&merge) && !load_takes_put(shard))) {
+        (request == NULL && replica_merge_grows(&merge.copy, &merge.result) && !load_takes_put(shard))) {
         return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;
     }
     if (shard_traces_keys(shard)) {

@@ -167,8 +167,9 @@ static enum durability put_durability(const struct shard *shard, const struct me
     return must_last ? DURABILITY_SYNC : replica_durability(shard, put->key);
 }
 
-static size_t held_bytes(const struct copy *copy) {
-    return copy->is_head ? copy->facts.value_bytes : object_value_bytes(&copy->object);
+bool replica_merge_grows(const struct copy *copy, const struct collection_merge *merge) {
+    const size_t held_bytes = copy->is_head ? copy->facts.value_bytes : object_value_bytes(&copy->object);
+    return object_value_bytes(&merge->object) > held_bytes || merge->adds_elements;
 }
 
 /* As a message, on its way home: siblings of two coordinators that were parted may come to more. */
@@ -271,8 +272,7 @@ static void put_store(struct shard *shard, const struct source *source, const st
     /* A hint that is handed off and a committed intent are taken in any case, or no epoch would pass. */
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
     const bool is_committed = keyspace_is_linearizable(keyspace) && (put->flags & PUT_REPAIR) == 0;
-    bool grows = !is_admitted && !is_committed && (put->flags & PUT_HANDOFF) == 0 &&
-                 (object_value_bytes(&merged) > held_bytes(copy) || merge->adds_elements);
+    bool grows = !is_admitted && !is_committed && (put->flags & PUT_HANDOFF) == 0 && replica_merge_grows(copy, merge);
     if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
@@ -315,16 +315,20 @@ static void put_store(struct shard *shard, const struct source *source, const st
     }
 }
 
-/* A put of a large collection's header, or a delta that was too much for one step, leaves the rest to a catch-up. */
+void replica_catch_up_after(struct shard *shard, struct partition partition, struct view key, struct member_index from,
+                            const struct collection_merge *merge, enum catch_up_urgency urgency) {
+    if (merge->progress == MERGE_COMPLETE) {
+        catch_ups_key_changed(shard, partition, key);
+    } else {
+        catch_ups_begin(shard, partition, key, from, merge, urgency);
+    }
+}
+
 static void catch_up_after(struct shard *shard, const struct source *source, const struct message_put *put,
                            const struct object *incoming, const struct collection_merge *merge) {
-    if (merge->progress == MERGE_COMPLETE) {
-        catch_ups_key_changed(shard, put->partition, put->key);
-        return;
-    }
     struct member_index from = source->lane != NULL ? source->lane->peer->member : shard->self;
-    catch_ups_begin(shard, put->partition, put->key, from, merge,
-                    (put->flags & PUT_HANDOFF) != 0 ? CATCH_UP_FOR_HANDOFF : CATCH_UP_IN_BACKGROUND);
+    replica_catch_up_after(shard, put->partition, put->key, from, merge,
+                           (put->flags & PUT_HANDOFF) != 0 ? CATCH_UP_FOR_HANDOFF : CATCH_UP_IN_BACKGROUND);
     if (merge->progress == MERGE_BEHIND) {
         bool is_header = incoming->collection != NULL && incoming->collection->form == PART_HEADER;
         answer_put(shard, source, put->request, is_header ? ANSWER_OTHER : ANSWER_FAILED, false, (struct view){0});

@@ -2,6 +2,7 @@
 #ifndef GRAMME_CORE_REPLICA_REPLICA_ANSWERS_H
 #define GRAMME_CORE_REPLICA_REPLICA_ANSWERS_H
 
+#include "replica/catch_ups.h"
 #include "replica/replica.h"
 
 void replica_on_put(struct shard *shard, const struct source *source, struct view body);
@@ -9,6 +10,12 @@ void replica_on_put(struct shard *shard, const struct source *source, struct vie
 void replica_on_group(struct shard *shard, const struct source *source, struct view body);
 /* Takes one decoded write, which is borrowed until this returns. */
 void replica_put(struct shard *shard, const struct source *source, const struct message_put *put);
+/* Whether storing the merge needs more room than the copy takes now. */
+bool replica_merge_grows(const struct copy *copy, const struct collection_merge *merge);
+/* Follows a stored merge. A large collection's header, or a delta that was too much for one step, leaves the rest to a
+ * catch-up. A complete merge may be what a catch-up was waiting for. */
+void replica_catch_up_after(struct shard *shard, struct partition partition, struct view key, struct member_index from,
+                            const struct collection_merge *merge, enum catch_up_urgency urgency);
 void replica_on_read(struct shard *shard, const struct source *source, struct view body);
 /* Confirms no key for which `is_unsettled` returns true. That function may be NULL. */
 void replica_compare(struct shard *shard, const struct source *source, struct view body,
