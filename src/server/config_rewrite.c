@@ -4,33 +4,15 @@
 #include "server/config.h"
 #include "server/config/encoding.h"
 #include "server/config/settings.h"
+#include "server/config/text_file.h"
 #include "server/config/words.h"
 #include "server/folder.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-static bool read_all(const char *path, struct buffer *text, mode_t *ret_mode) {
-    struct stat about;
-    int descriptor = open(path, O_RDONLY | O_CLOEXEC);
-    bool is_read = descriptor >= 0 && fstat(descriptor, &about) == 0 && about.st_size <= CONFIG_FILE_BYTES_MOST;
-    ssize_t count = is_read ? 1 : 0;
-    while (is_read && count > 0) {
-        uint8_t part[4096];
-        count = read(descriptor, part, sizeof(part));
-        is_read = count >= 0 || errno == EINTR;
-        buffer_append(text, part, count > 0 ? (size_t)count : 0);
-    }
-    if (descriptor >= 0) {
-        close(descriptor);
-    }
-    *ret_mode = is_read ? about.st_mode & 0777 : 0;
-    return is_read;
-}
 
 static bool sets_in(struct view line, struct view name, enum words_style style) {
     struct words words;
@@ -68,7 +50,7 @@ const char *config_rewrite(const char *path, struct view settings) {
     struct buffer bytes;
     struct buffer before;
     struct buffer after;
-    mode_t mode;
+    struct stat about;
     if (path[0] == '\0') {
         return "ERR The server is running without a config file";
     }
@@ -77,7 +59,7 @@ const char *config_rewrite(const char *path, struct view settings) {
     buffer_init(&after);
     (void)snprintf(beside, sizeof(beside), "%s.rewritten", path);
     (void)unlink(beside); /* of one that was cut short */
-    bool is_read = read_all(path, &bytes, &mode);
+    bool is_read = stat(path, &about) == 0 && text_file_read(path, &bytes, &(struct config_error){0});
     if (is_read && encoding_read(buffer_view(&bytes), &before) == ENCODING_UNKNOWN) {
         is_read = false;
         errno = EILSEQ;
@@ -85,8 +67,8 @@ const char *config_rewrite(const char *path, struct view settings) {
     if (is_read) {
         compose(buffer_view(&before), settings, &after);
     }
-    bool is_done = is_read && folder_write_file(beside, buffer_view(&after)) && chmod(beside, mode) == 0 &&
-                   rename(beside, path) == 0 && folder_sync_parent(path);
+    bool is_done = is_read && folder_write_file(beside, buffer_view(&after)) &&
+                   chmod(beside, about.st_mode & 0777) == 0 && rename(beside, path) == 0 && folder_sync_parent(path);
     (void)snprintf(problem, sizeof(problem), "ERR Rewriting config file: %s: %s", path, strerrordesc_np(errno));
     buffer_release(&bytes);
     buffer_release(&before);

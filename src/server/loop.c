@@ -1,6 +1,7 @@
 #include "server/loop.h"
 
 #include "base/ensure.h"
+#include "server/clock.h"
 #include "server/script_log.h"
 #include "server/acceptor.h"
 #include "server/backup.h"
@@ -37,9 +38,7 @@ enum {
 /* ---- time ---- */
 
 static uint64_t civil_ms(const struct node *node) {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    int64_t ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 + node->clock_offset_ms;
+    int64_t ms = (int64_t)unix_time_ms() + node->clock_offset_ms;
     return ms < 0 ? 0 : (uint64_t)ms;
 }
 
