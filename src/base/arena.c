@@ -141,3 +141,9 @@ void *arena_grow(struct arena *arena, void *items, size_t count, size_t item_byt
     void *larger = arena_take(arena, (count == 0 ? 1 : 2 * count) * item_bytes);
     return count == 0 ? larger : memcpy(larger, items, count * item_bytes);
 }
+
+struct view arena_adopt(struct arena *arena, struct buffer *buffer) {
+    const struct view copy = buffer_size(buffer) > 0 ? arena_copy(arena, buffer_view(buffer)) : VIEW("");
+    buffer_release(buffer);
+    return copy;
+}

@@ -3,7 +3,7 @@
 #ifndef GRAMME_BASE_ARENA_H
 #define GRAMME_BASE_ARENA_H
 
-#include "base/view.h"
+#include "base/buffer.h"
 
 struct arena_chunk;
 
@@ -30,6 +30,8 @@ static inline size_t arena_bytes(const struct arena *arena) {
     return arena->passed + arena->used;
 }
 struct view arena_copy(struct arena *arena, struct view view);
+/* Moves the buffer's bytes into the arena, and releases the buffer. The result's `data` is never NULL. */
+struct view arena_adopt(struct arena *arena, struct buffer *buffer);
 
 /* Makes room for one more item in an array that has grown only through this function, by moving it when it is full. */
 void *arena_grow(struct arena *arena, void *items, size_t count, size_t item_bytes);

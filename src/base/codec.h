@@ -10,6 +10,17 @@
 
 #include <endian.h>
 
+static inline uint64_t load_u64(const uint8_t *from) {
+    uint64_t word;
+    memcpy(&word, from, sizeof(word));
+    return le64toh(word);
+}
+
+static inline void store_u64(uint8_t *to, uint64_t word) {
+    word = htole64(word);
+    memcpy(to, &word, sizeof(word));
+}
+
 struct reader {
     struct view bytes;
     size_t position;
@@ -27,6 +38,10 @@ static inline size_t reader_left(const struct reader *reader) {
 /* True when every byte was read and none of the reads failed. */
 static inline bool reader_finished(const struct reader *reader) {
     return !reader->failed && reader->position == reader->bytes.size;
+}
+
+static inline void reader_require(struct reader *reader, bool condition) {
+    reader->failed = reader->failed || !condition;
 }
 
 /* The next `bytes` bytes, or NULL: then the reader has failed, and every later read fails too. */

@@ -1,5 +1,6 @@
 #include "base/hash.h"
 
+#include "base/codec.h"
 #include "base/hash_wide.h"
 
 #include <endian.h>
@@ -26,17 +27,6 @@ struct sip_state {
     uint64_t v0, v1, v2, v3;
 };
 
-static uint64_t load64(const uint8_t *from) {
-    uint64_t word;
-    memcpy(&word, from, sizeof(word));
-    return le64toh(word);
-}
-
-static void store64(uint8_t *to, uint64_t word) {
-    word = htole64(word);
-    memcpy(to, &word, sizeof(word));
-}
-
 static uint64_t rotate_left(uint64_t value, unsigned bits) {
     return value << bits | value >> (64 - bits);
 }
@@ -62,8 +52,8 @@ static void sip_absorb(struct sip_state *s, uint64_t word) {
 }
 
 void siphash128(const struct secret *secret, struct view bytes, uint8_t ret_tag[16]) {
-    uint64_t key0 = load64(secret->bytes);
-    uint64_t key1 = load64(secret->bytes + 8);
+    uint64_t key0 = load_u64(secret->bytes);
+    uint64_t key1 = load_u64(secret->bytes + 8);
     /* "somepseudorandomlygeneratedbytes"; 0xee sets the 128-bit variant apart. */
     struct sip_state s = {
         .v0 = key0 ^ UINT64_C(0x736f6d6570736575),
@@ -74,7 +64,7 @@ void siphash128(const struct secret *secret, struct view bytes, uint8_t ret_tag[
 
     size_t whole = bytes.size & ~(size_t)7;
     for (size_t i = 0; i < whole; i += 8) {
-        sip_absorb(&s, load64(bytes.data + i));
+        sip_absorb(&s, load_u64(bytes.data + i));
     }
     uint64_t last = (uint64_t)bytes.size << 56;
     for (size_t i = whole; i < bytes.size; i++) {
@@ -84,8 +74,8 @@ void siphash128(const struct secret *secret, struct view bytes, uint8_t ret_tag[
 
     s.v2 ^= 0xee;
     sip_rounds(&s, 4);
-    store64(ret_tag, s.v0 ^ s.v1 ^ s.v2 ^ s.v3);
+    store_u64(ret_tag, s.v0 ^ s.v1 ^ s.v2 ^ s.v3);
     s.v1 ^= 0xdd;
     sip_rounds(&s, 4);
-    store64(ret_tag + 8, s.v0 ^ s.v1 ^ s.v2 ^ s.v3);
+    store_u64(ret_tag + 8, s.v0 ^ s.v1 ^ s.v2 ^ s.v3);
 }

@@ -170,9 +170,7 @@ struct view session_rights(const struct session *session, struct arena *arena) {
     struct buffer text;
     buffer_init(&text);
     user_write_rights(&session->user->user, &text);
-    struct view copy = arena_copy(arena, buffer_view(&text));
-    buffer_release(&text);
-    return copy;
+    return arena_adopt(arena, &text);
 }
 
 void session_take_rights(struct front *front, struct session *session, struct view rules) {

@@ -2,12 +2,6 @@
 
 #include "base/decimal.h"
 
-struct view arena_adopt(struct arena *arena, struct buffer *buffer) {
-    const struct view copy = buffer_size(buffer) > 0 ? arena_copy(arena, buffer_view(buffer)) : VIEW("");
-    buffer_release(buffer);
-    return copy;
-}
-
 struct view text_format(struct arena *arena, const char *pattern, const struct view *pieces, size_t count) {
     struct buffer text = {0};
     size_t used = 0;

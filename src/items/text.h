@@ -18,7 +18,5 @@ struct view text_of_integer(struct arena *arena, int64_t number);
 struct view text_of_digits(struct arena *arena, uint64_t number, size_t digits);
 /* Appends an element to a list whose elements are separated by a comma and a space. */
 void text_list_add(struct buffer *list, struct view element);
-/* Moves the buffer's bytes into the arena, and releases the buffer. The result's `data` is never NULL. */
-struct view arena_adopt(struct arena *arena, struct buffer *buffer);
 
 #endif

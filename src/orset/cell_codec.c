@@ -150,10 +150,6 @@ struct view cell_encode(struct cell cell, const struct writer_table *table, stru
 
 /* ---- decoding ---- */
 
-static void require(struct reader *reader, bool condition) {
-    reader->failed = reader->failed || !condition;
-}
-
 static uint64_t read_signed(struct reader *reader) {
     uint64_t bits = read_varint(reader);
     return bits >> 1 ^ (0 - (bits & 1));
@@ -161,20 +157,20 @@ static uint64_t read_signed(struct reader *reader) {
 
 static uint64_t read_number(struct reader *reader) {
     uint64_t n = read_varint(reader);
-    require(reader, n > 0 && n < DOT_NUMBER_MAX);
+    reader_require(reader, n > 0 && n < DOT_NUMBER_MAX);
     return n;
 }
 
 static struct fixed read_amount(struct reader *reader) {
     uint64_t whole = read_signed(reader);
     uint64_t parts = read_varint(reader);
-    require(reader, parts < FIXED_PARTS);
+    reader_require(reader, parts < FIXED_PARTS);
     return (struct fixed){(int64_t)whole, (int64_t)parts};
 }
 
 static struct resets read_resets(struct reader *reader, struct arena *arena) {
     uint64_t count = read_varint(reader);
-    require(reader, count > 0 && count <= reader_left(reader) / RESET_BYTES_MIN);
+    reader_require(reader, count > 0 && count <= reader_left(reader) / RESET_BYTES_MIN);
     if (reader->failed) {
         return (struct resets){0};
     }
@@ -183,7 +179,7 @@ static struct resets read_resets(struct reader *reader, struct arena *arena) {
         items[i].dot.actor = read_u64(reader);
         items[i].dot.n = read_number(reader);
         items[i].amount = read_amount(reader);
-        require(reader, items[i].dot.actor > (i == 0 ? 0 : items[i - 1].dot.actor));
+        reader_require(reader, items[i].dot.actor > (i == 0 ? 0 : items[i - 1].dot.actor));
     }
     return (struct resets){items, (uint32_t)count};
 }
@@ -200,19 +196,19 @@ static void read_payload(struct reader *reader, enum value_type kind, bool is_la
     bool may_count = kind == VALUE_FIELD || kind == VALUE_SCORE;
     if (version->role == VERSION_VALUE) {
         version->bytes = is_last ? read_bytes(reader, reader_left(reader)) : read_sized(reader);
-        require(reader, kind != VALUE_SCORE || is_score(version->bytes));
+        reader_require(reader, kind != VALUE_SCORE || is_score(version->bytes));
     } else if (version->role == VERSION_TOTAL) {
         version->amount = read_amount(reader);
         uint64_t folded = read_varint(reader);
         version->folded = (uint32_t)folded;
         version->began = read_number(reader);
-        require(reader, may_count && folded <= UINT32_MAX && version->resets.count == 0);
+        reader_require(reader, may_count && folded <= UINT32_MAX && version->resets.count == 0);
     } else if (version->role == VERSION_TTL) {
         version->target.actor = read_u64(reader);
         version->target.n = read_number(reader);
-        require(reader, version->resets.count == 0);
+        reader_require(reader, version->resets.count == 0);
     } else {
-        require(reader, may_count && version->role == VERSION_HIDDEN && version->resets.count > 0);
+        reader_require(reader, may_count && version->role == VERSION_HIDDEN && version->resets.count > 0);
     }
 }
 
@@ -220,7 +216,7 @@ static void read_payload(struct reader *reader, enum value_type kind, bool is_la
 static bool read_version(struct reader *reader, enum value_type kind, const struct writer_table *table,
                          struct arena *arena, struct version *ret_version) {
     uint64_t tag = read_varint(reader);
-    require(reader, tag >> TAG_BITS < table->count && table->writers[tag >> TAG_BITS].actor != 0);
+    reader_require(reader, tag >> TAG_BITS < table->count && table->writers[tag >> TAG_BITS].actor != 0);
     if (reader->failed) {
         return false;
     }
@@ -229,7 +225,7 @@ static bool read_version(struct reader *reader, enum value_type kind, const stru
     uint64_t ms = writer->base_ms + read_signed(reader);
     uint64_t counter = read_varint(reader);
     uint64_t lead_ms = (counter & 1) != 0 ? read_varint(reader) : 0;
-    require(reader, ms <= MS_MAX && counter >> 1 <= UINT16_MAX && lead_ms <= ms);
+    reader_require(reader, ms <= MS_MAX && counter >> 1 <= UINT16_MAX && lead_ms <= ms);
     ret_version->time.value = ms << COUNTER_BITS | counter >> 1;
     ret_version->born.ms = ms - lead_ms;
     if ((tag & TAG_HAS_RESETS) != 0) {
@@ -239,11 +235,11 @@ static bool read_version(struct reader *reader, enum value_type kind, const stru
         uint64_t expiry = read_varint(reader);
         ret_version->role = (expiry & 1) != 0 ? VERSION_TTL : VERSION_VALUE;
         ret_version->expires_at.ms = expiry >> 1;
-        require(reader, expiry == 0 || (kind == VALUE_FIELD && expiry >> 1 <= FIELD_EXPIRY_MS_MAX));
+        reader_require(reader, expiry == 0 || (kind == VALUE_FIELD && expiry >> 1 <= FIELD_EXPIRY_MS_MAX));
         if (expiry == 0) {
             ret_version->role = VERSION_HIDDEN;
             ret_version->needs_cutoff.ms = read_varint(reader);
-            require(reader, ret_version->needs_cutoff.ms != 0);
+            reader_require(reader, ret_version->needs_cutoff.ms != 0);
         }
     }
     read_payload(reader, kind, (tag & TAG_IS_LAST) != 0, ret_version);
@@ -258,7 +254,8 @@ static bool read_cell(struct view bytes, enum value_type kind, const struct writ
     for (bool has_more = true; has_more; count++) {
         versions = count > 0 ? arena_grow(arena, versions, count, sizeof(*versions)) : versions;
         has_more = read_version(&reader, kind, table, arena, &versions[count]);
-        require(&reader, reader.failed || count == 0 || dot_compare(versions[count - 1].dot, versions[count].dot) < 0);
+        reader_require(&reader,
+                       reader.failed || count == 0 || dot_compare(versions[count - 1].dot, versions[count].dot) < 0);
     }
     *ret_cell = reader_finished(&reader) ? (struct cell){versions, count} : (struct cell){0};
     return reader_finished(&reader);

@@ -211,12 +211,6 @@ struct wall_time part_next_field_expiry(const struct object *object, struct wall
     return next.expires_at;
 }
 
-static struct view take_bytes(struct buffer *buffer, struct arena *arena) {
-    struct view bytes = arena_copy(arena, buffer_view(buffer));
-    buffer_release(buffer);
-    return bytes;
-}
-
 /* Most headers and deltas fit into this, so encoding them needs no second allocation. */
 enum { ENCODING_BYTES = 2048 };
 
@@ -286,7 +280,7 @@ static struct object commit(const struct object *object, struct orset *set, stru
         .changes = changes,
     };
     struct orset_commit stored = orset_commit(set, &header);
-    part->bytes = take_bytes(&header, arena);
+    part->bytes = arena_adopt(arena, &header);
     describe(part, set);
     for (uint32_t i = 0; i < stored.node_count; i++) {
         add_change(changes, stored.nodes[i], arena);
@@ -323,7 +317,7 @@ struct object part_of_update(const struct object *object, const struct update *u
     struct collection_part *part = ARENA_ARRAY(arena, struct collection_part, 1);
     struct buffer bytes = encoding_buffer();
     update_encode(&bytes, update, arena);
-    *part = (struct collection_part){.form = PART_UPDATE, .kind = VALUE_TOMBSTONE, .bytes = take_bytes(&bytes, arena)};
+    *part = (struct collection_part){.form = PART_UPDATE, .kind = VALUE_TOMBSTONE, .bytes = arena_adopt(arena, &bytes)};
     return with_part(object, part, update->state.registers.greatest);
 }
 

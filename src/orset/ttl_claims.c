@@ -229,13 +229,9 @@ void ttl_claims_write(struct buffer *buffer, struct ttl_claims claims, struct hy
     }
 }
 
-static void require(struct reader *reader, bool condition) {
-    reader->failed = reader->failed || !condition;
-}
-
 static struct hybrid_time read_time(struct reader *reader, struct hybrid_time greatest) {
     const uint64_t distance = read_varint(reader);
-    require(reader, distance <= greatest.value);
+    reader_require(reader, distance <= greatest.value);
     return (struct hybrid_time){distance != 0 ? greatest.value + 1 - distance : 0};
 }
 
@@ -243,15 +239,15 @@ static struct ttl_deadline read_deadline(struct reader *reader, struct hybrid_ti
     struct ttl ttl = {.stamp = read_time(reader, greatest)};
     ttl.at.ms = read_varint(reader);
     ttl.cutoff.ms = ttl.at.ms + read_varint(reader);
-    require(reader, ttl.cutoff.ms == ttl.at.ms || (ttl.at.ms != 0 && ttl.cutoff.ms > ttl.at.ms &&
-                                                   ttl.cutoff.ms <= hybrid_time_wall(greatest).ms + 1));
+    reader_require(reader, ttl.cutoff.ms == ttl.at.ms || (ttl.at.ms != 0 && ttl.cutoff.ms > ttl.at.ms &&
+                                                          ttl.cutoff.ms <= hybrid_time_wall(greatest).ms + 1));
     return (struct ttl_deadline){ttl, read_time(reader, greatest)};
 }
 
 static struct ttl_claim read_claim(struct reader *reader, struct hybrid_time greatest) {
     struct ttl_claim claim = {.actor = read_u64(reader)};
     const uint8_t flags = read_u8(reader);
-    require(reader, flags < (HAS_ENDED | IS_REPLACED));
+    reader_require(reader, flags < (HAS_ENDED | IS_REPLACED));
     claim.kind = (enum ttl_claim_kind)(flags & KIND_MASK);
     claim.is_replaced = (flags & IS_REPLACED) != 0;
     claim.stamp = read_time(reader, greatest);
@@ -261,18 +257,18 @@ static struct ttl_claim read_claim(struct reader *reader, struct hybrid_time gre
     }
     if ((flags & HAS_ENDED) != 0) {
         claim.ended = read_deadline(reader, greatest);
-        require(reader, claim.ended.ttl.at.ms != 0);
+        reader_require(reader, claim.ended.ttl.at.ms != 0);
     }
     return claim;
 }
 
 struct ttl_claims ttl_claims_read(struct reader *reader, struct hybrid_time greatest, struct arena *arena) {
     const uint64_t count = read_varint(reader);
-    require(reader, count <= reader_left(reader) / CLAIM_BYTES_MIN);
+    reader_require(reader, count <= reader_left(reader) / CLAIM_BYTES_MIN);
     struct ttl_claim *items = ARENA_ARRAY(arena, struct ttl_claim, reader->failed ? 0 : count);
     for (uint64_t i = 0; i < count && !reader->failed; i++) {
         items[i] = read_claim(reader, greatest);
-        require(reader, i == 0 || compare_places(&items[i - 1], &items[i]) < 0);
+        reader_require(reader, i == 0 || compare_places(&items[i - 1], &items[i]) < 0);
     }
     return (struct ttl_claims){items, reader->failed ? 0 : (uint32_t)count};
 }

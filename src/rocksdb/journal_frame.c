@@ -6,11 +6,6 @@ enum { CHECKED_BYTES = 24, FOLLOWS_SYNCED = 1 };
 
 static const uint8_t mark[7] = {'G', 'R', 'A', 'M', 'M', 'E', 'J'};
 
-static void store_u64(uint8_t *to, uint64_t value) {
-    value = htole64(value);
-    memcpy(to, &value, sizeof(value));
-}
-
 static void store_u32(uint8_t *to, uint32_t value) {
     value = htole32(value);
     memcpy(to, &value, sizeof(value));

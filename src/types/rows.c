@@ -9,9 +9,7 @@ enum { ROWS_ARGUMENT = 2 };
 static struct view command_of(struct view name, struct view argument, struct arena *arena) {
     struct buffer encoded = {0};
     type_arguments_encode(&encoded, (struct view[]){name, VIEW(""), argument}, 3, 2);
-    const struct view command = arena_copy(arena, buffer_view(&encoded));
-    buffer_release(&encoded);
-    return command;
+    return arena_adopt(arena, &encoded);
 }
 
 struct view rows_query(const struct row_range *ranges, size_t count, struct arena *arena) {

@@ -211,9 +211,7 @@ static struct view encode(const struct stream_cursor *cursor, struct dot_set app
             dot_set_write(&bytes, pass->dots);
         }
     }
-    struct view encoded = arena_copy(arena, buffer_view(&bytes));
-    buffer_release(&bytes);
-    return encoded;
+    return arena_adopt(arena, &bytes);
 }
 
 struct view stream_cursor_encode(const struct stream_cursor *cursor, const struct collection *elements,

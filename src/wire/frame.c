@@ -19,30 +19,20 @@ struct header {
     uint64_t checksum;
 };
 
-static uint64_t load64(const uint8_t *from) {
-    uint64_t word;
-    memcpy(&word, from, sizeof(word));
-    return le64toh(word);
-}
-
-static void store64(uint8_t *to, uint64_t word) {
-    word = htole64(word);
-    memcpy(to, &word, sizeof(word));
-}
-
 static struct header header_load(const uint8_t *from) {
     ENSURE(from != NULL);
-    uint64_t word = load64(from);
+    uint64_t word = load_u64(from);
     bool is_checked = frame_check(word & FIRST_SIX) == (uint16_t)(word >> 48);
-    return (struct header){(uint32_t)word, (uint8_t)(word >> 32), (uint8_t)(word >> 40), is_checked, load64(from + 8)};
+    return (struct header){(uint32_t)word, (uint8_t)(word >> 32), (uint8_t)(word >> 40), is_checked,
+                           load_u64(from + 8)};
 }
 
 static void header_store(uint8_t *to, size_t body_bytes, uint8_t kind, uint8_t flags) {
     ENSURE(body_bytes <= FRAME_BODY_BYTES_MOST);
     uint64_t word = (uint64_t)body_bytes | (uint64_t)kind << 32 | (uint64_t)flags << 40;
     word |= (uint64_t)frame_check(word) << 48;
-    store64(to, word);
-    store64(to + 8, hash64(view_of(to + FRAME_HEADER_BYTES, body_bytes), word));
+    store_u64(to, word);
+    store_u64(to + 8, hash64(view_of(to + FRAME_HEADER_BYTES, body_bytes), word));
 }
 
 size_t frame_begin(struct buffer *buffer, uint8_t kind) {
@@ -233,7 +223,7 @@ static enum frame_status next_of_message(struct frame_reader *reader, const stru
         return FRAME_MORE;
     }
     struct view body = view_slice(buffer_view(message), reader->proved, header->body_bytes);
-    if (hash64(body, load64(buffer_view(&reader->partial).data)) != header->checksum) {
+    if (hash64(body, load_u64(buffer_view(&reader->partial).data)) != header->checksum) {
         return FRAME_CORRUPT;
     }
     buffer_clear(&reader->partial);
@@ -250,7 +240,7 @@ static enum frame_status next_of_message(struct frame_reader *reader, const stru
 static enum frame_status take_single(struct view bytes, struct frame *ret_frame) {
     struct header header = header_load(bytes.data);
     struct view body = view_slice(bytes, FRAME_HEADER_BYTES, header.body_bytes);
-    if (hash64(body, load64(bytes.data)) != header.checksum) {
+    if (hash64(body, load_u64(bytes.data)) != header.checksum) {
         return FRAME_CORRUPT;
     }
     *ret_frame = (struct frame){.kind = header.kind, .body = body};

@@ -1,5 +1,7 @@
 #include "wire/resp.h"
 
+#include "base/ascii.h"
+
 /* The states of a parser between two bytes:
  *
  *     idle --'*' line--> arguments_left > 0 --'$' line--> bulk_begun --its bytes--> arguments_left - 1, or a command
@@ -304,25 +306,12 @@ static void split_plain(struct resp_parser *parser, struct view line) {
     }
 }
 
-static int hexadecimal(uint8_t digit) {
-    if (digit >= '0' && digit <= '9') {
-        return digit - '0';
-    }
-    uint8_t lower = digit | 0x20;
-    return lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
-}
-
 /* What an escape stands for: `at` is at the backslash, and some byte follows it. Returns the place behind the escape.
  */
 static size_t read_escape(struct view line, size_t at, uint8_t *ret) {
     uint8_t letter = line.data[at + 1];
-    if (letter == 'x' && line.size - at >= 4) {
-        int high = hexadecimal(line.data[at + 2]);
-        int low = hexadecimal(line.data[at + 3]);
-        if (high >= 0 && low >= 0) {
-            *ret = (uint8_t)(high << 4 | low);
-            return at + 4;
-        }
+    if (letter == 'x' && line.size - at >= 4 && hex_decode(view_slice(line, at + 2, 2), ret, 1)) {
+        return at + 4;
     }
     static const struct {
         uint8_t letter, byte;

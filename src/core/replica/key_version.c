@@ -55,7 +55,5 @@ struct view key_access_prepend(struct shard *shard, struct view key, struct view
     struct buffer encoded = {0};
     key_access_encode(&encoded, &access);
     write_bytes(&encoded, context);
-    struct view kept = arena_copy(&shard->scratch, buffer_view(&encoded));
-    buffer_release(&encoded);
-    return kept;
+    return arena_adopt(&shard->scratch, &encoded);
 }

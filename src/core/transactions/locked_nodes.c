@@ -140,8 +140,7 @@ struct operation locked_nodes_request(struct shard *shard, struct locked_nodes *
     if (nodes->part != NULL && !is_damaged) {
         write_ids(shard, nodes, &request);
     }
-    struct view value = arena_copy(&shard->scratch, buffer_view(&request));
-    buffer_release(&request);
+    struct view value = arena_adopt(&shard->scratch, &request);
     locked_nodes_release(nodes);
     return (struct operation){.kind = OPERATION_READ_NODES, .key = nodes->key, .value = value, .target = holder};
 }

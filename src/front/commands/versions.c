@@ -266,8 +266,7 @@ void run_gramme_hset(struct call *call) {
     type_arguments_encode(&command,
                           (struct view[]){VIEW("gramme.hset"), operation.key, call->arguments[2], call->arguments[3]},
                           4, call_protocol(call));
-    operation.value = arena_copy(call->turn->arena, buffer_view(&command));
-    buffer_release(&command);
+    operation.value = arena_adopt(call->turn->arena, &command);
     call_submit_keeping(call, &hset_kind, key, &operation);
 }
 
