@@ -363,11 +363,8 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     shard->machine_wall = moment.wall;
     shard->started = moment.now;
     shard->last_heartbeat = moment.now;
-    arena_init(&shard->scratch);
     shard->scratch.on_growth = options->driver.make_room;
     shard->scratch.observer = options->driver.self;
-    buffer_init(&shard->encoded);
-    buffer_init(&shard->record);
     blobs_init(&shard->blobs);
     rng_init(&shard->rng, options->seed);
     shard->run_tag = lanes_run_tag(options->run);
@@ -377,7 +374,6 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     shard->slow_us = UINT64_MAX;
     for (uint32_t index = 0; index < options->shard_count; index++) {
         frame_reader_init(&shard->mailboxes[index].reader);
-        buffer_init(&shard->mailboxes[index].output);
     }
     roster_init(shard);
     load_init(shard);

@@ -43,12 +43,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     texts_init(&front->texts, script_cache_bytes(&options));
     map_init(&front->blocked, 16);
     subscriptions_init(&front->subscriptions);
-    buffer_init(&front->scratch);
-    buffer_init(&front->encoding);
-    buffer_init(&front->ids);
     resp_parser_init(&front->lookahead);
-    buffer_init(&front->line);
-    buffer_init(&front->report.entries);
     front_users_init(front);
     latency_init(front);
     return front;

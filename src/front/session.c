@@ -300,11 +300,6 @@ struct session *front_open(struct front *front, void *handle, const struct clien
     session->address = blob_copy(&front->blobs, view_of_string(ends->address));
     session->local_address = blob_copy(&front->blobs, view_of_string(ends->local_address));
     session->descriptor = ends->descriptor;
-    buffer_init(&session->output);
-    buffer_init(&session->input);
-    buffer_init(&session->told);
-    buffer_init(&session->watched);
-    buffer_init(&session->passwords);
     resp_parser_init(&session->parser);
     list_init(&session->listening.subscriptions);
     session_begin_as_default(front, session);

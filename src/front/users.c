@@ -46,7 +46,6 @@ static void rights_leave(struct front *front, struct rights *rights) {
 
 /* The rights of `default` are always there: most connections begin with them. */
 void front_users_init(struct front *front) {
-    buffer_init(&front->users);
     list_init(&front->rights);
     list_init(&front->strangers);
     pool_init(&front->rights_pool, sizeof(struct rights), RIGHTS_PER_SLAB);

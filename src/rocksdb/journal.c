@@ -30,7 +30,6 @@ bool journal_open(struct journal *journal, const char *path, struct journal_opti
     pthread_mutex_init(&journal->sync_mutex, NULL);
     condition_init(&journal->changed);
     *ret_recovery = (struct journal_recovery){.error = 0};
-    buffer_init(&ret_recovery->report);
     return journal_recover(journal, ret_recovery);
 }
 

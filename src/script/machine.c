@@ -167,8 +167,6 @@ void script_spend(lua_State *lua, size_t steps) {
 
 void machine_init(struct machine *machine) {
     memset(machine, 0, sizeof(*machine));
-    buffer_init(&machine->answer);
-    arena_init(&machine->arena);
     machine->most_bytes = SIZE_MAX;
     machine->lua = lua_newstate(allocate, machine);
     ENSURE(machine->lua != NULL);

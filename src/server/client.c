@@ -15,8 +15,6 @@
 void client_init(struct client *client) {
     memset(client, 0, sizeof(*client));
     client->descriptor = -1;
-    buffer_init(&client->input);
-    arena_init(&client->arena);
     resp_reader_init(&client->reader);
 }
 

@@ -86,7 +86,6 @@ static bool parse_text_of(struct view text, const char *file_name, enum sources 
     parser->file_name = file_name;
     parser->shape = shape;
     parser->error = ret_error;
-    arena_init(&parser->arena);
     settings_init(parser);
     struct buffer decoded;
     buffer_init(&decoded);

@@ -36,7 +36,6 @@ struct connection *connection_new(struct loop *loop) {
     connection->socket.data = connection;
     connection->connect.data = connection;
     connection->write.data = connection;
-    buffer_init(&connection->under_way);
     list_push_back(&loop->connections, &connection->all);
     return connection;
 }

@@ -38,7 +38,6 @@ static void begin(struct connection *connection, enum tls_role role) {
     encryption->tls = tls_new(credentials, role);
     encryption->since = loop_now(connection->loop);
     encryption->is_dialed = role == TLS_TO_PEER;
-    buffer_init(&encryption->came);
     tls_credentials_release(credentials);
     connection->encryption = encryption;
     connection->speech = SPEECH_TLS;

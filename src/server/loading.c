@@ -292,7 +292,6 @@ struct loading *loading_begin(struct listening *listening, const struct node *no
     ENSURE(loading != NULL);
     loading->listening = listening;
     loading->node = node;
-    buffer_init(&loading->plain);
     loading->since_ms = clock_now_ms();
     loading->since = time(NULL);
     loading->over = eventfd(0, EFD_CLOEXEC);

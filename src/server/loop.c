@@ -475,8 +475,6 @@ struct arrival *arrival_new(int descriptor, bool is_link) {
     ENSURE(arrival != NULL);
     arrival->descriptor = descriptor;
     arrival->is_link = is_link;
-    buffer_init(&arrival->first_bytes);
-    buffer_init(&arrival->names);
     return arrival;
 }
 
@@ -740,10 +738,8 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     list_init(&loop->connections);
     list_init(&loop->dirty);
     list_init(&loop->greetings);
-    buffer_init(&loop->plain);
     dials_init(loop);
     list_init(&loop->arrivals);
-    buffer_init(&loop->letters);
     pthread_mutex_init(&loop->arrivals_mutex, NULL);
     loop->read_buffer = malloc(READ_BUFFER_BYTES);
     ENSURE(loop->read_buffer != NULL);

@@ -42,7 +42,6 @@ struct mail *mail_new(uint32_t shard_count) {
     ENSURE(mail->slots != NULL && mail->bells != NULL);
     for (size_t index = 0; index < slot_count; index++) {
         pthread_mutex_init(&mail->slots[index].mutex, NULL);
-        buffer_init(&mail->slots[index].letters);
     }
     for (uint32_t index = 0; index < shard_count; index++) {
         atomic_init(&mail->bells[index].senders, 0);

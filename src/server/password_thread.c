@@ -128,7 +128,6 @@ enum password_outcome password_thread_ask(struct password_thread *passwords, str
         job->loop = loop;
         job->token = token;
         memcpy(job->tag, tag, sizeof(job->tag));
-        buffer_init(&job->question);
         buffer_append_view(&job->question, question);
         list_push_back(&passwords->waiting, &job->node);
         pthread_cond_signal(&passwords->has_work);

@@ -164,7 +164,6 @@ struct tls *tls_new(struct tls_credentials *credentials, enum tls_role role) {
     } else {
         SSL_set_accept_state(tls->ssl);
     }
-    buffer_init(&tls->output);
     return tls;
 }
 

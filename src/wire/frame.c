@@ -143,8 +143,6 @@ bool frame_peek(struct view *input, struct frame *ret_frame) {
 
 void frame_reader_init(struct frame_reader *reader) {
     memset(reader, 0, sizeof(*reader));
-    buffer_init(&reader->partial);
-    buffer_init(&reader->message);
 }
 
 void frame_reader_release(struct frame_reader *reader) {

@@ -40,8 +40,6 @@ enum {
 
 void resp_parser_init(struct resp_parser *parser) {
     memset(parser, 0, sizeof(*parser));
-    buffer_init(&parser->places);
-    buffer_init(&parser->unquoted);
 }
 
 void resp_parser_release(struct resp_parser *parser) {

@@ -224,7 +224,6 @@ struct link *link_new(struct shard *shard, struct lane *lane, enum link_state st
     link->last_sent = shard_now(shard);
     link->probe_at = instant_after_ms(shard_now(shard), PROBE_MS);
     frame_reader_init(&link->reader);
-    buffer_init(&link->output);
     list_push_back(&shard->links, &link->all);
     return link;
 }

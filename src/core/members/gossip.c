@@ -375,9 +375,6 @@ void gossip_init(struct gossip *gossip, struct gossip_port port, struct blobs *b
     gossip->next_round.ns = now.ns + rng_below(&gossip->rng, GOSSIP_ROUND_MS * NS_PER_MS);
     map_init(&gossip->by_id, seat_count);
     list_init(&gossip->recent);
-    buffer_init(&gossip->records);
-    buffer_init(&gossip->wants);
-    buffer_init(&gossip->digests);
 }
 
 void gossip_release(struct gossip *gossip) {

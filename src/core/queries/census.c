@@ -53,7 +53,6 @@ static const struct requester key_reader = {.answer = on_read, .traits = REQUEST
 void census_init(struct shard *shard) {
     list_init(&shard->listing->censuses);
     pool_init(&shard->listing->census_pool, sizeof(struct census), 16);
-    buffer_init(&shard->listing->question);
 }
 
 static void release_buffers(struct census *census) {
@@ -82,7 +81,6 @@ static struct census *census_new(struct shard *shard, const struct operation *op
                               .question = question,
                               .ring = ring_retain(is_scan ? region_choose_for_scan(shard) : shard->ring),
                               .deadline = instant_after_ms(shard_now(shard), operation->deadline_ms)};
-    buffer_init(&census->answers);
     list_push_back(&shard->listing->censuses, &census->link);
     return census;
 }

@@ -552,7 +552,6 @@ static struct listing_request *request_new(struct shard *shard, const struct ori
     struct listing_request *request = pool_take(&shard->listing->request_pool);
     *request = (struct listing_request){
         .late.ring = on_late, .id = ++shard->listing->next_id, .origin = *origin, .rounds_left = LISTING_ROUNDS_MAX};
-    buffer_init(&request->keys);
     list_push_back(&shard->listing->requests, &request->link);
     arm(shard, request);
     return request;

@@ -73,8 +73,6 @@ static struct reply_group *new_group(struct shard *shard, struct view key, enum 
     group->state = state;
     group->until = instant_after_ms(shard_now(shard), HELD_REPLY_MS_MAX);
     group->alarm.ring = on_alarm;
-    buffer_init(&group->replies);
-    buffer_init(&group->movers);
     map_insert(&shard->held_replies->groups, &group->node, hash64(key, 0));
     timers_schedule(&shard->timers, &group->alarm.timer, shard_now(shard));
     return group;

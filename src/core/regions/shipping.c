@@ -13,7 +13,6 @@ static void turn_on(struct shard *shard) {
     shard->shipping = shipping;
     shipping->neighbour_lost_at = shard_now(shard);
     compressor_init(&shipping->compressor);
-    buffer_init(&shipping->groups);
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         shipping->destinations[i].region.value = (uint8_t)i;
         outbox_init(&shipping->destinations[i].outbox);

@@ -47,9 +47,6 @@ void reaper_init(struct shard *shard) {
     pool_init(&reaper->pool, sizeof(struct candidates), 64);
     reaper->under_way = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
     memset(reaper->under_way, 0, sizeof(*reaper->under_way) * partitions);
-    for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
-        buffer_init(&reaper->found[aim].keys);
-    }
     reaper->rest.ring = on_rested;
 }
 

@@ -8,7 +8,6 @@ void heads_init(struct shard *shard) {
     map_init(&heads->map, 0);
     list_init(&heads->used);
     blobs_init(&heads->blobs);
-    buffer_init(&heads->outline);
 }
 
 void heads_release(struct shard *shard) {

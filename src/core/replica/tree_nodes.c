@@ -49,7 +49,6 @@ void tree_nodes_init(struct shard *shard) {
             cleanup_is_pending(shard, (struct partition){(uint16_t)i});
         nodes->orphaned += nodes->has_orphans[i] ? 1 : 0;
     }
-    buffer_init(&nodes->born);
     list_init(&nodes->staged);
     nodes->has_any = shard->options.has_trees;
 }

@@ -74,7 +74,6 @@ struct transaction_key *transaction_keys_add(struct shard *shard, struct transac
     key->transaction = transaction;
     key->is_question = is_question;
     key->name = blob_copy(&shard->blobs, name);
-    buffer_init(&key->changes);
     map_insert(&shard->transactions->keys, &key->node, key->id);
     map_insert(&shard->transactions->names, &key->by_name, hash);
     list_push_back(keys, &key->link);

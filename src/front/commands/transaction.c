@@ -14,7 +14,6 @@ void run_multi(struct call *call) {
         return;
     }
     session->batch = pool_take(&call->front->batch_pool);
-    buffer_init(&session->batch->commands);
     call_ok(call);
 }
 

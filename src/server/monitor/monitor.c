@@ -446,7 +446,6 @@ struct monitor *monitor_begin(struct node *node) {
     monitor->node = node;
     monitor->over = eventfd(0, EFD_CLOEXEC);
     overview_init(&monitor->overview, node->shard_count);
-    buffer_init(&monitor->text);
     if (monitor->over < 0 || !listening_add(&monitor->listening, node->name.http_address, 0, LISTENS_FOR_HTTP)) {
         monitor_free(monitor);
         return NULL;

@@ -4,9 +4,6 @@ void overview_init(struct overview *overview, uint32_t shard_count) {
     memset(overview, 0, sizeof(*overview));
     overview->shard_count = shard_count;
     table_metrics_init(&overview->tables);
-    for (uint32_t index = 0; index < shard_count; index++) {
-        buffer_init(&overview->texts[index]);
-    }
 }
 
 void overview_release(struct overview *overview) {

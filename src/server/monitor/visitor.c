@@ -20,8 +20,6 @@ enum {
 
 void visitor_init(struct visitor *visitor, struct arrival *arrival, int64_t now_ms) {
     *visitor = (struct visitor){.arrival = arrival, .since_ms = now_ms, .admission = {.descriptor = -1}};
-    buffer_init(&visitor->input);
-    buffer_init(&visitor->output);
 }
 
 /* A password may have been in it. */

@@ -32,8 +32,6 @@ struct watch *watch_new(uint32_t shard_count) {
     ENSURE(watch->descriptor >= 0); /* there were descriptors when the limit was looked at */
     for (uint32_t index = 0; index < shard_count; index++) {
         pthread_mutex_init(&watch->seats[index].mutex, NULL);
-        buffer_init(&watch->seats[index].text);
-        buffer_init(&watch->seats[index].next);
         table_metrics_init(&watch->seats[index].tables);
     }
     return watch;
