@@ -1,7 +1,6 @@
 /* A shard's metrics, and its description of the members. */
 #include "core/api.h"
 
-#include "base/mutant.h"
 #include "consensus/leader.h"
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"

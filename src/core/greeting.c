@@ -26,7 +26,6 @@
 #include "tracking/tracking.h"
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
-#include "wire/vote_message.h"
 #include "links/impairment.h"
 
 /* ---- HELLO ---- */

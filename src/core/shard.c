@@ -15,7 +15,6 @@
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
-#include "coordinator/router_choice.h"
 #include "coordinator/write_scope.h"
 #include "core/health.h"
 #include "links/addresses.h"

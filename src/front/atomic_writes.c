@@ -5,7 +5,6 @@
 #include "front/notifications.h"
 #include "front/replies.h"
 #include "front/transaction_plan.h"
-#include "wire/message.h"
 
 /* A command with more keys waits until its session has nothing else in flight, instead of for each key. */
 enum { CHECKED_KEYS_MAX = 128 };

@@ -2,7 +2,6 @@
 
 #include "front/reports.h"
 #include "front/secrets.h"
-#include "front/session.h"
 #include "wire/text.h"
 
 enum {

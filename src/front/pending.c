@@ -8,7 +8,6 @@
 #include "front/tracking/accesses.h"
 
 #include "front/notifications.h"
-#include "ring/database.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"
 #include "version/shown.h"

@@ -2,7 +2,6 @@
 
 #include "front/denials.h"
 #include "front/monitors.h"
-#include "wire/message.h"
 
 /* Commands have a budget of their own, so that starting a monitor never costs a log line. */
 enum {

@@ -2,7 +2,6 @@
 
 #include "front/call.h"
 #include "front/commands/commands.h"
-#include "front/scripted.h"
 #include "front/watched.h"
 #include "types/element_cost.h"
 

@@ -2,7 +2,6 @@
 #include "front/subscriptions.h"
 
 #include "front/state.h"
-#include "wire/text.h"
 #include "wire/resp_writer.h"
 
 enum { CHANNELS_PER_SLAB = 256 };

@@ -2,7 +2,6 @@
 
 #include "base/codec.h"
 #include "base/hash.h"
-#include "base/limits.h"
 
 enum { EVICTABLE_COUNT_MAX = 1000, TEXT_PAGE_BYTES = 256 * 1024 };
 

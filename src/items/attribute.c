@@ -2,7 +2,6 @@
 
 #include "base/sort.h"
 #include "items/number.h"
-#include "items/text.h"
 
 static const char *const type_names[ATTRIBUTE_TYPES] = {"", "S", "N", "B", "SS", "NS", "BS", "BOOL", "NULL", "L", "M"};
 

@@ -1,6 +1,5 @@
 #include "rocksdb/generation.h"
 
-#include "base/codec.h"
 #include "base/heap.h"
 
 #include <stdlib.h>

@@ -3,7 +3,6 @@
 #include "base/ascii.h"
 #include "base/name_index.h"
 #include "base/sort.h"
-#include "script/script.h"
 
 enum { LIBRARY_FORMAT = 1 };
 

@@ -1,7 +1,6 @@
 #include "server/connection.h"
 
 #include "base/ensure.h"
-#include "server/dial.h"
 #include "server/encryption.h"
 
 #include <poll.h>

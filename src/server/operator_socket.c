@@ -1,7 +1,5 @@
 #include "server/operator_socket.h"
 
-#include "server/config.h"
-
 #include <errno.h>
 #include <sys/socket.h>
 #include <sys/stat.h>

@@ -2,7 +2,6 @@
 
 #include "base/ensure.h"
 #include "tls/internal.h"
-#include "tls/names.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>

@@ -1,6 +1,5 @@
 #include "types/collection.h"
 
-#include "base/codec.h"
 #include "base/mutant.h"
 #include "orset/read.h"
 

@@ -3,7 +3,6 @@
 #include "base/codec.h"
 #include "types/commands.h"
 #include "types/hash_expiry.h"
-#include "types/stream_call.h"
 #include "types/element_cost.h"
 
 enum { FILL_KIND = 2, FILL_EXPIRY = 3, FILL_ABSENCE = 4, FILL_FIRST = 5 /* arguments */ };

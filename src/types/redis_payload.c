@@ -6,7 +6,6 @@
 #include "rdb/payload.h"
 #include "rdb/value_reader.h"
 #include "rdb/writer.h"
-#include "types/hash_expiry.h"
 #include "types/list_position.h"
 #include "types/stream_groups.h"
 

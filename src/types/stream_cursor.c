@@ -11,7 +11,6 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
-#include "orset/read.h"
 #include "orset/search.h"
 
 enum { CHECKPOINT_INTERVAL_MS = 30000, SEARCH_BYTES = 1024 * 1024 };

@@ -3,7 +3,6 @@
 #include "base/float_text.h"
 #include "base/limits.h"
 #include "wire/limit_errors.h"
-#include "wire/message.h"
 
 enum edit_kind { EDIT_FIELDS = 1, EDIT_FLOAT = 2, EDIT_ELEMENTS = 3, EDIT_LOG = 4 };
 

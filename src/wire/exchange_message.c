@@ -1,6 +1,5 @@
 #include "wire/exchange_message.h"
 
-#include "base/limits.h"
 #include "wire/frame.h"
 
 enum { ROOT_BYTES = 19 };

@@ -1,7 +1,5 @@
 #include "wire/listing_message.h"
 
-#include "ring/slot.h"
-
 void listing_ask_encode(struct buffer *buffer, const struct listing_ask *ask) {
     write_u8(buffer, (uint8_t)ask->question);
     write_u64(buffer, ask->cursor);

@@ -1,7 +1,5 @@
 #include "wire/text.h"
 
-#include "wire/resp_writer.h"
-
 void text_append_hexadecimal(struct buffer *text, uint64_t number) {
     for (int shift = 60; shift >= 0; shift -= 4) {
         buffer_append_byte(text, (uint8_t) "0123456789abcdef"[number >> shift & 15]);

@@ -1,6 +1,5 @@
 #include "admin/stage.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "members/council.h"
 #include "members/region_rules.h"

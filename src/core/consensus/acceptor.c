@@ -1,7 +1,6 @@
 #include "consensus/acceptor.h"
 
 #include "base/mutant.h"
-#include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"

@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
-#include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "links/progress.h"
 #include "queues/waits.h"

@@ -8,7 +8,6 @@
 #include "links/progress.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
-#include "wire/vote_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };

@@ -6,7 +6,6 @@
 #include "members/everyone.h"
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
-#include "wire/vote_message.h"
 
 enum { SWITCH_MS_MAX = 60000, SLOW_SWITCH_MS = 10000 };
 

@@ -1,7 +1,6 @@
 #include "members/keyspaces.h"
 
 #include "base/mutant.h"
-#include "links/lane.h"
 #include "members/keyspace_switch.h"
 #include "shared/shard_state.h"
 

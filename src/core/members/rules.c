@@ -1,6 +1,5 @@
 #include "members/rules.h"
 
-#include "links/lane.h"
 #include "members/advance.h"
 #include "members/region_rules.h"
 #include "members/roster.h"

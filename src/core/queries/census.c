@@ -14,7 +14,6 @@
 #include "ring/slot.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
-#include "wire/vote_message.h"
 
 /* The token of a read is the id of its census, and the key's place among the unclear ones. */
 enum { READS_AT_ONCE = 64 };

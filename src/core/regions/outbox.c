@@ -1,6 +1,5 @@
 #include "regions/outbox.h"
 
-#include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/unsynced_batches.h"
 

@@ -3,7 +3,6 @@
 #include "regions/shipping_state.h"
 #include "replica/hint_count.h"
 #include "replica/replica.h"
-#include "replica/trees.h"
 
 enum {
     RUNNING_MAX = 128,    /* for each destination; most of them wait for a round trip */

@@ -12,7 +12,6 @@
 #include "replica/missed_writes.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
-#include "shared/hash_tree.h"
 #include "shared/shard_state.h"
 
 /* ---- meetings ---- */

@@ -9,7 +9,6 @@
 #include "repair/equalizing.h"
 #include "repair/fence.h"
 #include "replica/collection_work.h"
-#include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/partial_expiry.h"
 #include "replica/label.h"

@@ -3,12 +3,10 @@
 #include "base/mutant.h"
 #include "links/clocks.h"
 #include "links/lane.h"
-#include "replica/collection_parts.h"
 #include "replica/partial_expiry.h"
 #include "ring/page.h"
 #include "shared/shard_state.h"
 #include "shared/summary.h"
-#include "wire/fence_message.h"
 
 enum {
     RUN_TAGS = 1 << 16,

@@ -1,7 +1,6 @@
 #include "replica/horizons.h"
 
 #include "base/mutant.h"
-#include "links/lane.h"
 #include "replica/cache_usage.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"

@@ -4,7 +4,6 @@
 #include "coordinator/lifecycle.h"
 #include "routing/router.h"
 #include "coordinator/router_choice.h"
-#include "replica/collections.h"
 #include "ring/page.h"
 
 /* The root alone answers GET, EXISTS, TYPE and TTL. */

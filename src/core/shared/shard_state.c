@@ -1,4 +1,3 @@
-#include "base/mutant.h"
 #include "shared/shard_state.h"
 
 void shard_trace(struct shard *shard, const struct trace_record *record) {

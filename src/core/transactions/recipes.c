@@ -2,7 +2,6 @@
 
 #include "apply/apply_collection.h"
 #include "apply/operation_events.h"
-#include "replica/collection_parts.h"
 #include "shared/shard_state.h"
 #include "transactions/transfer.h"
 #include "transactions/transfer_sources.h"

@@ -1,7 +1,6 @@
 /* What Redis has and Gramme does not: a Lua debugger and modules. Frameworks ask for them when they start, and get an
  * empty answer. */
 #include "front/commands/commands.h"
-#include "wire/text.h"
 
 /* ---- SCRIPT ---- */
 

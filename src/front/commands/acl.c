@@ -8,8 +8,6 @@
 #include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
-#include "users/access_key.h"
-#include "wire/message.h"
 
 /* ---- telling ---- */
 

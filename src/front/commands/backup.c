@@ -1,12 +1,10 @@
 /* The commands behind `gramme backup` and `gramme restore`. */
 #include "front/commands/commands.h"
 #include "front/threads.h"
-#include "ring/database.h"
 #include "ring/page.h"
 #include "types/fill.h"
 #include "types/recipe.h"
 #include "wire/commit_poll.h"
-#include "wire/message.h"
 #include "wire/restore_message.h"
 #include "wire/transfer_message.h"
 

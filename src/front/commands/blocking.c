@@ -5,7 +5,6 @@
 #include "front/joint.h"
 #include "front/key_consistency.h"
 #include "types/type_call.h"
-#include "wire/message.h"
 
 struct blocking blocking_for(const struct call *call, uint64_t time_ns, enum value_type kind) {
     const struct batch *batch = call->session->batch;

@@ -5,7 +5,6 @@
 #include "front/tracking/accesses.h"
 #include "front/tracking/cache_clients.h"
 #include "ring/database.h"
-#include "wire/message.h"
 
 /* A BCAST client first gets the invalidations of all writes that this node has heard of. */
 void run_ping(struct call *call) {

@@ -5,10 +5,7 @@
 #include "types/fill.h"
 #include "types/recipe.h"
 #include "types/redis_payload.h"
-#include "types/whole_value.h"
-#include "version/shown.h"
 #include "wire/limit_errors.h"
-#include "wire/message.h"
 #include "front/joint.h"
 #include "front/key_consistency.h"
 

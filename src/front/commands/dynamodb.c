@@ -1,6 +1,5 @@
 /* GRAMME.DYNAMODB: one request of the DynamoDB API, sent over the Redis protocol. */
 #include "front/commands/commands.h"
-#include "front/rights.h"
 #include "front/users.h"
 
 static void finish_request(struct answer *answer) {

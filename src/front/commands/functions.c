@@ -9,7 +9,6 @@
 #include "rdb/format.h"
 #include "rdb/payload.h"
 #include "rdb/writer.h"
-#include "wire/message.h"
 
 /* ---- loading ---- */
 

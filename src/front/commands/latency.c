@@ -2,7 +2,6 @@
 #include "front/commands/commands.h"
 #include "front/latency.h"
 #include "front/rights.h"
-#include "wire/text.h"
 #include "front/threads.h"
 
 static void ask(struct call *call, const struct pending_kind *kind, enum thread_question question) {

@@ -1,6 +1,5 @@
 /* SUBSCRIBE, PUBLISH and their kin, as in Redis 7.0: at most once, to whoever listens at any node just now. */
 #include "front/commands/commands.h"
-#include "wire/text.h"
 
 /* ---- listening ---- */
 

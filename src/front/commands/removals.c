@@ -7,7 +7,6 @@
 #include "front/key_consistency.h"
 #include "types/element_cost.h"
 #include "types/range_removal.h"
-#include "wire/message.h"
 
 static bool next_removal(struct answer *answer, struct operation *ret_operation) {
     struct pending *pending = answer->pending;

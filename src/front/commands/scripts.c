@@ -10,7 +10,6 @@
 #include "front/transaction_plan.h"
 #include "front/users.h"
 #include "script/script.h"
-#include "wire/message.h"
 #include "wire/script_message.h"
 
 /* Where nobody can know whether a script was done, its connection ends without a reply, as under a server that dies:

@@ -3,7 +3,6 @@
  * seen and leaves the rest, and is answered with the context to write with next. GRAMME.HGET and GRAMME.HSET do the
  * same for a field of a hash, whose contexts are of that field alone. */
 #include "front/commands/commands.h"
-#include "ring/keyspace.h"
 #include "types/collection.h"
 #include "types/type_call.h"
 #include "version/object_codec.h"

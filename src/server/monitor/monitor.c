@@ -6,7 +6,6 @@
 #include "http/fields.h"
 #include "server/acceptor.h"
 #include "http/json.h"
-#include "server/certificates.h"
 #include "server/clock.h"
 #include "server/discovery/founding.h"
 #include "server/monitor/metrics.h"

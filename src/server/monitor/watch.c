@@ -1,7 +1,6 @@
 #include "server/monitor/watch.h"
 
 #include "base/ensure.h"
-#include "core/snapshot.h"
 #include "server/loop.h"
 
 #include <stdlib.h>
