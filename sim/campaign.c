@@ -63,6 +63,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->has_bad_machines ? " --bad-machines" : "");
     printf("%s%s", options->checks_events ? " --events" : "", options->has_tables ? " --dynamodb" : "");
+    printf("%s", options->has_recovery ? " --recovery" : "");
     printf("%s%s", options->is_linearizable ? " --linearizable" : "",
            options->is_linearizable ? switches[options->switches] : "");
     name_list_print(&serial_workload_names, options->serial_workloads);

@@ -64,6 +64,7 @@ static const char features_text[] =
     "  --cache          caches with tiny budgets\n"
     "  --client-caches  clients that use CLIENT TRACKING\n"
     "  --dynamodb       a DynamoDB table with transactions, indexes, a stream and changes of its schema\n"
+    "  --recovery       backups of a DynamoDB table, and restores to random times\n"
     "  --events         keyspace notifications\n"
     "  --field-ttls     hashes with field TTLs\n"
     "  --functions      FCALL on keys in two slots\n"
@@ -165,6 +166,7 @@ enum option_code {
     OPTION_SERIAL,
     OPTION_LINEARIZABLE,
     OPTION_DYNAMODB,
+    OPTION_RECOVERY,
     OPTION_BAD_MACHINES,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
@@ -235,6 +237,7 @@ static const struct option long_options[] = {
     {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
     {"bad-machines", no_argument, NULL, OPTION_BAD_MACHINES},
     {"dynamodb", no_argument, NULL, OPTION_DYNAMODB},
+    {"recovery", no_argument, NULL, OPTION_RECOVERY},
     {"events", no_argument, NULL, OPTION_EVENTS},
     {"upgrade", no_argument, NULL, OPTION_UPGRADE},
     {"long-tasks", no_argument, NULL, OPTION_LONG_TASKS},
@@ -304,6 +307,7 @@ static bool take_feature_option(struct run_options *run, int option) {
         [OPTION_LINEARIZABLE] = &run->is_linearizable,
         [OPTION_BAD_MACHINES] = &run->has_bad_machines,
         [OPTION_DYNAMODB] = &run->has_tables,
+        [OPTION_RECOVERY] = &run->has_recovery,
     };
     if (switches[option] != NULL) {
         *switches[option] = true;
@@ -509,7 +513,8 @@ int main(int count, char **arguments) {
                            NULL);
     }
     if (run_has_linearizable_keys(run) && run->reads_one) {
-        return usage_error("--linearizable, --dynamodb and --bad-machines cannot be used with --read-one", NULL);
+        return usage_error("--linearizable, --dynamodb, --recovery and --bad-machines cannot be used with --read-one",
+                           NULL);
     }
     if (run->has_bad_machines && (run->has_regions || run->is_combined || run->has_one_replica)) {
         return usage_error("--bad-machines needs one region with three replicas, and cannot be used with --combined",

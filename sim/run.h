@@ -50,11 +50,12 @@ struct run_options {
     uint32_t serial_workloads; /* sim/serial/requests.h; 0: the serial order is not checked */
     bool is_linearizable;      /* the keyspace of --serial, or else the feature of that name */
     bool has_tables;           /* --dynamodb */
-    bool has_bad_machines;     /* --bad-machines */
-    bool has_outage;           /* sim/outage.h */
-    bool reconfigures;         /* sim/cluster.h */
-    bool has_regions;          /* sim/regions/region_run.h */
-    uint32_t region_faults;    /* sim/regions/region_plan.h; 0: drawn */
+    bool has_recovery;
+    bool has_bad_machines;  /* --bad-machines */
+    bool has_outage;        /* sim/outage.h */
+    bool reconfigures;      /* sim/cluster.h */
+    bool has_regions;       /* sim/regions/region_run.h */
+    uint32_t region_faults; /* sim/regions/region_plan.h; 0: drawn */
     bool has_strict_quorums;
     enum ordering ordering;
     bool has_frequent_faults;
@@ -83,7 +84,7 @@ static inline bool run_has_eventual_features(const struct run_options *options) 
 
 /* Such a run needs three replicas, and a majority of them that keeps its data. */
 static inline bool run_has_linearizable_keys(const struct run_options *options) {
-    return options->is_linearizable || options->has_tables || options->has_bad_machines;
+    return options->is_linearizable || options->has_tables || options->has_recovery || options->has_bad_machines;
 }
 
 static inline bool run_has_features(const struct run_options *options) {

@@ -260,6 +260,7 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->serial_workloads != 0, &serial_order_feature);
     add_feature(run, options->is_linearizable && options->serial_workloads == 0, &linearizable_feature);
     add_feature(run, options->has_tables, &dynamodb_feature);
+    add_feature(run, options->has_recovery, &recovery_feature);
     add_feature(run, options->has_bad_machines, &bad_machines_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);

@@ -41,6 +41,7 @@ extern const struct feature events_feature;
 extern const struct feature field_ttls_feature;
 extern const struct feature functions_feature;
 extern const struct feature linearizable_feature;
+extern const struct feature recovery_feature;
 extern const struct feature serial_order_feature;
 
 struct feature_run {

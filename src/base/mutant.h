@@ -93,6 +93,16 @@
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
     X(COPY_OVERWRITES, "copy-overwrites", "a backfilled row replaces a delivered one")                                 \
     X(REMOVAL_UNMARKED, "removal-unmarked", "an index that is being built forgets a delivered removal")                \
+    X(HISTORY_BY_CLOCK, "history-by-clock", "a write's time can be before its bucket's")                               \
+    X(HISTORY_TIME_UNSHARED, "history-time-unshared", "each bucket of a transaction picks its own time")               \
+    X(HISTORY_TRIMMED_EARLY, "history-trimmed-early", "history is trimmed while a snapshot needs it")                  \
+    X(CHECK_LEAVES_NO_TIME, "check-leaves-no-time", "a bucket that was only checked forgets the time")                 \
+    X(CHILD_LACKS_TIME, "child-lacks-time", "a split does not pass on the bucket's time")                              \
+    X(SNAPSHOT_BY_OWN_CLOCK, "snapshot-by-own-clock", "a snapshot takes its node's clock for the present")             \
+    X(SNAPSHOT_TIME_UNRAISED, "snapshot-time-unraised", "a later write can fall before a snapshot")                    \
+    X(SNAPSHOT_SOURCE_SPLITS, "snapshot-source-splits", "a table splits while it is copied")                           \
+    X(SNAPSHOT_SOURCE_REMOVED, "snapshot-source-removed", "a deletion does not wait for a snapshot")                   \
+    X(LATER_CHANGE_UNDONE, "later-change-undone", "the old image that arrives last is restored")                       \
     X(SPLIT_MISSES_CHANGES, "split-misses-changes", "a row that changes during a split is not copied again")           \
     X(SPLIT_SKIPS_REPLICAS, "split-skips-replicas", "a split does not wait for the replicas of its child")             \
     X(SPLIT_IGNORES_CHANGE, "split-ignores-change", "a change of a table does not cancel its split")                   \

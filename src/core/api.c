@@ -1,6 +1,7 @@
 /* Those functions of core/api.h that belong to no single module. */
 #include "core/api.h"
 
+#include "consensus/expiry_time.h"
 #include "coordinator/coordinator.h"
 #include "expiry/expiry_announcer.h"
 #include "coordinator/region_choice.h"
@@ -31,6 +32,10 @@ struct core_facts core_facts(const struct shard *shard) {
         .tracking_bytes = budget->tracking_bytes,
         .prefetches = shard->options.storage.expect != NULL,
     };
+}
+
+struct wall_time core_plausible_wall(const struct shard *shard) {
+    return expiry_time_plausible_clock(shard);
 }
 
 struct moment core_moment(const struct shard *shard) {

@@ -54,6 +54,8 @@ struct core_facts core_facts(const struct shard *shard);
 /* The time of this step, and memory that lasts until its end. */
 struct moment core_moment(const struct shard *shard);
 struct arena *core_scratch(struct shard *shard);
+/* The wall clock, but never far ahead of all peers' clocks. Use it for a time that cannot be taken back. */
+struct wall_time core_plausible_wall(const struct shard *shard);
 /* Nanoseconds that advance within a step. In virtual time, each reading stands for a few microseconds of work. */
 uint64_t core_work_clock(struct shard *shard);
 /* Repeatable from the shard's seed. */
@@ -114,7 +116,8 @@ struct program_call {
     struct execution *execution;
     const struct operation *operation;
     const struct script_message *message;
-    struct wall_time wall; /* the time of all its operations */
+    struct wall_time wall;           /* the time of all its operations */
+    struct wall_time plausible_wall; /* as core_plausible_wall() */
     struct rng *rng;
     struct arena *memory; /* lasts until the transaction ends */
     struct buffer *reply; /* becomes the `object` of the transaction's result */

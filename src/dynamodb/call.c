@@ -21,6 +21,12 @@ static const struct {
     [API_GLOBAL_TABLE_NOT_FOUND] = {OF_DYNAMODB "GlobalTableNotFoundException", 400},
     [API_POLICY_NOT_FOUND] = {OF_DYNAMODB "PolicyNotFoundException", 400},
     [API_IN_USE] = {OF_DYNAMODB "ResourceInUseException", 400},
+    [API_TABLE_EXISTS] = {OF_DYNAMODB "TableAlreadyExistsException", 400},
+    [API_TABLE_IN_USE] = {OF_DYNAMODB "TableInUseException", 400},
+    [API_BACKUP_IN_USE] = {OF_DYNAMODB "BackupInUseException", 400},
+    [API_BACKUPS_UNAVAILABLE] = {OF_DYNAMODB "ContinuousBackupsUnavailableException", 400},
+    [API_RECOVERY_UNAVAILABLE] = {OF_DYNAMODB "PointInTimeRecoveryUnavailableException", 400},
+    [API_INVALID_RESTORE_TIME] = {OF_DYNAMODB "InvalidRestoreTimeException", 400},
     [API_LIMIT_EXCEEDED] = {OF_DYNAMODB "LimitExceededException", 400},
     [API_CONDITION_FAILED] = {OF_DYNAMODB "ConditionalCheckFailedException", 400},
     [API_DUPLICATE_ITEM] = {OF_DYNAMODB "DuplicateItemException", 400},
@@ -130,12 +136,12 @@ struct view call_region(const struct api_call *call) {
     return call->request.region.size > 0 ? call->request.region : VIEW("us-east-1");
 }
 
-static struct view arn_of(struct api_call *call, struct view name) {
+struct view call_arn_of_name(struct api_call *call, struct view name) {
     return FORMAT(call->arena, "arn:aws:dynamodb:%:000000000000:table/%", call_region(call), name);
 }
 
 struct view call_table_arn(struct api_call *call, const struct table *table) {
-    return arn_of(call, table->name);
+    return call_arn_of_name(call, table->name);
 }
 
 struct view arn_table_name(struct view arn, struct view *ret_rest) {
@@ -183,7 +189,7 @@ bool call_require_right(struct api_call *call, struct dynamodb_right right) {
     }
     return api_fail(call, API_ACCESS_DENIED,
                     FORMAT(call->arena, "The user is not authorized to perform: dynamodb:% on resource: %", denied,
-                           arn_of(call, right.table.size > 0 ? right.table : VIEW("*"))));
+                           call_arn_of_name(call, right.table.size > 0 ? right.table : VIEW("*"))));
 }
 
 static struct dynamodb_right right_of(enum api_access access, struct view table) {
@@ -220,12 +226,19 @@ struct table *call_table_for(struct api_call *call, struct dynamodb_right right)
             return NULL;
         }
     }
-    if (table == NULL || table->is_deleting) {
+    if (table == NULL || table->is_deleting || !table_is_complete(table) || table_is_backup(table)) {
         (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE));
         return NULL;
     }
-    attempt->tables = arena_grow(call->arena, attempt->tables, attempt->table_count, sizeof(*attempt->tables));
-    attempt->tables[attempt->table_count++] = (struct used_table){.table = table};
+    return call_use_table(call, table);
+}
+
+struct table *call_use_table(struct api_call *call, struct table *table) {
+    struct call_attempt *attempt = &call->attempt;
+    if (table != NULL) {
+        attempt->tables = arena_grow(call->arena, attempt->tables, attempt->table_count, sizeof(*attempt->tables));
+        attempt->tables[attempt->table_count++] = (struct used_table){.table = table};
+    }
     return table;
 }
 
@@ -233,14 +246,23 @@ struct table *call_table(struct api_call *call, struct view name) {
     return call_table_for(call, right_of(call->operation->access, name));
 }
 
-struct table *call_latest_table(struct api_call *call, struct view name) {
+struct table *call_read_definition(struct api_call *call, struct view name) {
     struct table *table = NULL;
+    if (call_is_valid(call)) {
+        const struct result result = catalogue_read(&call->tables->catalogue, &call->task, name, &table);
+        (void)api_check_result(call, &result);
+    }
+    return table;
+}
+
+struct table *call_latest_table(struct api_call *call, struct view name) {
     if (!call_is_valid(call) || !call_may(call, call->operation->access, name)) {
         return NULL;
     }
-    const struct result result = catalogue_read(&call->tables->catalogue, &call->task, name, &table);
-    if (api_check_result(call, &result) && table == NULL) {
+    struct table *table = call_read_definition(call, name);
+    if (table == NULL || table_is_backup(table)) {
         (void)api_fail(call, API_NOT_FOUND, FORMAT(call->arena, NOT_FOUND_MESSAGE ": Table: % not found", name));
+        return NULL;
     }
     return table;
 }
@@ -258,6 +280,13 @@ struct result call_take_rows(struct api_call *call, const struct table *table, u
     catalogue_forget(&call->tables->catalogue, table->name);
     call->attempt.has_missed_split = true;
     return result_refused(REASON_NONE, VIEW("A bucket of the table has just split; nothing was done"));
+}
+
+bool call_check_swap(struct api_call *call, const struct result *result) {
+    if (result->outcome == OUTCOME_UNCHANGED && task_moment(&call->task).now.ns > call->task.until.ns) {
+        return api_fail(call, API_THROTTLED, VIEW("Other requests keep changing the table; nothing was done"));
+    }
+    return result->outcome != OUTCOME_UNCHANGED && api_check_result(call, result);
 }
 
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table,

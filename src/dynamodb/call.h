@@ -23,6 +23,12 @@ enum api_error {
     API_GLOBAL_TABLE_NOT_FOUND,
     API_POLICY_NOT_FOUND,
     API_IN_USE,
+    API_TABLE_EXISTS,
+    API_TABLE_IN_USE,
+    API_BACKUP_IN_USE,
+    API_BACKUPS_UNAVAILABLE,
+    API_RECOVERY_UNAVAILABLE,
+    API_INVALID_RESTORE_TIME,
     API_LIMIT_EXCEEDED,
     API_CONDITION_FAILED,
     API_DUPLICATE_ITEM,
@@ -115,6 +121,10 @@ bool call_require_right(struct api_call *call, struct dynamodb_right right);
 /* For the operations on items. The definition may come from the cache. Returns NULL after an error. */
 struct table *call_table(struct api_call *call, struct view name);
 struct table *call_table_for(struct api_call *call, struct dynamodb_right right);
+/* Lets the call count the capacity that it consumes there. Returns the table, which may be NULL. */
+struct table *call_use_table(struct api_call *call, struct table *table);
+/* Checks no right. Returns NULL after an error, or if there is no such table or backup. */
+struct table *call_read_definition(struct api_call *call, struct view name);
 /* For the operations on tables: the latest definition, even of a table that is being deleted. */
 struct table *call_latest_table(struct api_call *call, struct view name);
 
@@ -123,10 +133,13 @@ struct table *call_latest_table(struct api_call *call, struct view name);
 struct result call_take_rows(struct api_call *call, const struct table *table, uint64_t last_hash,
                              const struct result *read, struct row_page *ret_pages, size_t count);
 
+/* Whether a swap of definitions has succeeded. If not, the caller starts again while the call is valid. */
+bool call_check_swap(struct api_call *call, const struct result *result);
 /* Takes the outcome of catalogue_swap(), and logs it unless nothing has changed. */
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table, enum outcome outcome);
 
 struct view call_region(const struct api_call *call);
+struct view call_arn_of_name(struct api_call *call, struct view name);
 struct view call_table_arn(struct api_call *call, const struct table *table);
 /* The name within the ARN of a table, an index or a stream, and what follows it. Empty if it is no such ARN. */
 struct view arn_table_name(struct view arn, struct view *ret_rest);

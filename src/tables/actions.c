@@ -12,6 +12,7 @@
 #include "base/mutant.h"
 #include "items/evaluate.h"
 #include "items/text.h"
+#include "tables/history.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
 
@@ -26,14 +27,15 @@ static struct view bucket_key_of(const struct action *action, struct arena *aren
     return bucket_key(action->table, primary, bucket_of_item(action->table, primary, action->item), arena);
 }
 
-/* Each local index and the outbox have the whole item, and a stream record can have two images. */
+/* Each local index, the outbox and the history have the whole item, and a stream record can have two images. */
 uint32_t actions_derived_rows(const struct table *table) {
     uint32_t local_count = 0;
     for (uint32_t i = 1; i < table->index_count; i++) {
         local_count += table->indexes[i].kind == INDEX_LOCAL ? 1 : 0;
     }
     const bool has_outbox = 1 + local_count < table->index_count;
-    return local_count + (has_outbox ? 1 : 0) + (table->stream.is_enabled ? 2 : 0);
+    return local_count + (has_outbox ? 1 : 0) + (table->stream.is_enabled ? 2 : 0) +
+           (table->history_epoch != 0 ? 1 : 0);
 }
 
 /* ---- for the sender ---- */
@@ -135,6 +137,7 @@ struct run {
     bool is_limited;
     bool wants_outbox;
     size_t item_bytes;
+    bool has_changes;
 };
 
 static bool is_series(const struct expression *update) {
@@ -324,16 +327,18 @@ static bool reserve_memory(const struct run *run) {
 }
 
 /* Indexes and the stream multiply the items. A bucket's rows must fit into one intent of the core. */
-static enum bucket_status change_items(const struct run *run) {
+static enum bucket_status change_items(struct run *run) {
     enum { BUCKET_BYTES_MAX = 30 * 1024 * 1024, COPIES = 3 };
     struct execution *execution = run->call->execution;
     size_t bytes = 0;
+    history_share_time(run->buckets, run->bucket_count);
     for (struct step *step = run->steps; step < run->steps + run->count; step++) {
         struct action_result *result = &step->action.result;
         const size_t before = buffer_size(&step->bucket->changes);
         bucket_change_item(step->bucket, result->old, result->new, false, result->units);
         const size_t after = buffer_size(&step->bucket->changes);
         bytes += after - before;
+        run->has_changes = bytes > 0;
         if (run->is_limited && run->count > 1 &&
             (after > BUCKET_BYTES_MAX || COPIES * bytes > execution_free_bytes(execution))) {
             (void)execution_refuse(execution, REASON_LIMIT,
@@ -385,7 +390,9 @@ void actions_run(const struct program_call *call, struct delivered_marks *marks)
         write_result(call->reply, &run.steps[i]);
     }
     for (size_t i = 0; i < run.bucket_count; i++) {
-        close_bucket(&run, run.buckets[i], status == BUCKET_DONE && buffer_size(&run.buckets[i]->changes) > 0, marks);
+        struct bucket *bucket = run.buckets[i];
+        const bool stores_time = run.has_changes && bucket->change_us != 0 && !MUTANT(CHECK_LEAVES_NO_TIME);
+        close_bucket(&run, bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time), marks);
     }
     if (status == BUCKET_DONE && run.token.size > 0 && !MUTANT(TOKEN_NOT_STORED)) {
         store_token(&run);

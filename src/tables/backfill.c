@@ -1,10 +1,12 @@
 /* Gives the existing items of a table their rows in new global indexes, and their expiry rows. Each bucket of the table
- * stores how far it has been copied, so another shard can go on from there. */
+ * stores how far it has been copied, so another shard can go on from there. The stages of a snapshot (snapshot.h) are
+ * backfills too, of which the first two scan another table. */
 #include "tables/jobs.h"
 
 #include "base/memory_budget.h"
 #include "base/mutant.h"
 #include "tables/copy.h"
+#include "tables/snapshot.h"
 
 /* Batches start small and grow, so that a backfill that is often interrupted still advances. */
 enum {
@@ -14,13 +16,27 @@ enum {
     BATCHES_BYTES_MAX = 128 * 1024 * 1024
 };
 
-/* The targets are the buckets of each index in turn. Those of the primary index take the expiry rows. */
+/* The targets are the buckets of each index in turn. Those of the primary index take the rows that stay with their
+ * item. */
 struct backfill {
     struct row_copy copy;
     const struct table *table;
+    const struct table *scanned; /* the table itself, or its source */
+    struct view first;           /* of the scanned rows */
+    struct view end;             /* empty: that of the items in each bucket's range */
     struct bucket_state *states;
     size_t first_targets[INDEXES_MAX];
 };
+
+/* The history of an item can begin in a bucket from which the item has moved. */
+static void derive_item(struct row_copy *copy, size_t bucket, struct row row, struct arena *scratch) {
+    const struct table *table = CONTAINER_OF(copy, struct backfill, copy)->table;
+    if (table->origin.stage == SNAPSHOT_REWINDING) {
+        row = history_undo_row(row, scratch);
+        bucket = directory_find(table, table_primary(table), row_hash(row.name)).bucket;
+    }
+    copy_add(copy, bucket, row);
+}
 
 static void derive_rows(struct row_copy *copy, size_t bucket, struct row row, struct arena *scratch) {
     const struct backfill *backfill = CONTAINER_OF(copy, struct backfill, copy);
@@ -34,9 +50,13 @@ static void derive_rows(struct row_copy *copy, size_t bucket, struct row row, st
         const struct table_index *index = &table->indexes[i];
         const size_t first = backfill->first_targets[i];
         const bool needs_row =
-            copy->targets[first].key.size > 0 && index->added_in > backfill->states[bucket].built_version;
+            index->kind == INDEX_LOCAL
+                ? !table_is_complete(table)
+                : copy->targets[first].key.size > 0 && index->added_in > backfill->states[bucket].built_version;
         const struct view name = needs_row ? row_of_item(table, index, item, scratch) : VIEW("");
-        if (name.size > 0) {
+        if (name.size > 0 && index->kind == INDEX_LOCAL) {
+            copy_add(copy, bucket, (struct row){name, row.value});
+        } else if (name.size > 0) {
             copy_add(copy, first + bucket_of_item(table, index, item),
                      (struct row){name, item_in_index(table, index, item, scratch).bytes});
         }
@@ -49,21 +69,32 @@ static bool needs_expiry_rows(const struct table *table) {
     return table->ttl_attribute.size > 0 && (added_in != table->rebuilt_in || added_in != table->finished_version + 1);
 }
 
+/* Local indexes come before global ones. */
+static bool takes_rows(const struct table *table, const struct table_index *index) {
+    if (index->kind != INDEX_PRIMARY) {
+        return !table_needs_source(table) && index_is_live_global(index) && index_is_building(table, index);
+    }
+    const bool has_local_index = table->index_count > 1 && table->indexes[1].kind == INDEX_LOCAL;
+    return table_is_complete(table) ? needs_expiry_rows(table) : table_needs_source(table) || has_local_index;
+}
+
 /* Returns whether there are any. The change that needed rows may have been undone. */
 static bool set_targets(struct backfill *backfill) {
+    static const enum copy_pass passes[] = {
+        [SNAPSHOT_REWINDING] = COPY_PASS_UNDO, [SNAPSHOT_INDEXING] = COPY_PASS_LAST};
     struct row_copy *copy = &backfill->copy;
     const struct table *table = backfill->table;
     bool has_targets = false;
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         const bool is_primary = index->kind == INDEX_PRIMARY;
-        const bool is_used =
-            is_primary ? needs_expiry_rows(table) : index_is_live_global(index) && index_is_building(table, index);
+        const bool is_used = takes_rows(table, index);
         backfill->first_targets[index - table->indexes] = copy->target_count;
         for (uint32_t bucket = 0; bucket < directory_count(table, index); bucket++) {
             copy->targets = arena_grow(copy->task->arena, copy->targets, copy->target_count, sizeof(*copy->targets));
             copy->targets[copy->target_count++] =
                 (struct copy_target){.key = is_used ? bucket_key(table, index, bucket, copy->task->arena) : VIEW(""),
-                                     .takes_stale_rows = is_primary};
+                                     .takes_stale_rows = is_primary && table_is_complete(table),
+                                     .pass = is_primary ? passes[table->origin.stage] : COPY_PASS_FIRST};
         }
         has_targets = has_targets || is_used;
     }
@@ -84,15 +115,19 @@ static bool advance(struct backfill *backfill, bool has_targets) {
     struct row_copy *copy = &backfill->copy;
     struct arena *arena = copy->task->arena;
     const struct table *table = backfill->table;
-    const struct row_range items = rows_of_kind(ROW_ITEM, 0, arena);
+    const struct table_index *primary = table_primary(backfill->scanned);
     struct upkeep_request *requests = ARENA_ARRAY(arena, struct upkeep_request, table_buckets(table));
     copy->sources = ARENA_ARRAY(arena, struct copy_source, table_buckets(table));
     for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
         const struct bucket_state *state = &backfill->states[bucket];
-        const struct view first = state->built_until.size > 0 ? state->built_until : items.first;
-        const bool is_left = has_targets && state->built_version < table->rebuilt_in;
-        copy->sources[bucket] = (struct copy_source){bucket_key(table, table_primary(table), bucket, arena),
-                                                     is_left ? first : VIEW(""), items.end};
+        const struct view first = state->built_until.size > 0 ? state->built_until : backfill->first;
+        const struct view end =
+            backfill->end.size > 0
+                ? backfill->end
+                : row_prefix_of_hash(primary, directory_range(table, table_primary(table), bucket).end, arena);
+        const bool is_left = has_targets && state->built_version < table->rebuilt_in && view_compare(first, end) < 0;
+        copy->sources[bucket] = (struct copy_source){bucket_key(backfill->scanned, primary, bucket, arena),
+                                                     is_left ? first : VIEW(""), end};
     }
     if (!copy_batch(copy)) {
         return false;
@@ -146,10 +181,35 @@ static bool run_batches(struct tables *tables, struct backfill *backfill, bool h
     return goes_on;
 }
 
+static bool scan_source(struct tables *tables, struct backfill *backfill) {
+    struct task *task = backfill->copy.task;
+    const struct table_origin *origin = &backfill->table->origin;
+    struct table *source = NULL;
+    struct history_span span;
+    if (catalogue_read(&tables->catalogue, task, origin->source, &source).outcome != OUTCOME_DONE || source == NULL) {
+        return false;
+    }
+    backfill->scanned = source;
+    backfill->copy.derive = derive_item;
+    if (origin->stage == SNAPSHOT_REWINDING) {
+        if (snapshot_read_span(task, source, &span).outcome != OUTCOME_DONE) {
+            return false;
+        }
+        backfill->first = history_after(source, origin->time_us, task->arena);
+        backfill->end = history_after(source, span.latest_us, task->arena);
+    }
+    return true;
+}
+
 bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states) {
     struct backfill backfill = {.copy = {.task = task, .source_count = table_buckets(table), .derive = derive_rows},
                                 .table = table,
+                                .scanned = table,
+                                .first = rows_of_kind(ROW_ITEM, 0, task->arena).first,
                                 .states = states};
+    if (table_needs_source(table) && !scan_source(tables, &backfill)) {
+        return false;
+    }
     const bool has_targets = set_targets(&backfill);
     return copy_open(&backfill.copy) && run_batches(tables, &backfill, has_targets) && copy_close(&backfill.copy);
 }

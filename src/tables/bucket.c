@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "items/number.h"
 #include "items/text.h"
+#include "tables/history.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
 #include "tables/shards.h"
@@ -90,6 +91,12 @@ struct bucket_state bucket_state_decode(struct view bytes) {
         state.held_until = read_varint(&reader);
         state.shard_closes_ms = read_varint(&reader);
     }
+    if (reader_left(&reader) > 0) {
+        state.history.epoch = read_varint(&reader);
+        state.history.time_us = read_varint(&reader);
+        state.history.complete_from_us = read_varint(&reader);
+        state.history.bytes = read_varint(&reader);
+    }
     return state;
 }
 
@@ -103,12 +110,20 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
     write_varint(&bytes, state->outbox_head.offset);
     write_varint(&bytes, state->outbox_tail.sequence);
     write_varint(&bytes, state->outbox_tail.offset);
-    if (state->moved_from != 0 || state->split.id != 0 || state->held_until != 0 || state->shard_closes_ms != 0) {
+    const bool has_history = state->history.epoch != 0 || state->history.bytes != 0;
+    if (has_history || state->moved_from != 0 || state->split.id != 0 || state->held_until != 0 ||
+        state->shard_closes_ms != 0) {
         write_u32(&bytes, state->moved_from);
         split_write(&bytes, state->split);
         write_sized(&bytes, state->copied_until);
         write_varint(&bytes, state->held_until);
         write_varint(&bytes, state->shard_closes_ms);
+    }
+    if (has_history) {
+        write_varint(&bytes, state->history.epoch);
+        write_varint(&bytes, state->history.time_us);
+        write_varint(&bytes, state->history.complete_from_us);
+        write_varint(&bytes, state->history.bytes);
     }
     return arena_adopt(arena, &bytes);
 }
@@ -154,6 +169,7 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
     }
     skip_lost_sequences(&bucket->state, first_sequence_of_version(table->version));
     bucket->state.version = table->version;
+    history_open(bucket);
     return BUCKET_DONE;
 }
 
@@ -290,9 +306,12 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
     if (attribute_equal(old, new)) {
         return;
     }
-    rows_add_change(&bucket->changes,
-                    row_of_item(table, table_primary(table), attribute_exists(new) ? new : old, bucket->call->memory),
-                    new.bytes);
+    const struct view row =
+        row_of_item(table, table_primary(table), attribute_exists(new) ? new : old, bucket->call->memory);
+    rows_add_change(&bucket->changes, row, new.bytes);
+    if (bucket->change_us != 0) {
+        history_add(bucket, row, old);
+    }
     for (uint32_t i = 1; i < table->index_count; i++) {
         const uint32_t used =
             table->indexes[i].deleted_in == 0 ? change_index(bucket, &table->indexes[i], old, new, &draft) : 0;

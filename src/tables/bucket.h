@@ -26,6 +26,14 @@ struct outbox_mark {
     uint64_t offset; /* in bytes */
 };
 
+/* See history.h. The times are 0 while the epoch is. */
+struct bucket_history {
+    uint64_t epoch;
+    uint64_t time_us; /* every further write has a later time */
+    uint64_t complete_from_us;
+    uint64_t bytes; /* of the rows of all epochs */
+};
+
 /* A bucket without a state row has zeros here. */
 struct bucket_state {
     uint64_t version;
@@ -34,12 +42,13 @@ struct bucket_state {
     uint64_t next_record;
     struct outbox_mark outbox_head;
     struct outbox_mark outbox_tail;
-    /* The rest is stored only if it is used, which takes a table that grows. */
+    /* The rest is stored only if it is used, which takes a table that grows or has history. */
     uint32_t moved_from;      /* the hashes from this one on have moved to other buckets; 0: none have */
     struct split split;       /* for which its rows are being copied */
     struct view copied_until; /* the name of the next row to copy */
     uint64_t held_until;      /* it delivers nothing until its parent's outbox has come that far; 0: it delivers */
     uint64_t shard_closes_ms; /* 0: its open stream shard has no record */
+    struct bucket_history history;
 };
 
 static inline bool hash_has_moved(const struct bucket_state *state, uint64_t hash) {
@@ -56,6 +65,7 @@ struct bucket {
     struct bucket_state state;
     struct view stored_state;
     struct buffer changes;
+    uint64_t change_us; /* the time of these changes; 0: it keeps no history */
 };
 
 /* For any internal key that holds rows. */

@@ -3,7 +3,6 @@
 #include "base/heap.h"
 #include "items/text.h"
 #include "ring/regions.h"
-#include "tables/programs.h"
 #include "tables/rebuild.h"
 
 /* It must be far shorter than the life of the markers of a deleted table. */
@@ -204,10 +203,10 @@ static struct result read_range(struct task *task, struct row_range range, bool 
     return result.outcome == OUTCOME_UNCHANGED ? malformed : result;
 }
 
-struct result catalogue_list(struct task *task, struct view after, uint32_t count_max, bool is_consistent,
-                             struct row_page *ret_page) {
+struct result catalogue_list(struct task *task, struct view after, struct view end, uint32_t count_max,
+                             bool is_consistent, struct row_page *ret_page) {
     const struct row_range range = {
-        .first = row_after(after, task->arena), .end = VIEW("\xff"), .count_max = count_max, .bytes_max = LIST_BYTES};
+        .first = row_after(after, task->arena), .end = end, .count_max = count_max, .bytes_max = LIST_BYTES};
     return read_range(task, range, is_consistent, ret_page);
 }
 
@@ -266,15 +265,23 @@ struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *t
     return catalogue_read(catalogue, task, name, ret_table);
 }
 
-struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
-                             struct view encoded) {
+struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task, const struct row_swap *swaps,
+                                 size_t count) {
     const struct instant asked = task_moment(task).now;
-    struct submission swap = {.operation =
-                                  swap_operation(catalogue_key(task->arena), name, expected, encoded, task->arena)};
-    const struct table *table = encoded.size > 0 ? table_decode(encoded, task->arena) : NULL;
-    swap.operation.flags |= table != NULL && table->is_deleting ? OPERATION_ALLOWS_OOM : 0U;
+    struct submission swap = {.operation = swap_operation(catalogue_key(task->arena), swaps, count, task->arena)};
+    for (size_t i = 0; i < count; i++) {
+        const struct table *table = swaps[i].value.size > 0 ? table_decode(swaps[i].value, task->arena) : NULL;
+        swap.operation.flags |= table != NULL && table->is_deleting ? OPERATION_ALLOWS_OOM : 0U;
+    }
     task_submit(task, &swap, 1);
     const bool is_done = swap.result.outcome == OUTCOME_DONE && program_status(swap.result.object) == BUCKET_DONE;
-    keep(catalogue, name, is_done ? encoded : VIEW(""), asked);
+    for (size_t i = 0; i < count; i++) {
+        keep(catalogue, swaps[i].name, is_done ? swaps[i].value : VIEW(""), asked);
+    }
     return is_done || swap.result.outcome != OUTCOME_DONE ? swap.result : (struct result){.outcome = OUTCOME_UNCHANGED};
+}
+
+struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
+                             struct view encoded) {
+    return catalogue_swap_all(catalogue, task, &(struct row_swap){name, expected, encoded}, 1);
 }

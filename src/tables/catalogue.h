@@ -7,7 +7,7 @@
 #define GRAMME_TABLES_CATALOGUE_H
 
 #include "base/map.h"
-#include "tables/layout.h"
+#include "tables/programs.h"
 #include "tables/task.h"
 
 struct catalogue {
@@ -42,9 +42,14 @@ struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *t
  */
 struct result catalogue_swap(struct catalogue *catalogue, struct task *task, struct view name, struct view expected,
                              struct view encoded);
-/* Reads definitions in the order of their names, after the name `after`. */
-struct result catalogue_list(struct task *task, struct view after, uint32_t count_max, bool is_consistent,
-                             struct row_page *ret_page);
+struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task, const struct row_swap *swaps,
+                                 size_t count);
+
+#define CATALOGUE_END VIEW("\xff")
+
+/* Reads the definitions between two names, in order. The tables end at BACKUP_PREFIX. */
+struct result catalogue_list(struct task *task, struct view after, struct view end, uint32_t count_max,
+                             bool is_consistent, struct row_page *ret_page);
 
 /* A read of rows. Unless it is consistent it needs no majority, and asks the key's usual leader if that is reachable.
  */

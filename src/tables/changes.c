@@ -2,7 +2,9 @@
  * is finished only after all have, so any shard can take up a change at any point. */
 #include "tables/jobs.h"
 
+#include "base/mutant.h"
 #include "tables/rebuild.h"
+#include "tables/snapshot.h"
 
 /* It must be far longer than a definition stays in a cache (catalogue.c). */
 enum { MARKER_MS = 24 * 60 * 60 * 1000 };
@@ -134,6 +136,9 @@ static struct result remove_retired(struct task *task, struct table *table) {
 /* The table's own buckets go first, so that nothing is added to an index afterwards. Retired buckets serve reads until
  * the catalogue says that their rebuild is finished, so a second pass removes them. */
 static struct result finish(struct tables *tables, struct task *task, struct table *table) {
+    if (table->is_deleting && table->snapshot_count > 0 && !MUTANT(SNAPSHOT_SOURCE_REMOVED)) {
+        return (struct result){.outcome = OUTCOME_BUSY};
+    }
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
@@ -156,9 +161,18 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
         return result;
     }
     table->index_count = kept;
+    table->origin.stage = SNAPSHOT_COMPLETE;
     table->finished_version = table->version;
     return catalogue_swap(&tables->catalogue, task, table->name, before,
                           table->is_deleting ? VIEW("") : table_encode(table, task->arena));
+}
+
+/* Another stage always follows, so a success counts as outdated. */
+static struct result finish_stage(struct tables *tables, struct task *task, struct table *table) {
+    const bool copies = !table->is_deleting && table->origin.stage != SNAPSHOT_PLANNED;
+    struct result result = copies ? apply_schema(tables, task, table) : done;
+    result = result.outcome == OUTCOME_DONE ? snapshot_advance(tables, task, table) : result;
+    return result.outcome == OUTCOME_DONE ? outdated : result;
 }
 
 /* The directory then stays as it is until the change is finished, and every bucket has only rows of its own range. */
@@ -172,13 +186,18 @@ struct result tables_finish_change(struct tables *tables, struct task *task, str
     struct result result;
     do {
         struct table *table = NULL;
+        task->has_met_full_disk = false;
         result = catalogue_read(&tables->catalogue, task, name, &table);
         if (result.outcome == OUTCOME_DONE && table != NULL && !table->is_deleting) {
             result = settle_splits(tables, task, table);
         }
         if (result.outcome == OUTCOME_DONE && table != NULL && table_is_changing(table)) {
-            result = finish(tables, task, table);
+            result = table_needs_source(table) ? finish_stage(tables, task, table) : finish(tables, task, table);
             result = result.outcome == OUTCOME_DONE && table->retired_ids.size > 0 ? outdated : result;
+        }
+        const bool may_discard = table != NULL && (table->backup.expires_ms != 0 || task->has_met_full_disk);
+        if (may_discard && result.outcome != OUTCOME_UNCHANGED && snapshot_discard(tables, task, name)) {
+            result = outdated;
         }
     } while (result.outcome == OUTCOME_UNCHANGED && task_sleep(task));
     return result.outcome == OUTCOME_UNCHANGED ? (struct result){.outcome = OUTCOME_BUSY} : result;

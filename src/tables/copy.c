@@ -56,7 +56,8 @@ static bool command_targets(const struct row_copy *copy, enum copy_command comma
         for (clear_wave(copy->task, &wave); end < copy->target_count && wave.count < WAVE_BUCKETS; end++) {
             const struct copy_target *target = &copy->targets[end];
             if (target->key.size > 0 && !target->takes_stale_rows) {
-                wave.steps[wave.count++].operation = copy_operation(target->key, command, VIEW(""), &wave.arena);
+                wave.steps[wave.count++].operation =
+                    copy_operation(target->key, target->pass, command, VIEW(""), &wave.arena);
             }
         }
         goes_on = run_wave(copy->task, &wave, NULL);
@@ -149,11 +150,11 @@ static struct operation take_rows(struct copy_target *target, struct arena *aren
         target->count--;
     }
     target->is_sorted = target->count > 0;
-    const struct operation operation = target->takes_stale_rows
-                                           ? (struct operation){.kind = OPERATION_UPDATE,
-                                                                .key = target->key,
-                                                                .value = rows_update(buffer_view(&rows), arena)}
-                                           : copy_operation(target->key, COPY_ROWS, buffer_view(&rows), arena);
+    const struct operation operation =
+        target->takes_stale_rows ? (struct operation){.kind = OPERATION_UPDATE,
+                                                      .key = target->key,
+                                                      .value = rows_update(buffer_view(&rows), arena)}
+                                 : copy_operation(target->key, target->pass, COPY_ROWS, buffer_view(&rows), arena);
     buffer_release(&rows);
     return operation;
 }

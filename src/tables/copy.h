@@ -2,7 +2,7 @@
  * writes them in order, so that the rows of one write share their tree nodes. Outboxes carry the changes that are made
  * meanwhile, and a delivered change wins over a copied row whichever comes first.
  *
- *     target:  unopened --COPY_OPEN--> open --COPY_CLOSE--> closed for ever
+ *     target:  unopened --COPY_OPEN--> open --COPY_CLOSE--> closed, until a later pass opens it
  *
  * While a target is open, a delivered removal leaves a marker, and a copied row is stored only where there is neither a
  * row nor a marker. A closed target ignores copied rows, and needs no markers. Every step can therefore be repeated or
@@ -22,11 +22,12 @@ struct copy_source {
     struct view end;
 };
 
-/* Set only the first two members. A target without a key is not used. */
+/* Set only the first three members. A target without a key is not used. */
 struct copy_target {
     struct view key;
     bool takes_stale_rows; /* they do no harm there, so it is neither opened nor closed */
-    struct row *rows;      /* that have yet to be written */
+    enum copy_pass pass;
+    struct row *rows; /* that have yet to be written */
     size_t count;
     bool is_sorted;
 };

@@ -1,5 +1,7 @@
 #include "tables/growth.h"
 
+#include "tables/history.h"
+
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
 enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
@@ -28,6 +30,11 @@ static uint32_t copied_percent(const struct table *table, struct bucket_range ra
     if (state.split.id != 0) {
         return percent_before(state.copied_until, state.split.pivot, range.end);
     }
+    if (table->origin.stage == SNAPSHOT_REWINDING && state.built_until.size > 0) {
+        const uint64_t done_us = row_number(state.built_until, 1) - table->origin.time_us;
+        const uint64_t all_us = table->created_ms * US_PER_MS - table->origin.time_us;
+        return done_us < all_us ? (uint32_t)(100 * done_us / all_us) : 99;
+    }
     return state.built_version >= table->rebuilt_in ? 100 : percent_before(state.built_until, range.first, range.end);
 }
 
@@ -39,8 +46,9 @@ static void take_sample(void *self, const struct submission *read, const struct 
     if (!rows_decode(result->object, scratch, pages, 3)) {
         return;
     }
-    size->copied_percent =
-        copied_percent(measurement->table, size->range, bucket_state_decode(row_page_value(pages[2])));
+    const struct bucket_state state = bucket_state_decode(row_page_value(pages[2]));
+    size->copied_percent = copied_percent(measurement->table, size->range, state);
+    size->history_bytes = measurement->index->kind == INDEX_PRIMARY ? state.history.bytes : 0;
     for (uint32_t i = 0; i < pages[0].count; i++) {
         const struct attribute item = item_of_row(pages[0].rows[i].value);
         sampled += attribute_item_size(item_in_index(measurement->table, measurement->index, item, scratch));

@@ -11,7 +11,8 @@ struct bucket_size {
     struct view key;
     struct bucket_range range;
     uint64_t items;
-    uint64_t bytes;          /* estimated from a few items */
+    uint64_t bytes; /* estimated from a few items */
+    uint64_t history_bytes;
     uint32_t pivot;          /* halfway between its items; 0 if they all have one hash */
     uint32_t copied_percent; /* of the items that a split or a backfill is copying from it */
 };

@@ -8,9 +8,10 @@
  *     expiry             'E', time in seconds, the name of the item        1
  *     stream record      'R', time at which the stream began, sequence     tables/records.h
  *     outbox entry       'O', sequence                                     tables/records.h
+ *     history            'P', epoch, time, the name of the item            1, the old item (tables/history.h)
  *     delivered          'D', source bucket                                the next sequence that it will take
- *     copy               'C'                                               1 while open, then 2 (tables/copy.h)
- *     marker             'M', the name of a removed row                    1
+ *     copy               'C'                                               odd while open, else even (tables/copy.h)
+ *     marker             'M', the name of a removed or undone row          1, or the time of the undone change
  *     child              'A', id, pivot                                    1, for each bucket split off this one
  *     dirty              'T', the name of a row to copy again              1 (tables/split.h)
  *     stream shard       'Q', time at which the stream began, opening time tables/shards.h
@@ -33,6 +34,7 @@ enum row_kind {
     ROW_LOCAL = 'L',
     ROW_MARKER = 'M',
     ROW_OUTBOX = 'O',
+    ROW_HISTORY = 'P',
     ROW_SHARD = 'Q',
     ROW_RECORD = 'R',
     ROW_DIRTY = 'T'

@@ -18,10 +18,11 @@ struct operation program_operation(enum table_program program, struct view text,
 
 /* ---- the target of a copy ---- */
 
-struct operation copy_operation(struct view target_key, enum copy_command command, struct view rows,
-                                struct arena *arena) {
-    const uint8_t byte = (uint8_t)command;
-    return program_operation(PROGRAM_COPY, FORMAT(arena, "%%", view_of(&byte, 1), rows), &target_key, 1, arena);
+struct operation copy_operation(struct view target_key, enum copy_pass pass, enum copy_command command,
+                                struct view rows, struct arena *arena) {
+    const uint8_t head[] = {(uint8_t)pass, (uint8_t)command};
+    return program_operation(PROGRAM_COPY, FORMAT(arena, "%%", view_of(head, sizeof(head)), rows), &target_key, 1,
+                             arena);
 }
 
 static struct view marker_of(struct view name, struct arena *arena) {
@@ -29,14 +30,33 @@ static struct view marker_of(struct view name, struct arena *arena) {
     return FORMAT(arena, "%%", view_of(&kind, 1), name);
 }
 
-/* The last of COPY_OPEN and COPY_CLOSE that has taken effect, or 0. */
+/* The last of COPY_OPEN and COPY_CLOSE that has taken effect, plus twice its pass; or 0. */
 static uint8_t copy_phase_of(struct row_page copy_row) {
     struct reader value = reader_of(row_page_value(copy_row));
     return read_u8(&value);
 }
 
+/* The rows are sorted, so the changes of one item are neighbours. */
+static void undo_changes(const struct row *rows, const struct row_page *markers, size_t count, struct buffer *changes,
+                         struct arena *arena) {
+    struct view earliest = {0};
+    for (size_t i = 0; i < count; i++) {
+        struct reader value = reader_of(rows[i].value);
+        const struct view time = read_bytes(&value, sizeof(uint64_t));
+        if (i == 0 || !view_equal(rows[i].name, rows[i - 1].name)) {
+            earliest = row_page_value(markers[i]);
+        }
+        if (earliest.size == 0 || view_compare(time, earliest) < 0 || MUTANT(LATER_CHANGE_UNDONE)) {
+            earliest = time;
+            rows_add_change(changes, rows[i].name, read_bytes(&value, reader_left(&value)));
+            rows_add_change(changes, marker_of(rows[i].name, arena), time);
+        }
+    }
+}
+
 /* Existing rows are only counted, because they can be large. */
-static void add_missing_rows(const struct program_call *call, struct reader reader, struct buffer *changes) {
+static void add_rows(const struct program_call *call, enum copy_pass pass, struct reader reader,
+                     struct buffer *changes) {
     struct row *rows = NULL;
     size_t count = 0;
     for (; reader_left(&reader) > 0; count++) {
@@ -54,6 +74,10 @@ static void add_missing_rows(const struct program_call *call, struct reader read
         program_refuse_malformed(call);
         return;
     }
+    if (pass == COPY_PASS_UNDO) {
+        undo_changes(rows, pages + count, count, changes, call->memory);
+        return;
+    }
     for (size_t i = 0; i < count; i++) {
         if ((pages[i].total == 0 || MUTANT(COPY_OVERWRITES)) && pages[count + i].total == 0) {
             rows_add_change(changes, rows[i].name, rows[i].value);
@@ -64,10 +88,11 @@ static void add_missing_rows(const struct program_call *call, struct reader read
 static void run_copy(const struct program_call *call) {
     enum { STEP_MARKERS = 256 };
     struct reader reader = reader_of(call->message->text);
+    const uint8_t pass = read_u8(&reader);
     const uint8_t command = read_u8(&reader);
     const struct row_range ranges[] = {row_named(COPY_ROW), rows_of_kind(ROW_MARKER, STEP_MARKERS, call->memory)};
     struct row_page pages[2] = {0};
-    if (command > COPY_CLOSE) {
+    if (pass > COPY_PASS_LAST || command > COPY_CLOSE) {
         program_refuse_malformed(call);
         return;
     }
@@ -77,14 +102,17 @@ static void run_copy(const struct program_call *call) {
         write_u8(call->reply, (uint8_t)status);
         return;
     }
-    const uint8_t phase = copy_phase_of(pages[0]);
+    const int phase = copy_phase_of(pages[0]) - 2 * pass;
+    const uint8_t stored = (uint8_t)(2 * pass + command);
     struct buffer changes = {0};
-    if (command > phase) {
-        rows_add_change(&changes, COPY_ROW, view_of(&command, 1));
-    } else if (phase == 0) {
+    if (command == COPY_ROWS && phase < COPY_OPEN) {
         status = BUCKET_REJECTED;
+    } else if (command > phase) {
+        rows_add_change(&changes, COPY_ROW, view_of(&stored, 1));
     } else if (command == COPY_ROWS && (phase == COPY_OPEN || MUTANT(COPY_AFTER_CLOSE))) {
-        add_missing_rows(call, reader, &changes);
+        add_rows(call, (enum copy_pass)pass, reader, &changes);
+    } else if (phase > COPY_CLOSE) {
+        pages[1] = (struct row_page){0}; /* the markers are those of a later pass */
     }
     for (uint32_t i = 0; i < pages[1].count; i++) {
         rows_add_change(&changes, pages[1].rows[i].name, VIEW(""));
@@ -143,42 +171,52 @@ static void run_delivery(const struct program_call *call) {
 
 /* ---- swap ---- */
 
-struct operation swap_operation(struct view key, struct view row, struct view expected, struct view value,
-                                struct arena *arena) {
+struct operation swap_operation(struct view key, const struct row_swap *swaps, size_t count, struct arena *arena) {
     struct buffer text = {0};
-    write_sized(&text, row);
-    write_sized(&text, expected);
-    write_sized(&text, value);
+    for (size_t i = 0; i < count; i++) {
+        write_sized(&text, swaps[i].name);
+        write_sized(&text, swaps[i].expected);
+        write_sized(&text, swaps[i].value);
+    }
     return program_operation(PROGRAM_SWAP, arena_adopt(arena, &text), &key, 1, arena);
 }
 
-enum bucket_status program_swap_row(const struct program_call *call, struct view key, struct view name,
-                                    struct view expected, struct view value) {
-    const struct row_range row = row_named(name);
-    struct row_page page;
+enum bucket_status program_swap_rows(const struct program_call *call, struct view key, const struct row_swap *swaps,
+                                     size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        const struct row_range row = row_named(swaps[i].name);
+        struct row_page page;
+        if (program_read_rows(call, key, &row, &page, 1) != BUCKET_DONE) {
+            program_refuse_malformed(call);
+            return BUCKET_BROKEN;
+        }
+        if (!view_equal(row_page_value(page), swaps[i].expected)) {
+            return BUCKET_REJECTED;
+        }
+    }
     struct buffer changes = {0};
-    if (program_read_rows(call, key, &row, &page, 1) != BUCKET_DONE) {
-        program_refuse_malformed(call);
-        return BUCKET_BROKEN;
+    for (size_t i = 0; i < count; i++) {
+        rows_add_change(&changes, swaps[i].name, swaps[i].value);
     }
-    if (!view_equal(row_page_value(page), expected)) {
-        return BUCKET_REJECTED;
-    }
-    rows_add_change(&changes, name, value);
     program_write_rows(call, key, &changes);
     return BUCKET_DONE;
 }
 
 static void run_swap(const struct program_call *call) {
+    enum { SWAPS_MAX = 2 };
     struct reader reader = reader_of(call->message->text);
-    const struct view name = read_sized(&reader);
-    const struct view expected = read_sized(&reader);
-    const struct view value = read_sized(&reader);
-    if (!reader_finished(&reader)) {
+    struct row_swap swaps[SWAPS_MAX];
+    size_t count = 0;
+    for (; count < SWAPS_MAX && reader_left(&reader) > 0; count++) {
+        swaps[count].name = read_sized(&reader);
+        swaps[count].expected = read_sized(&reader);
+        swaps[count].value = read_sized(&reader);
+    }
+    if (count == 0 || !reader_finished(&reader)) {
         program_refuse_malformed(call);
         return;
     }
-    write_u8(call->reply, (uint8_t)program_swap_row(call, call->operation->key, name, expected, value));
+    write_u8(call->reply, (uint8_t)program_swap_rows(call, call->operation->key, swaps, count));
 }
 
 /* ---- all of them ---- */

@@ -84,12 +84,14 @@ enum upkeep_scope {
     UPKEEP_DELIVERS, /* it deletes no expired items */
     UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
     UPKEEP_BUILDS,   /* it only records the progress of a backfill */
+    UPKEEP_RAISES_TIME, /* it only raises the time of its history */
 };
 
 struct upkeep_request {
     struct outbox_mark delivered; /* the entries before it are removed */
     enum upkeep_scope scope;
     struct view built_until; /* UPKEEP_BUILDS: the first item that has not been copied; empty if all have */
+    uint64_t time_us;        /* UPKEEP_RAISES_TIME */
 };
 
 struct upkeep_reply {
@@ -128,21 +130,35 @@ struct operation delivery_operation(struct view target_key, uint32_t source_buck
 /* The values are sent, and the last two are stored. */
 enum copy_command { COPY_ROWS, COPY_OPEN, COPY_CLOSE };
 
+/* A target takes each pass at most once, in this order. Only a snapshot uses more than the first. The values are
+ * stored. */
+enum copy_pass {
+    COPY_PASS_FIRST,
+    COPY_PASS_UNDO, /* a value is a big-endian u64 time and then the row, if any. The earliest time of a name wins */
+    COPY_PASS_LAST,
+};
+
 /* The rows are encoded as changes (types/rows.h). An unopened target answers them with BUCKET_REJECTED. */
-struct operation copy_operation(struct view target_key, enum copy_command command, struct view rows,
-                                struct arena *arena);
+struct operation copy_operation(struct view target_key, enum copy_pass pass, enum copy_command command,
+                                struct view rows, struct arena *arena);
 
 /* Whether a closed target has more markers to drop. */
 static inline bool copy_reply_has_more(struct view reply) {
     return reply.size > 1 && reply.data[1] != 0;
 }
 
-/* ---- compare and swap of one row (programs.c) ---- */
+/* ---- compare and swap of rows (programs.c) ---- */
 
 /* An empty value stands for no row. */
-enum bucket_status program_swap_row(const struct program_call *call, struct view key, struct view name,
-                                    struct view expected, struct view value);
-struct operation swap_operation(struct view key, struct view row, struct view expected, struct view value,
-                                struct arena *arena);
+struct row_swap {
+    struct view name;
+    struct view expected;
+    struct view value;
+};
+
+/* All rows change, or none does. Release 0.4.0 takes only one. */
+enum bucket_status program_swap_rows(const struct program_call *call, struct view key, const struct row_swap *swaps,
+                                     size_t count);
+struct operation swap_operation(struct view key, const struct row_swap *swaps, size_t count, struct arena *arena);
 
 #endif

@@ -98,6 +98,11 @@ static void inherit_state(const struct bucket *parent, struct bucket *child) {
         rows_add_change(&child->changes, marks.rows[i].name, marks.rows[i].value);
     }
     child->state.version = parent->state.version;
+    child->state.history = parent->state.history;
+    child->state.history.bytes = 0; /* the parent keeps the rows */
+    if (MUTANT(CHILD_LACKS_TIME)) {
+        child->state.history.time_us = 0;
+    }
     child->state.built_version = parent->state.built_version;
     if (bucket_has_outbox(parent) && !MUTANT(CHILD_DELIVERS_EARLY)) {
         child->state.held_until = parent->state.outbox_tail.sequence;
@@ -119,7 +124,8 @@ static enum bucket_status hand_over(struct bucket *parent, struct bucket *child,
     parent->state.moved_from = split.pivot;
     parent->state.split = (struct split){0};
     rows_add_change(&parent->changes, row_of_pair(ROW_CHILD, split.id, split.pivot, arena), ROW_PRESENT);
-    return program_swap_row(parent->call, catalogue_key(arena), table->name, definition, table_encode(table, arena));
+    return program_swap_rows(parent->call, catalogue_key(arena),
+                             &(struct row_swap){table->name, definition, table_encode(table, arena)}, 1);
 }
 
 /* Returns whether the child may deliver. After a lost majority, the parent may never reach the sequence. */

@@ -1,5 +1,6 @@
 #include "tables/sweep.h"
 
+#include "base/mutant.h"
 #include "tables/growth.h"
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
@@ -142,7 +143,11 @@ static void sweep_growth(struct sweep *sweep, const struct table *table) {
 
 static void sweep_table(struct sweep *sweep, const struct table *table) {
     const struct shard *core = sweep->task->scheduler->core;
-    if (table_is_changing(table) || table_needs_rebuild(core, table)) {
+    if (table->backup.expires_ms != 0) {
+        schedule_by(&sweep->tables->schedule, CATALOGUE_ID, table->backup.expires_ms);
+    }
+    if (table_is_changing(table) || table_needs_rebuild(core, table) ||
+        backup_has_expired(table, core_moment(core).wall.ms)) {
         schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
         if (sweep_covers(core, catalogue_key(sweep->task->arena))) {
             tables_start_change(sweep->tables, table->name);
@@ -154,7 +159,8 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
             tables_start_change(sweep->tables, table->name);
         }
     }
-    if (table->grows && !table->is_deleting) {
+    if (table->grows && !table->is_deleting && !table_is_backup(table) &&
+        (table->snapshot_count == 0 || MUTANT(SNAPSHOT_SOURCE_SPLITS))) {
         sweep_growth(sweep, table);
     }
     if (sweep->is_due[table_primary(table)->id % SWEEP_SLOTS] && may_have_upkeep(table)) {
@@ -168,12 +174,14 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
 static struct row_page list_tables(struct sweep *sweep, struct view after) {
     struct task *task = sweep->task;
     struct row_page page;
-    if (!sweep->may_miss_tables && catalogue_list(task, after, TABLES_PER_PAGE, true, &page).outcome == OUTCOME_DONE) {
+    if (!sweep->may_miss_tables &&
+        catalogue_list(task, after, CATALOGUE_END, TABLES_PER_PAGE, true, &page).outcome == OUTCOME_DONE) {
         return page;
     }
     sweep->may_miss_tables = true;
-    return catalogue_list(task, after, TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE ? page
-                                                                                              : (struct row_page){0};
+    return catalogue_list(task, after, CATALOGUE_END, TABLES_PER_PAGE, false, &page).outcome == OUTCOME_DONE
+               ? page
+               : (struct row_page){0};
 }
 
 void sweep_tables(struct tables *tables, struct task *task) {

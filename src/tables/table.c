@@ -3,8 +3,9 @@
 #include "items/text.h"
 
 /* It stands for the format of the table's buckets too. Release 0.4.0 reads only format 1, so a definition or a schema
- * has format 2 only while it needs the additional fields. Format 3 is that of a table that grows. */
-enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_EXTENDED, TABLE_FORMAT_GROWING };
+ * has format 2 only while it needs the additional fields. Format 3 is that of a table that grows, and format 4
+ * that of one with history or an origin. */
+enum table_format { TABLE_FORMAT = 1, TABLE_FORMAT_EXTENDED, TABLE_FORMAT_GROWING, TABLE_FORMAT_HISTORY };
 
 void split_write(struct buffer *buffer, struct split split) {
     write_u64(buffer, split.id);
@@ -36,6 +37,9 @@ struct table_index *table_find_index(const struct table *table, struct view name
 /* ---- encoding ---- */
 
 static enum table_format format_of_schema(const struct table *table) {
+    if (table->history_epoch != 0 || table->origin.source.size > 0) {
+        return TABLE_FORMAT_HISTORY;
+    }
     if (table->grows) {
         return TABLE_FORMAT_GROWING;
     }
@@ -67,6 +71,12 @@ static void write_index(struct buffer *buffer, const struct table_index *index, 
 
 static void write_schema(struct buffer *buffer, const struct table *table, enum table_format format) {
     write_u8(buffer, (uint8_t)format);
+    if (format == TABLE_FORMAT_HISTORY) {
+        write_u8(buffer, table->grows ? 1 : 0);
+        write_varint(buffer, table->recovery_days);
+        write_varint(buffer, table->snapshot_count);
+        write_varint(buffer, table->history_epoch);
+    }
     write_sized(buffer, table->name);
     write_varint(buffer, table->bucket_count);
     write_varint(buffer, table->version);
@@ -81,6 +91,17 @@ static void write_schema(struct buffer *buffer, const struct table *table, enum 
     }
 }
 
+static void write_origin(struct buffer *buffer, const struct table *table) {
+    write_u8(buffer, (uint8_t)table->origin.stage);
+    write_sized(buffer, table->origin.source);
+    write_sized(buffer, table->origin.table_name);
+    write_varint(buffer, table->origin.time_us);
+    write_sized(buffer, table->backup.name);
+    write_sized(buffer, table->backup.definition);
+    write_varint(buffer, table->backup.expires_ms);
+    write_varint(buffer, table->backup.bytes);
+}
+
 struct view table_encode_schema(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
     write_schema(&buffer, table, format_of_schema(table));
@@ -89,8 +110,8 @@ struct view table_encode_schema(const struct table *table, struct arena *arena) 
 
 struct view table_encode(const struct table *table, struct arena *arena) {
     struct buffer buffer = {0};
-    const enum table_format format =
-        table->retired_ids.size > 0 && !table->grows ? TABLE_FORMAT_EXTENDED : format_of_schema(table);
+    enum table_format format = format_of_schema(table);
+    format = format == TABLE_FORMAT && table->retired_ids.size > 0 ? TABLE_FORMAT_EXTENDED : format;
     write_schema(&buffer, table, format);
     write_varint(&buffer, table->finished_version);
     write_u8(&buffer, table->is_deleting ? 1 : 0);
@@ -108,7 +129,10 @@ struct view table_encode(const struct table *table, struct arena *arena) {
             write_u64(&buffer, table->indexes[i].previous_id);
         }
     }
-    if (format == TABLE_FORMAT_GROWING) {
+    if (format == TABLE_FORMAT_HISTORY) {
+        write_origin(&buffer, table);
+    }
+    if (table->grows) {
         write_sized(&buffer, table->retired_splits);
         split_write(&buffer, table->plan);
         write_varint(&buffer, table->plan_index);
@@ -179,12 +203,29 @@ static void read_splits(struct reader *reader, struct table *table) {
     }
 }
 
+static void read_origin(struct reader *reader, struct table *table) {
+    table->origin.stage = (enum snapshot_stage)read_between(reader, SNAPSHOT_COMPLETE, SNAPSHOT_INDEXING);
+    table->origin.source = read_sized(reader);
+    table->origin.table_name = read_sized(reader);
+    table->origin.time_us = read_varint(reader);
+    table->backup.name = read_sized(reader);
+    table->backup.definition = read_sized(reader);
+    table->backup.expires_ms = read_varint(reader);
+    table->backup.bytes = read_varint(reader);
+}
+
 struct table *table_decode(struct view bytes, struct arena *arena) {
     struct reader reader = reader_of(bytes);
     struct table *table = ARENA_ARRAY(arena, struct table, 1);
     *table = (struct table){0};
-    const enum table_format format = (enum table_format)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_GROWING);
+    const enum table_format format = (enum table_format)read_between(&reader, TABLE_FORMAT, TABLE_FORMAT_HISTORY);
     table->grows = format == TABLE_FORMAT_GROWING;
+    if (format == TABLE_FORMAT_HISTORY) {
+        table->grows = read_between(&reader, 0, 1) != 0;
+        table->recovery_days = read_between(&reader, 0, UINT8_MAX);
+        table->snapshot_count = read_between(&reader, 0, UINT32_MAX);
+        table->history_epoch = read_varint(&reader);
+    }
     table->name = read_sized(&reader);
     table->bucket_count = read_between(&reader, 1, BUCKETS_MAX);
     table->version = read_varint(&reader);
@@ -202,6 +243,9 @@ struct table *table_decode(struct view bytes, struct arena *arena) {
         read_rest(&reader, table);
         if (format >= TABLE_FORMAT_EXTENDED) {
             read_extension(&reader, table);
+        }
+        if (format == TABLE_FORMAT_HISTORY) {
+            read_origin(&reader, table);
         }
         if (table->grows) {
             read_splits(&reader, table);

@@ -9,12 +9,16 @@ enum { LOCAL_INDEXES_MAX = 5, GLOBAL_INDEXES_MAX = 20, INDEXES_MAX = 1 + LOCAL_I
 enum { BUCKETS_DEFAULT = 64, BUCKETS_MAX = 1024 };
 /* Only a global index can have more than one attribute in its partition key or in its sort key. */
 enum { KEY_PARTS_MAX = 4, KEYS_MAX = 2 * KEY_PARTS_MAX };
-enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12, PROTOCOL_WITH_SPLITS = 12 };
+enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12, PROTOCOL_WITH_SPLITS = 12, PROTOCOL_WITH_HISTORY = 12 };
 
 /* The values of these enums are stored. */
 enum index_kind { INDEX_PRIMARY, INDEX_LOCAL, INDEX_GLOBAL };
 enum projection_type { PROJECTS_ALL, PROJECTS_INCLUDED, PROJECTS_KEYS };
 enum stream_view { STREAM_BOTH_IMAGES, STREAM_KEYS, STREAM_NEW_IMAGE, STREAM_OLD_IMAGE };
+enum snapshot_stage { SNAPSHOT_COMPLETE, SNAPSHOT_PLANNED, SNAPSHOT_COPYING, SNAPSHOT_REWINDING, SNAPSHOT_INDEXING };
+
+/* In the catalogue, the name of a backup begins with this, and so comes after the names of all tables. */
+#define BACKUP_PREFIX VIEW("~")
 
 struct key_attribute {
     struct view name;
@@ -62,6 +66,21 @@ enum { SPLIT_BYTES = sizeof(uint64_t) + sizeof(uint32_t) };
 void split_write(struct buffer *buffer, struct split split);
 struct split split_read(struct reader *reader);
 
+/* Where the items of a restored table or a backup come from (snapshot.h). It is zero for any other table. */
+struct table_origin {
+    enum snapshot_stage stage;
+    struct view source;     /* a table or a backup */
+    struct view table_name; /* the source, or the table that it is a backup of */
+    uint64_t time_us;       /* 0: the present, which has yet to be fixed */
+};
+
+struct table_backup {
+    struct view name;
+    struct view definition; /* that its source had */
+    uint64_t expires_ms;    /* 0: never */
+    uint64_t bytes;
+};
+
 /* A change of the schema raises `version`. It is finished when every bucket has that version, and has built the rows
  * that it needs. */
 struct table {
@@ -74,6 +93,9 @@ struct table {
     uint32_t index_count;
     struct table_stream stream;
     struct view ttl_attribute; /* empty: items do not expire */
+    uint32_t recovery_days;    /* 0: point-in-time recovery is off */
+    uint32_t snapshot_count;   /* that are being copied from it */
+    uint64_t history_epoch;    /* the version since which it keeps history (history.h); 0: it keeps none */
 
     /* The rest is not part of the schema. */
     uint64_t finished_version;
@@ -86,6 +108,8 @@ struct table {
     struct view retired_splits; /* the sized `splits` of each of those */
     struct split plan;          /* the one split in progress */
     uint32_t plan_index;        /* its place in `indexes` */
+    struct table_origin origin;
+    struct table_backup backup;
 };
 
 static inline const struct table_index *table_primary(const struct table *table) {
@@ -106,6 +130,22 @@ static inline bool index_is_building(const struct table *table, const struct tab
 
 static inline bool table_is_changing(const struct table *table) {
     return table->is_deleting || table->finished_version < table->version || table->retired_ids.size > 0;
+}
+
+static inline bool table_is_complete(const struct table *table) {
+    return table->origin.stage == SNAPSHOT_COMPLETE;
+}
+
+static inline bool table_needs_source(const struct table *table) {
+    return !table_is_complete(table) && table->origin.stage != SNAPSHOT_INDEXING;
+}
+
+static inline bool table_is_backup(const struct table *table) {
+    return table->backup.name.size > 0;
+}
+
+static inline bool backup_has_expired(const struct table *table, uint64_t now_ms) {
+    return table->backup.expires_ms != 0 && table->backup.expires_ms <= now_ms;
 }
 
 /* The first place of the attribute in `keys`, or `key_count` if it is not there. */

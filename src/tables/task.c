@@ -342,6 +342,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         const size_t submitted = count;
         count = 0;
         for (size_t i = 0; i < submitted; i++) {
+            task->has_met_full_disk |= unfinished[i]->result.reason == REASON_DISK_FULL;
             unfinished[count] = unfinished[i];
             count += is_worth_repeating(unfinished[i]) ? 1 : 0;
         }

@@ -73,6 +73,7 @@ struct task {
     uint32_t derived_rows;      /* `run` may set it: how many more copies of its value a write can store */
     bool accepts_partial_reads; /* `run` may set it: further reads fail once the task has read very much */
     size_t batch_bytes;         /* `run` may set it: memory that it holds outside its arena */
+    bool has_met_full_disk;     /* one of its writes was refused for that reason */
     struct list_node link;
     struct task_fiber *fiber;
     struct submission **outgoing;

@@ -1,12 +1,13 @@
 /* The program that does one step of a bucket's background work. Every step is idempotent, so two nodes may run it for
  * one bucket.
  *
- *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope, [built until]
+ *     text  = sized schema, varint delivered sequence, varint delivered offset, u8 scope, [varint time], [built until]
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
 #include "base/mutant.h"
 #include "items/text.h"
+#include "tables/history.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
 
@@ -24,6 +25,9 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
     write_varint(&text, request->delivered.sequence);
     write_varint(&text, request->delivered.offset);
     write_u8(&text, (uint8_t)request->scope);
+    if (request->scope == UPKEEP_RAISES_TIME) {
+        write_varint(&text, request->time_us);
+    }
     write_bytes(&text, request->built_until);
     return program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
 }
@@ -52,22 +56,24 @@ static uint64_t record_due_ms(struct row row) {
 
 struct view upkeep_probe(struct arena *arena) {
     const struct row_range ranges[] = {row_named(STATE_ROW), rows_of_kind(ROW_EXPIRY, 1, arena),
-                                       rows_of_kind(ROW_RECORD, 1, arena)};
-    return rows_query(ranges, 3, arena);
+                                       rows_of_kind(ROW_RECORD, 1, arena), rows_of_kind(ROW_HISTORY, 1, arena)};
+    return rows_query(ranges, 4, arena);
 }
 
 struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct arena *arena) {
-    struct row_page pages[3];
-    if (!rows_decode(reply, arena, pages, 3)) {
+    struct row_page pages[4];
+    if (!rows_decode(reply, arena, pages, 4)) {
         return (struct upkeep_outlook){0};
     }
     const struct bucket_state state = bucket_state_decode(row_page_value(pages[0]));
     const uint64_t expiry_ms = pages[1].count > 0 ? expiry_due_ms(table, pages[1].rows[0]) : UINT64_MAX;
     const uint64_t record_ms = pages[2].count > 0 ? record_due_ms(pages[2].rows[0]) : UINT64_MAX;
+    const uint64_t history_ms = pages[3].count > 0 ? history_due_ms(table, pages[3].rows[0]) : UINT64_MAX;
     struct upkeep_outlook outlook = {.outbox_head = state.outbox_head.sequence,
                                      .outbox_tail = state.outbox_tail.sequence};
     if (outlook.outbox_head == outlook.outbox_tail) {
         outlook.due_ms = expiry_ms < record_ms ? expiry_ms : record_ms;
+        outlook.due_ms = history_ms < outlook.due_ms ? history_ms : outlook.due_ms;
     }
     return outlook;
 }
@@ -140,6 +146,11 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
+static bool has_old_history(const struct bucket *bucket) {
+    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, 1, bucket->call->memory));
+    return page.count > 0 && history_due_ms(bucket->table, page.rows[0]) <= bucket->call->wall.ms;
+}
+
 /* How many entries a step may add to the outbox. While clients keep the outbox long, background work gets a quarter of
  * what was delivered, so that it neither starves nor makes the outbox grow. */
 static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) {
@@ -160,6 +171,10 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
     if (has_old_records) {
         trim_stream(bucket);
     }
+    if (bucket->state.history.bytes > 0 && has_old_history(bucket)) {
+        reply.has_more = true;
+        history_trim(bucket);
+    }
     return reply;
 }
 
@@ -179,6 +194,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     request.delivered.sequence = read_varint(&reader);
     request.delivered.offset = read_varint(&reader);
     request.scope = (enum upkeep_scope)read_u8(&reader);
+    request.time_us = request.scope == UPKEEP_RAISES_TIME ? read_varint(&reader) : 0;
     request.built_until = read_bytes(&reader, reader_left(&reader));
     if (table == NULL || !reader_finished(&reader)) {
         program_refuse_malformed(call);
@@ -190,7 +206,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     struct bucket bucket;
     struct upkeep_reply reply = {0};
     const enum bucket_status status = bucket_open(&bucket, call, table, call->operation->key, ranges, pages, 2);
-    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS && request.scope != UPKEEP_BUILDS;
+    const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS && request.scope < UPKEEP_BUILDS;
     bool writes = status == BUCKET_DONE;
     if (works) {
         const uint64_t first = bucket.state.outbox_head.sequence;
@@ -200,6 +216,8 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
             work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
         note_built(&bucket, request.built_until);
+    } else if (request.time_us > bucket.state.history.time_us && !MUTANT(SNAPSHOT_TIME_UNRAISED)) {
+        bucket.state.history.time_us = request.time_us;
     }
     bucket_close(&bucket, writes);
     write_u8(call->reply, (uint8_t)status);

@@ -16,6 +16,7 @@ static const char operations[] =
     "TagResource TransactGetItems TransactWriteItems UntagResource UpdateContinuousBackups UpdateContributorInsights "
     "UpdateGlobalTable UpdateGlobalTableSettings UpdateItem UpdateKinesisStreamingDestination UpdateTable "
     "UpdateTableReplicaAutoScaling UpdateTimeToLive "
+    "CancelBulkOperation DescribeBulkOperation ListBulkOperations SearchVectors StartBulkPutItems "
     "ConditionCheckItem PartiQLDelete PartiQLInsert PartiQLSelect PartiQLUpdate ";
 
 /* Returns false for another command. The operation is empty if the name stands for all of them. */

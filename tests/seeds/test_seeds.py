@@ -36,6 +36,7 @@ BATCHES = {
     "--time 10s --linearizable --combined --clients 4 --rate 30": 6,
     "--time 2s --linearizable --serial all": 10,
     "--time 10s --dynamodb": 15,
+    "--time 10s --recovery": 8,
     "--time 2s --nodes 3 --shards 1 --bad-machines": 14,
     "--time 10s --combined --clients 4 --rate 30": 50,
 }

@@ -81,7 +81,7 @@ struct backup_tables backup_read_tables(struct backup_reader *reader, struct bac
             finding_add_item(restore_report_add(report, FINDING_MISSING, "unreadable-tables",
                                                 "this release cannot read the definition of a DynamoDB table"),
                              finding_text(row.name));
-        } else if (!table->is_deleting) {
+        } else if (!table->is_deleting && table_is_complete(table) && !table_is_backup(table)) {
             tables.all = arena_grow(arena, tables.all, tables.count, sizeof(*tables.all));
             tables.all[tables.count++] = *table;
         }

@@ -38,13 +38,13 @@ static uint64_t plausible_until_ms(const struct shard *shard) {
     return ring_replica_count(shard->ring) > 1 ? clocks_latest_plausible(shard).ms : UINT64_MAX;
 }
 
-static struct wall_time plausible_clock(const struct shard *shard) {
+struct wall_time expiry_time_plausible_clock(const struct shard *shard) {
     const uint64_t limit_ms = plausible_until_ms(shard);
     return (struct wall_time){shard_wall(shard).ms < limit_ms ? shard_wall(shard).ms : limit_ms};
 }
 
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader) {
-    const struct wall_time clock = plausible_clock(shard);
+    const struct wall_time clock = expiry_time_plausible_clock(shard);
     return clock.ms > leader->list.time.ms || MUTANT(EXPIRY_BY_OWN_CLOCK) ? clock : leader->list.time;
 }
 
@@ -87,8 +87,9 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 /* A member that is down may still run release 0.4.0. It could neither vote nor lead here until it is upgraded. */
 bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list) {
-    return list->time.ms > plausible_clock(shard).ms + STANDSTILL_MS_MAX && list->rewind_count < REWINDS_MAX &&
-           lanes_all_speak(shard, PROTOCOL_WITH_REWINDS) && !MUTANT(TIME_STAYS_AHEAD);
+    return list->time.ms > expiry_time_plausible_clock(shard).ms + STANDSTILL_MS_MAX &&
+           list->rewind_count < REWINDS_MAX && lanes_all_speak(shard, PROTOCOL_WITH_REWINDS) &&
+           !MUTANT(TIME_STAYS_AHEAD);
 }
 
 /* The hybrid clock covers keys that were written before their keyspace became linearizable. */
@@ -96,7 +97,7 @@ void expiry_time_rewind(struct shard *shard, struct intent_list *list) {
     list->latest.value = hybrid_time_max(list->latest, expiry_time_floor(list)).value + UPKEEP_TIMESTAMPS;
     list->latest = hybrid_time_max(list->latest, shard_time(shard));
     list->rewinds[list->rewind_count++] = (struct rewind){list->time, list->latest};
-    list->time = plausible_clock(shard);
+    list->time = expiry_time_plausible_clock(shard);
 }
 
 /* Writes of other keyspaces count as earlier than the rewind until it has happened, so it does not wait for a request.

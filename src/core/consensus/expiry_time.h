@@ -21,6 +21,8 @@
 struct wall_time expiry_time_between(const struct object *object, struct wall_time after, struct wall_time until,
                                      struct arena *arena);
 
+/* The shard's clock, but never far ahead of all peers' clocks. */
+struct wall_time expiry_time_plausible_clock(const struct shard *shard);
 /* The time by which the leader judges expiry now. */
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader);
 /* Returns false and does nothing if the time is far ahead of the other replicas' clocks. */

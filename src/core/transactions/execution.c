@@ -1,5 +1,6 @@
 #include "transactions/execution.h"
 
+#include "consensus/expiry_time.h"
 #include "coordinator/consistency.h"
 #include "coordinator/no_ops.h"
 #include "queues/woken_clients.h"
@@ -469,6 +470,7 @@ void execution_call_program(struct execution *execution, const struct operation 
                                                     .operation = operation,
                                                     .message = message,
                                                     .wall = run->job.wall,
+                                                    .plausible_wall = expiry_time_plausible_clock(execution->shard),
                                                     .rng = &run->rng,
                                                     .memory = &execution->memory,
                                                     .reply = &execution->reply});

@@ -3,14 +3,24 @@
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 #include "tables/growth.h"
+#include "tables/snapshot.h"
 
 enum { TTL_NAME_BYTES_MAX = 255 };
 
-/* An editor that changes the schema raises its version. */
-typedef void table_edit(struct api_call *call, struct table *table);
+/* A deleted table that has recovery leaves a backup, and goes only when that has its items. */
+static struct result store_change(struct api_call *call, struct table *table, struct view before) {
+    if (!table->is_deleting || table->recovery_days == 0) {
+        return catalogue_swap(&call->tables->catalogue, &call->task, table->name, before,
+                              table_encode(table, call->arena));
+    }
+    struct table *backup = snapshot_new_backup(
+        &call->task, table, FORMAT(call->arena, "%$DeletedTableBackup", table->name), 0, table->recovery_days);
+    const struct result result = snapshot_begin(call->tables, &call->task, backup, table, before);
+    tables_start_change(call->tables, backup->name);
+    return result;
+}
 
-/* Returns the changed table once all new writes follow it, or NULL after an error. */
-static struct table *change_table(struct api_call *call, struct view name, table_edit *edit) {
+struct table *change_table(struct api_call *call, struct view name, table_edit *edit) {
     for (struct table *table; (table = call_latest_table(call, name)) != NULL;) {
         const struct view before = table_encode(table, call->arena);
         const uint64_t version = table->version;
@@ -25,21 +35,20 @@ static struct table *change_table(struct api_call *call, struct view name, table
             table->version +=
                 growth_has_new_rules(&old, table) ? 1 : 0; /* the write makes each bucket due for a sweep */
         }
+        if (!table->is_deleting && !table_is_complete(table)) {
+            (void)api_fail(call, API_IN_USE, FORMAT(call->arena, "Table is being restored: %", name));
+        }
         if (!call_is_valid(call)) {
             return NULL;
         }
-        struct result result =
-            catalogue_swap(&call->tables->catalogue, &call->task, name, before, table_encode(table, call->arena));
+        struct result result = store_change(call, table, before);
         call_log_change(call, table->is_deleting ? TABLE_DELETED : TABLE_CHANGED, name, result.outcome);
-        if (result.outcome == OUTCOME_DONE && table->version != version) {
+        if (result.outcome == OUTCOME_DONE && table->version != version && !table->is_deleting) {
             result = tables_publish_schema(&call->task, table);
             tables_start_change(call->tables, name);
         }
-        if (result.outcome != OUTCOME_UNCHANGED) {
-            return api_check_result(call, &result) ? table : NULL;
-        }
-        if (task_moment(&call->task).now.ns > call->task.until.ns) {
-            (void)api_fail(call, API_THROTTLED, VIEW("Other requests keep changing the table; nothing was done"));
+        if (call_check_swap(call, &result)) {
+            return table;
         }
     }
     return NULL;
@@ -201,7 +210,7 @@ static void mark_deleted(struct api_call *call, struct table *table) {
     }
 }
 
-/* The table is gone when this replies, unless a bucket is unreachable. A sweep then finishes the deletion. */
+/* The table is gone when this replies, unless a bucket is unreachable or a snapshot needs it. A job then goes on. */
 void api_delete_table(struct api_call *call) {
     const struct table *table = change_table(call, field_table_name(fields_of(call)), mark_deleted);
     if (table != NULL) {

@@ -21,25 +21,6 @@ void api_describe_limits(struct api_call *call) {
     json_number(&call->output, VIEW("TableMaxWriteCapacityUnits"), 40000);
 }
 
-void api_describe_continuous_backups(struct api_call *call) {
-    (void)call_latest_table(call, field_table_name(fields_of(call)));
-    if (call->attempt.error == API_NOT_FOUND) {
-        call->attempt.error = API_TABLE_NOT_FOUND;
-    }
-    json_as_is(&call->output, VIEW("ContinuousBackupsDescription"),
-               VIEW("{\"ContinuousBackupsStatus\":\"DISABLED\",\"PointInTimeRecoveryDescription\":{"
-                    "\"PointInTimeRecoveryStatus\":\"DISABLED\"}}"));
-}
-
-void api_update_continuous_backups(struct api_call *call) {
-    const struct fields recovery = field_object(fields_of(call), "PointInTimeRecoverySpecification", REQUIRED);
-    (void)field_of_kind(recovery, "PointInTimeRecoveryEnabled", REQUIRED, JSON_IS_BOOL);
-    api_describe_continuous_backups(call);
-    if (field_bool(recovery, "PointInTimeRecoveryEnabled", false)) {
-        api_refuse(call);
-    }
-}
-
 static const struct table *describe_feature(struct api_call *call, struct view name, struct view json) {
     const struct table *table = call_latest_table(call, field_table_name(fields_of(call)));
     if (table != NULL) {
@@ -91,14 +72,11 @@ void api_find_nothing(struct api_call *call) {
         const char *empty_list;
         enum api_error error;
     } answers[] = {
-        {"ListBackups", .empty_list = "BackupSummaries"},
         {"ListBulkOperations", .empty_list = "BulkOperationsSummaryList"},
         {"ListContributorInsights", .empty_list = "ContributorInsightsSummaries"},
         {"ListExports", .empty_list = "ExportSummaries"},
         {"ListGlobalTables", .empty_list = "GlobalTables"},
         {"ListImports", .empty_list = "ImportSummaryList"},
-        {"DeleteBackup", .error = API_BACKUP_NOT_FOUND},
-        {"DescribeBackup", .error = API_BACKUP_NOT_FOUND},
         {"DescribeExport", .error = API_EXPORT_NOT_FOUND},
         {"DescribeGlobalTable", .error = API_GLOBAL_TABLE_NOT_FOUND},
         {"DescribeGlobalTableSettings", .error = API_GLOBAL_TABLE_NOT_FOUND},

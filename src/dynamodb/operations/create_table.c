@@ -5,8 +5,7 @@
 #include "tables/growth.h"
 #include "tables/rebuild.h"
 
-static void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions,
-                         struct table *table) {
+void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions, struct table *table) {
     const char *name = kind == INDEX_LOCAL ? "LocalSecondaryIndexes" : "GlobalSecondaryIndexes";
     struct field_list list = field_list(fields, name, OPTIONAL, AT_LEAST(0), JSON_IS_OBJECT, "Index");
     struct fields element;
@@ -26,7 +25,7 @@ static void read_indexes(struct fields fields, enum index_kind kind, struct defi
     }
 }
 
-static void read_billing(struct fields fields, struct table *table) {
+void read_billing(struct fields fields, struct table *table) {
     const bool is_by_request = field_choice(fields, "BillingMode", OPTIONAL, billing_names) == BILLING_BY_REQUEST;
     table->indexes[0].throughput = read_throughput(fields, OPTIONAL);
     if (is_by_request == table_is_provisioned(table)) {

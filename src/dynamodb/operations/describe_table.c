@@ -1,5 +1,5 @@
 #include "dynamodb/operations/operations.h"
-#include "dynamodb/operations/table_fields.h"
+#include "dynamodb/operations/backups.h"
 #include "items/text.h"
 #include "tables/growth.h"
 
@@ -17,10 +17,8 @@ static bool is_leap_year(uint64_t year) {
     return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
 }
 
-/* The time at which the stream began, as in 2026-12-31T09:38:00.123. */
-struct view stream_label(const struct table *table, struct arena *arena) {
+struct view text_of_time(uint64_t ms, struct arena *arena) {
     static const uint8_t month_days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    const uint64_t ms = table->stream.began_ms;
     uint64_t day = ms / 86400000 % 3000000;
     uint64_t months = UINT64_C(1970) * 12;
     for (uint64_t days;
@@ -32,6 +30,10 @@ struct view stream_label(const struct table *table, struct arena *arena) {
                   text_of_digits(arena, months % 12 + 1, 2), text_of_digits(arena, day + 1, 2),
                   text_of_digits(arena, ms / 3600000 % 24, 2), text_of_digits(arena, ms / 60000 % 60, 2),
                   text_of_digits(arena, ms / 1000 % 60, 2), text_of_digits(arena, ms, 3));
+}
+
+struct view stream_label(const struct table *table, struct arena *arena) {
+    return text_of_time(table->stream.began_ms, arena);
 }
 
 struct view stream_arn(struct api_call *call, const struct table *table) {
@@ -67,7 +69,8 @@ static void write_bucket(struct api_call *call, const struct table *table, const
         json_text(output, VIEW("Leader"), view_of_string(core_member(core, leader).client_address));
     }
     if (splits || (index->kind == INDEX_PRIMARY && table->rebuilt_in > table->finished_version)) {
-        json_text(output, VIEW("Activity"), splits ? VIEW("splitting") : VIEW("backfilling"));
+        static const char *const by_stage[] = {"backfilling", "copying", "copying", "rewinding", "backfilling"};
+        json_text(output, VIEW("Activity"), view_of_string(splits ? "splitting" : by_stage[table->origin.stage]));
         json_number(output, VIEW("Percent"), size->copied_percent);
     }
     json_end(output, '}');
@@ -82,7 +85,7 @@ static struct index_size measure(struct api_call *call, const struct table *tabl
     const uint32_t count = directory_count(table, index);
     for (uint32_t i = 0; i < count; i++) {
         total.items += sizes[i].items;
-        total.bytes += sizes[i].bytes;
+        total.bytes += sizes[i].bytes + sizes[i].history_bytes;
     }
     if (index->kind != INDEX_LOCAL &&
         field_bool(fields_of(call), "GrammeBuckets", call->request.source == SOURCE_STATUS_PAGE)) {
@@ -123,9 +126,8 @@ void write_projection(struct json *output, const struct table_index *index) {
     json_end(output, '}');
 }
 
-/* What a table has in common with its indexes. */
-static void write_shared_fields(struct api_call *call, const struct table *table, const struct table_index *index,
-                                bool measures) {
+void write_shared_fields(struct api_call *call, const struct table *table, const struct table_index *index,
+                         bool measures) {
     struct json *output = &call->output;
     const struct index_size size = measures ? measure(call, table, index) : (struct index_size){0};
     write_key_schema(output, index);
@@ -192,6 +194,9 @@ void write_definitions(struct json *json, const struct table *table, struct aren
 }
 
 static struct view status_of(const struct table *table) {
+    if (!table->is_deleting && !table_is_complete(table)) {
+        return VIEW("CREATING");
+    }
     bool is_updating = false;
     for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
         is_updating = is_updating || index->deleted_in != 0 || index_is_building(table, index);
@@ -199,12 +204,54 @@ static struct view status_of(const struct table *table) {
     return table->is_deleting ? VIEW("DELETING") : is_updating ? VIEW("UPDATING") : VIEW("ACTIVE");
 }
 
+void write_table_names(struct api_call *call, const struct table *table) {
+    json_text(&call->output, VIEW("TableName"), table->name);
+    json_text(&call->output, VIEW("TableArn"), call_table_arn(call, table));
+    json_text(&call->output, VIEW("TableId"), table_uuid(table, call->arena));
+}
+
+static void write_stream(struct api_call *call, struct view name, const struct table *table) {
+    if (table->stream.is_enabled) {
+        json_as_is(&call->output, name,
+                   FORMAT(call->arena, "{\"StreamEnabled\":true,\"StreamViewType\":\"%\"}",
+                          view_of_string(stream_view_names[table->stream.view])));
+    }
+}
+
+static void write_time_to_live(struct api_call *call, const struct table *table) {
+    const bool is_enabled = table->ttl_attribute.size > 0;
+    json_begin(&call->output, VIEW("TimeToLiveDescription"), '{');
+    json_text(&call->output, VIEW("TimeToLiveStatus"), is_enabled ? VIEW("ENABLED") : VIEW("DISABLED"));
+    if (is_enabled) {
+        json_text(&call->output, VIEW("AttributeName"), table->ttl_attribute);
+    }
+    json_end(&call->output, '}');
+}
+
+void write_table_features(struct api_call *call, const struct table *table) {
+    write_indexes(call, table, INDEX_LOCAL, VIEW("ACTIVE"));
+    write_indexes(call, table, INDEX_GLOBAL, VIEW("ACTIVE"));
+    write_stream(call, VIEW("StreamDescription"), table);
+    write_time_to_live(call, table);
+    write_settings_description(call, table, table_primary(table));
+}
+
+static void write_restore_summary(struct api_call *call, const struct table *table) {
+    const struct table_origin *origin = &table->origin;
+    json_begin(&call->output, VIEW("RestoreSummary"), '{');
+    if (view_starts_with(origin->source, BACKUP_PREFIX)) {
+        json_text(&call->output, VIEW("SourceBackupArn"), backup_arn(call, origin->table_name, origin->source));
+    }
+    json_text(&call->output, VIEW("SourceTableArn"), call_arn_of_name(call, origin->table_name));
+    write_time(call, VIEW("RestoreDateTime"), origin->time_us != 0 ? origin->time_us / US_PER_MS : table->created_ms);
+    json_bool(&call->output, VIEW("RestoreInProgress"), !table_is_complete(table));
+    json_end(&call->output, '}');
+}
+
 void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status) {
     struct json *output = &call->output;
     json_begin(output, name, '{');
-    json_text(output, VIEW("TableName"), table->name);
-    json_text(output, VIEW("TableArn"), call_table_arn(call, table));
-    json_text(output, VIEW("TableId"), table_uuid(table, call->arena));
+    write_table_names(call, table);
     json_text(output, VIEW("TableStatus"), status.size > 0 ? status : status_of(table));
     write_time(call, VIEW("CreationDateTime"), table->created_ms);
     json_bool(output, VIEW("DeletionProtectionEnabled"), table->is_protected);
@@ -215,10 +262,9 @@ void write_table_description(struct api_call *call, struct view name, const stru
     if (!table_is_provisioned(table)) {
         json_as_is(output, VIEW("BillingModeSummary"), VIEW("{\"BillingMode\":\"PAY_PER_REQUEST\"}"));
     }
-    if (table->stream.is_enabled) {
-        json_as_is(output, VIEW("StreamSpecification"),
-                   FORMAT(call->arena, "{\"StreamEnabled\":true,\"StreamViewType\":\"%\"}",
-                          view_of_string(stream_view_names[table->stream.view])));
+    write_stream(call, VIEW("StreamSpecification"), table);
+    if (table->origin.source.size > 0) {
+        write_restore_summary(call, table);
     }
     if (table->stream.began_ms != 0) {
         json_text(output, VIEW("LatestStreamArn"), stream_arn(call, table));
@@ -238,13 +284,9 @@ void api_describe_table(struct api_call *call) {
 
 void api_describe_time_to_live(struct api_call *call) {
     const struct table *table = call_latest_table(call, field_table_name(fields_of(call)));
-    const bool is_enabled = table != NULL && table->ttl_attribute.size > 0;
-    json_begin(&call->output, VIEW("TimeToLiveDescription"), '{');
-    json_text(&call->output, VIEW("TimeToLiveStatus"), is_enabled ? VIEW("ENABLED") : VIEW("DISABLED"));
-    if (is_enabled) {
-        json_text(&call->output, VIEW("AttributeName"), table->ttl_attribute);
+    if (table != NULL) {
+        write_time_to_live(call, table);
     }
-    json_end(&call->output, '}');
 }
 
 void api_list_tables(struct api_call *call) {
@@ -255,7 +297,7 @@ void api_list_tables(struct api_call *call) {
     if (!call_is_valid(call) || !call_may(call, call->operation->access, VIEW(""))) {
         return;
     }
-    const struct result result = catalogue_list(&call->task, after, (uint32_t)limit, true, &page);
+    const struct result result = catalogue_list(&call->task, after, BACKUP_PREFIX, (uint32_t)limit, true, &page);
     if (!api_check_result(call, &result)) {
         return;
     }

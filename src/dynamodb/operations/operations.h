@@ -39,6 +39,16 @@ void api_describe_time_to_live(struct api_call *call);
 void api_list_tables(struct api_call *call);
 void api_list_tags_of_resource(struct api_call *call);
 
+/* backups.c and restores.c */
+void api_create_backup(struct api_call *call);
+void api_delete_backup(struct api_call *call);
+void api_describe_backup(struct api_call *call);
+void api_list_backups(struct api_call *call);
+void api_restore_table_from_backup(struct api_call *call);
+void api_restore_table_to_point_in_time(struct api_call *call);
+void api_describe_continuous_backups(struct api_call *call);
+void api_update_continuous_backups(struct api_call *call);
+
 /* streams.c */
 void api_list_streams(struct api_call *call);
 void api_describe_stream(struct api_call *call);
@@ -48,10 +58,8 @@ void api_get_records(struct api_call *call);
 /* cloud.c: what only AWS has */
 void api_describe_endpoints(struct api_call *call);
 void api_describe_limits(struct api_call *call);
-void api_describe_continuous_backups(struct api_call *call);
 void api_describe_contributor_insights(struct api_call *call);
 void api_describe_kinesis_streaming_destination(struct api_call *call);
-void api_update_continuous_backups(struct api_call *call);
 void api_update_contributor_insights(struct api_call *call);
 void api_get_resource_policy(struct api_call *call);
 void api_delete_resource_policy(struct api_call *call);

@@ -1,3 +1,4 @@
+#include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/range_read.h"
 #include "dynamodb/request/expressions.h"
@@ -74,7 +75,11 @@ static bool read_query(struct query *query, unsigned clauses) {
             call,
             VIEW("Either the KeyConditions or KeyConditionExpression parameter must be specified in the request."));
     }
-    if (!range_choose_index(call, call_table(call, table_name), index_name, &query->read) || !check_projected(query)) {
+    /* `gramme export` reads a backup in place of the table. */
+    const struct table *table = field_is_present(fields_of(call), "GrammeBackupArn")
+                                    ? call_use_table(call, read_available_backup(call, "GrammeBackupArn"))
+                                    : call_table(call, table_name);
+    if (!range_choose_index(call, table, index_name, &query->read) || !check_projected(query)) {
         return false;
     }
     const struct view problem = attribute_exists(query->start_key)

@@ -203,7 +203,7 @@ static void write_stream_names(struct api_call *call, const struct table *table)
 static const struct table *list_streams(struct api_call *call, struct view after, int64_t limit) {
     for (bool goes_on = true; goes_on;) {
         struct row_page page;
-        const struct result result = catalogue_list(&call->task, after, LISTED_MAX, true, &page);
+        const struct result result = catalogue_list(&call->task, after, BACKUP_PREFIX, LISTED_MAX, true, &page);
         goes_on = api_check_result(call, &result) && page.count > 0 && page.count < page.total;
         for (uint32_t i = 0; result.outcome == OUTCOME_DONE && i < page.count; i++) {
             const struct table *table = table_decode(page.rows[i].value, call->arena);

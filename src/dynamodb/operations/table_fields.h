@@ -43,6 +43,16 @@ bool read_stream(struct fields fields, struct table_stream *ret_stream);
 void read_tags(struct fields fields, enum presence presence, struct table *table);
 uint64_t new_index_id(const struct api_call *call);
 
+/* ---- create_table.c and change_table.c ---- */
+
+void read_indexes(struct fields fields, enum index_kind kind, struct definitions definitions, struct table *table);
+void read_billing(struct fields fields, struct table *table);
+
+/* An editor that changes the schema raises its version. */
+typedef void table_edit(struct api_call *call, struct table *table);
+/* Returns the changed table once all new writes follow it, or NULL after an error. */
+struct table *change_table(struct api_call *call, struct view name, table_edit *edit);
+
 /* ---- settings that are only stored and reported (table_settings.c) ---- */
 
 /* Also reads DeletionProtectionEnabled, and refuses the features that Gramme lacks. Returns whether there was any. */
@@ -59,10 +69,18 @@ void write_settings_request(struct json *json, const struct table *table, const 
 
 /* `status` replaces the table's own, unless it is empty. The counts of items are then left at 0. */
 void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status);
+void write_table_names(struct api_call *call, const struct table *table);
+/* What a table has in common with its indexes. */
+void write_shared_fields(struct api_call *call, const struct table *table, const struct table_index *index,
+                         bool measures);
+/* The indexes, stream, TTL and encryption, as DescribeBackup shows them. */
+void write_table_features(struct api_call *call, const struct table *table);
 void write_key_schema(struct json *output, const struct table_index *index);
 void write_projection(struct json *output, const struct table_index *index);
 void write_definitions(struct json *json, const struct table *table, struct arena *arena);
 void write_time(struct api_call *call, struct view name, uint64_t ms);
+/* As in 2026-12-31T09:38:00.123. */
+struct view text_of_time(uint64_t ms, struct arena *arena);
 struct view stream_label(const struct table *table, struct arena *arena);
 struct view stream_arn(struct api_call *call, const struct table *table);
 /* Reads ResourceArn. The result is empty after an error. */

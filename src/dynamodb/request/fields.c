@@ -1,5 +1,6 @@
 #include "dynamodb/request/fields.h"
 
+#include "items/number.h"
 #include "items/text.h"
 
 enum { NAME_BYTES_MIN = 3, NAME_BYTES_MAX = 255, QUOTED_BYTES_MAX = 4096, VIOLATIONS_MAX = 10 };
@@ -173,6 +174,25 @@ int64_t field_integer(struct fields fields, const char *name, enum presence pres
         return absent;
     }
     return number;
+}
+
+uint64_t field_time_us(struct fields fields, const char *name, uint64_t absent) {
+    const struct json_value *json = field_of_kind(fields, name, OPTIONAL, JSON_IS_NUMBER);
+    struct arena *arena = fields.call->arena;
+    uint8_t digits[NUMBER_TEXT_BYTES_MAX];
+    struct view number;
+    uint64_t time_us;
+    if (json == NULL) {
+        return absent;
+    }
+    if (number_parse(json->text, arena, &number) != NULL ||
+        number_parse(FORMAT(arena, "%E6", number_text(number, digits)), arena, &number) != NULL ||
+        !number_to_count(number, &time_us)) {
+        (void)api_fail(fields.call, API_SERIALIZATION,
+                       FORMAT(arena, "Expected a time in seconds since 1970 at %", json->name));
+        return absent;
+    }
+    return time_us;
 }
 
 bool field_bool(struct fields fields, const char *name, bool absent) {

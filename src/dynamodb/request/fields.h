@@ -45,6 +45,8 @@ struct view table_name_checked(struct fields fields, const char *name, struct vi
 int field_choice(struct fields fields, const char *name, enum presence presence, const char *const *choices);
 int64_t field_integer(struct fields fields, const char *name, enum presence presence, struct bounds bounds,
                       int64_t absent);
+/* The API has times in seconds. */
+uint64_t field_time_us(struct fields fields, const char *name, uint64_t absent);
 bool field_bool(struct fields fields, const char *name, bool absent);
 struct attribute field_item(struct fields fields, const char *name, enum presence presence);
 struct fields field_object(struct fields fields, const char *name, enum presence presence);

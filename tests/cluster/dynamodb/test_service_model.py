@@ -5,18 +5,18 @@ import json
 import pathlib
 import re
 import sys
+import time
 
-from harness import Cluster, run_tests_on
+from harness import Cluster, run_tests_on, wait_until
 from support.dynamodb_client import ApiError, Client, definitions, index, item, key_schema, typed
 
 UNFIT = 1e99
-EMPTY_LISTS = {"ListBackups": "BackupSummaries", "ListBulkOperations": "BulkOperationsSummaryList",
+EMPTY_LISTS = {"ListBulkOperations": "BulkOperationsSummaryList",
                "ListContributorInsights": "ContributorInsightsSummaries", "ListExports": "ExportSummaries",
                "ListGlobalTables": "GlobalTables", "ListImports": "ImportSummaryList"}
-NEVER_FOUND = {"DeleteBackup": "Backup", "DescribeBackup": "Backup", "DescribeExport": "Export",
-               "DescribeImport": "Import", "DescribeGlobalTable": "GlobalTable",
+NEVER_FOUND = {"DescribeExport": "Export", "DescribeImport": "Import", "DescribeGlobalTable": "GlobalTable",
                "DescribeGlobalTableSettings": "GlobalTable"}
-ONLY_FOR_ENABLING = {"RecoveryPeriodInDays", "ContributorInsightsMode"}  # and enabling is refused
+ONLY_FOR_ENABLING = {"ContributorInsightsMode"}  # and enabling is refused
 
 
 def structures():
@@ -40,8 +40,6 @@ def table_requests(table):
                          "GlobalSecondaryIndexes": [new_index], "LocalSecondaryIndexes": [index("local", "id", "at")]}],
         "UpdateTable": [{**name, **settings, "GlobalSecondaryIndexUpdates": [change]} for change in changes],
         "UpdateTimeToLive": [{**name, "TimeToLiveSpecification": {"Enabled": True, "AttributeName": "t"}}],
-        "UpdateContinuousBackups": [
-            {**name, "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": False}}],
         "UpdateContributorInsights": [{**name, "ContributorInsightsAction": "DISABLE"}],
         "TagResource": [arn | tags],
         **dict.fromkeys(["UntagResource", "ListTagsOfResource", "GetResourcePolicy", "DeleteResourcePolicy"], [arn]),
@@ -51,6 +49,17 @@ def table_requests(table):
         "DescribeStream": [{"StreamArn": table["LatestStreamArn"], "ShardFilter": {}}],
         "GetShardIterator": [{"StreamArn": table["LatestStreamArn"], "ShardId": "s", "ShardIteratorType": "LATEST"}],
     }
+
+
+def backup_requests(client):
+    recovery = {"TableName": "model", "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    creation, target = {"TableName": "model", "BackupName": "first"}, {"TargetTableName": "restored"}
+    client.UpdateContinuousBackups(**recovery)
+    arn = {"BackupArn": client.CreateBackup(**creation)["BackupDetails"]["BackupArn"]}
+    wait_until(lambda: client.ListBackups()["BackupSummaries"][0]["BackupStatus"] == "AVAILABLE", "a backup")
+    return {"UpdateContinuousBackups": [recovery], "CreateBackup": [creation], "DescribeBackup": [arn],
+            "DeleteBackup": [arn], "ListBackups": [{}], "RestoreTableFromBackup": [target | arn],
+            "RestoreTableToPointInTime": [{**target, "SourceTableName": "model", "RestoreDateTime": time.time()}]}
 
 
 def item_requests():
@@ -98,6 +107,7 @@ def test_no_parameter_is_dropped(cluster):
     client.create("model", ["id"], {"id": "S"}, GlobalSecondaryIndexes=[index("old", "id")],
                   StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
     requests = table_requests(client.DescribeTable(TableName="model")["Table"]) | item_requests()
+    requests |= backup_requests(client)
     dropped = []
     for (operation, *path), members in structures():
         if operation in EMPTY_LISTS:
@@ -110,6 +120,11 @@ def test_no_parameter_is_dropped(cluster):
             dropped += [(operation, *path, member) for member in members if member not in ONLY_FOR_ENABLING and not any(
                 member in complaint(client, operation, request, path, member) for request in requests[operation])]
     assert not dropped, dropped
+
+
+def test_acl_rules_can_name_every_operation(cluster):
+    for (operation, *_), _ in structures():
+        assert cluster.nodes[0].ask("ACL", "SETUSER", "limited", f"-dynamodb|{operation}") == "OK", operation
 
 
 if __name__ == "__main__":

@@ -97,7 +97,7 @@ def test_the_features_of_aws_are_described_as_off(cluster):
     arn = create(client, "plain")
     for operation, reply in {
         "DescribeContinuousBackups": {"ContinuousBackupsDescription": {
-            "ContinuousBackupsStatus": "DISABLED",
+            "ContinuousBackupsStatus": "ENABLED",
             "PointInTimeRecoveryDescription": {"PointInTimeRecoveryStatus": "DISABLED"}}},
         "DescribeContributorInsights": {"TableName": "plain", "ContributorInsightsStatus": "DISABLED"},
         "DescribeKinesisStreamingDestination": {"TableName": "plain", "KinesisDataStreamDestinations": []},
@@ -109,21 +109,17 @@ def test_the_features_of_aws_are_described_as_off(cluster):
     assert client.DescribeEndpoints()["Endpoints"][0]["Address"] == f"{node.host}:{node.dynamodb_port}"
     assert node.ask("GRAMME.DYNAMODB", "DescribeEndpoints", "{}")[0] == 200
     assert client.DescribeLimits()["TableMaxWriteCapacityUnits"] == 40000
-    error = client.error_of("CreateBackup", TableName="plain", BackupName="copy")
-    assert error.name == "UnknownOperationException" and "does not support CreateBackup" in error.message
+    error = client.error_of("ImportTable")
+    assert error.name == "UnknownOperationException" and "does not support ImportTable" in error.message
 
 
 def test_the_features_of_aws_can_be_turned_off_but_not_on(cluster):
     client = Client(cluster.nodes[0])
     arn = create(client, "off")
-    for feature, field, off, on in (
-        ("ContinuousBackups", "PointInTimeRecoverySpecification", {"PointInTimeRecoveryEnabled": False},
-         {"PointInTimeRecoveryEnabled": True}),
-        ("ContributorInsights", "ContributorInsightsAction", "DISABLE", "ENABLE"),
-    ):
-        described = getattr(client, f"Describe{feature}")(TableName="off")
-        assert getattr(client, f"Update{feature}")(TableName="off", **{field: off}) == described
-        assert "does not support" in client.error_of(f"Update{feature}", TableName="off", **{field: on}).message
+    described = client.DescribeContributorInsights(TableName="off")
+    assert client.UpdateContributorInsights(TableName="off", ContributorInsightsAction="DISABLE") == described
+    error = client.error_of("UpdateContributorInsights", TableName="off", ContributorInsightsAction="ENABLE")
+    assert "does not support" in error.message
     for field, off, on in (("VectorIndexUpdates", [], [{"Delete": {"IndexName": "similar"}}]),
                            ("GlobalTableSettingsReplicationMode", "DISABLED", "ENABLED")):
         client.UpdateTable(TableName="off", **{field: off})

@@ -1,0 +1,224 @@
+/* On-demand backups. The rights for a backup are those for the table that its ARN names. */
+#include "dynamodb/operations/backups.h"
+
+#include "dynamodb/operations/operations.h"
+#include "items/text.h"
+
+enum { ARN_BYTES_MIN = 37, ARN_BYTES_MAX = 1024, LISTED_MAX = 100 };
+enum backup_type { BACKUP_USER, BACKUP_SYSTEM, BACKUP_OF_AWS, BACKUP_ANY };
+
+static const char *const type_names[] = {"USER", "SYSTEM", "AWS_BACKUP", "ALL", NULL};
+
+static enum backup_type type_of(const struct table *backup) {
+    return backup->backup.expires_ms != 0 ? BACKUP_SYSTEM : BACKUP_USER;
+}
+
+/* ---- names ---- */
+
+struct backup_id {
+    struct view table_name;
+    struct view name; /* in the catalogue */
+};
+
+struct view backup_arn(struct api_call *call, struct view table_name, struct view name) {
+    return FORMAT(call->arena, "%/backup/%", call_arn_of_name(call, table_name), view_slice(name, 1, name.size - 1));
+}
+
+static struct backup_id read_backup_id(struct api_call *call, const char *field, enum presence presence) {
+    const struct view arn = field_string(fields_of(call), field, presence, BETWEEN(ARN_BYTES_MIN, ARN_BYTES_MAX));
+    const struct view start = VIEW("/backup/");
+    struct view rest;
+    struct backup_id id = {arn_table_name(arn, &rest), BACKUP_PREFIX};
+    if (id.table_name.size > 0 && view_starts_with(rest, start)) {
+        id.name = FORMAT(call->arena, "%%", BACKUP_PREFIX, view_slice(rest, start.size, rest.size - start.size));
+    } else if (arn.size > 0) {
+        (void)api_check(call, FORMAT(call->arena, "Invalid %: %", view_of_string(field), arn));
+    }
+    return id;
+}
+
+static struct table *find_backup(struct api_call *call, struct backup_id id) {
+    struct table *backup = call_read_definition(call, id.name);
+    if (backup == NULL || backup->is_deleting || !view_equal(backup->origin.table_name, id.table_name)) {
+        (void)api_fail(call, API_BACKUP_NOT_FOUND,
+                       FORMAT(call->arena, "Backup not found: %", backup_arn(call, id.table_name, id.name)));
+        return NULL;
+    }
+    return backup;
+}
+
+static struct table *read_backup(struct api_call *call) {
+    const struct backup_id id = read_backup_id(call, "BackupArn", REQUIRED);
+    return call_is_valid(call) && call_may(call, call->operation->access, id.table_name) ? find_backup(call, id) : NULL;
+}
+
+struct table *read_available_backup(struct api_call *call, const char *field) {
+    const struct backup_id id = read_backup_id(call, field, REQUIRED);
+    struct table *backup = call_may_copy(call, id.table_name) ? find_backup(call, id) : NULL;
+    if (backup != NULL && !table_is_complete(backup)) {
+        (void)api_fail(call, API_BACKUP_IN_USE, VIEW("The backup is being created; wait until it is AVAILABLE"));
+        return NULL;
+    }
+    return backup;
+}
+
+const struct table *backup_source(struct api_call *call, const struct table *backup) {
+    const struct table *source = table_decode(backup->backup.definition, call->arena);
+    if (source == NULL) {
+        (void)api_fail(call, API_INTERNAL, VIEW("This release cannot read the definition of a backup"));
+    }
+    return source;
+}
+
+/* ---- descriptions ---- */
+
+static void write_details(struct api_call *call, const struct table *backup) {
+    struct json *output = &call->output;
+    const struct view status = table_is_complete(backup) ? VIEW("AVAILABLE") : VIEW("CREATING");
+    json_text(output, VIEW("BackupArn"), backup_arn(call, backup->origin.table_name, backup->name));
+    json_text(output, VIEW("BackupName"), backup->backup.name);
+    json_number(output, VIEW("BackupSizeBytes"), backup->backup.bytes);
+    json_text(output, VIEW("BackupStatus"), backup->is_deleting ? VIEW("DELETED") : status);
+    json_text(output, VIEW("BackupType"), view_of_string(type_names[type_of(backup)]));
+    write_time(call, VIEW("BackupCreationDateTime"), backup->created_ms);
+    if (backup->backup.expires_ms != 0) {
+        write_time(call, VIEW("BackupExpiryDateTime"), backup->backup.expires_ms);
+    }
+}
+
+/* The counts are those of the backup, so they show its progress. */
+static void write_description(struct api_call *call, const struct table *backup) {
+    struct json *output = &call->output;
+    const struct table *source = backup_source(call, backup);
+    if (source == NULL) {
+        return;
+    }
+    struct table measured = *backup;
+    measured.echoed = source->echoed;
+    json_begin(output, VIEW("BackupDescription"), '{');
+    json_begin(output, VIEW("BackupDetails"), '{');
+    write_details(call, backup);
+    json_end(output, '}');
+    json_begin(output, VIEW("SourceTableDetails"), '{');
+    write_table_names(call, source);
+    write_time(call, VIEW("TableCreationDateTime"), source->created_ms);
+    write_shared_fields(call, &measured, table_primary(&measured), true);
+    json_text(output, VIEW("BillingMode"),
+              view_of_string(billing_names[table_is_provisioned(source) ? BILLING_PROVISIONED : BILLING_BY_REQUEST]));
+    json_end(output, '}');
+    json_begin(output, VIEW("SourceTableFeatureDetails"), '{');
+    write_table_features(call, source);
+    json_end(output, '}');
+    json_end(output, '}');
+}
+
+/* ---- operations ---- */
+
+/* `gramme export` uses the two fields that DynamoDB lacks. */
+void api_create_backup(struct api_call *call) {
+    const struct fields fields = fields_of(call);
+    const struct view table_name = field_table_name(fields);
+    const struct view name = field_resource_name(fields, "BackupName", REQUIRED);
+    const int64_t days = field_integer(fields, "GrammeKeepDays", OPTIONAL, BETWEEN(1, RECOVERY_DAYS_MAX), 0);
+    if (!call_is_valid(call) || !call_may(call, API_ADMINISTERS, table_name)) {
+        return;
+    }
+    for (struct table *source; (source = call_source_table(call, table_name)) != NULL;) {
+        const uint64_t time_us =
+            field_is_present(fields, "GrammeDateTime") ? read_restore_time(call, "GrammeDateTime", source) : 0;
+        struct table *backup = snapshot_new_backup(&call->task, source, name, time_us, (uint32_t)days);
+        if (call_begin_snapshot(call, backup, source)) {
+            json_begin(&call->output, VIEW("BackupDetails"), '{');
+            write_details(call, backup);
+            json_end(&call->output, '}');
+            return;
+        }
+    }
+}
+
+void api_describe_backup(struct api_call *call) {
+    const struct table *backup = read_backup(call);
+    if (backup != NULL) {
+        write_description(call, backup);
+    }
+}
+
+/* Unlike in DynamoDB, this also cancels a backup that is being created, which may be waiting for free space. */
+void api_delete_backup(struct api_call *call) {
+    for (struct table *backup; (backup = read_backup(call)) != NULL;) {
+        if (backup->snapshot_count > 0) {
+            (void)api_fail(call, API_BACKUP_IN_USE, VIEW("A table is being restored from the backup"));
+            return;
+        }
+        const struct view before = table_encode(backup, call->arena);
+        backup->is_deleting = true;
+        const struct result result = catalogue_swap(&call->tables->catalogue, &call->task, backup->name, before,
+                                                    table_encode(backup, call->arena));
+        call_log_change(call, TABLE_CHANGED, backup->origin.table_name, result.outcome);
+        if (call_check_swap(call, &result)) {
+            write_description(call, backup);
+            tables_start_change(call->tables, backup->name);
+            return;
+        }
+    }
+}
+
+struct backup_filter {
+    struct view table_name; /* empty: any */
+    enum backup_type type;
+    uint64_t first_us;
+    uint64_t end_us;
+};
+
+static bool is_listed(const struct table *backup, const struct backup_filter *filter) {
+    return !backup->is_deleting && (filter->type == BACKUP_ANY || filter->type == type_of(backup)) &&
+           (filter->table_name.size == 0 || view_equal(filter->table_name, backup->origin.table_name)) &&
+           backup->created_ms * US_PER_MS >= filter->first_us && backup->created_ms * US_PER_MS < filter->end_us;
+}
+
+/* Returns the last backup that it has listed, if more may follow. */
+static const struct table *list_backups(struct api_call *call, const struct backup_filter *filter, struct view after,
+                                        int64_t limit) {
+    for (bool goes_on = true; goes_on;) {
+        struct row_page page;
+        const struct result result = catalogue_list(&call->task, after, CATALOGUE_END, LISTED_MAX, true, &page);
+        goes_on = api_check_result(call, &result) && page.count > 0 && page.count < page.total;
+        for (uint32_t i = 0; result.outcome == OUTCOME_DONE && i < page.count; i++) {
+            const struct table *backup = table_decode(page.rows[i].value, call->arena);
+            const struct table *source =
+                backup != NULL && is_listed(backup, filter) ? backup_source(call, backup) : NULL;
+            after = page.rows[i].name;
+            if (source == NULL) {
+                continue;
+            }
+            json_begin(&call->output, JSON_NO_NAME, '{');
+            write_table_names(call, source);
+            write_details(call, backup);
+            json_end(&call->output, '}');
+            if (--limit == 0) {
+                return i + 1 < page.total ? backup : NULL;
+            }
+        }
+    }
+    return NULL;
+}
+
+void api_list_backups(struct api_call *call) {
+    const struct fields fields = fields_of(call);
+    const int type = field_choice(fields, "BackupType", OPTIONAL, type_names);
+    const int64_t limit = field_integer(fields, "Limit", OPTIONAL, BETWEEN(1, LISTED_MAX), LISTED_MAX);
+    const struct backup_id after = read_backup_id(call, "ExclusiveStartBackupArn", OPTIONAL);
+    struct backup_filter filter = {.type = type < 0 ? BACKUP_USER : (enum backup_type)type};
+    filter.table_name = field_is_present(fields, "TableName") ? field_table_name(fields) : VIEW("");
+    filter.first_us = field_time_us(fields, "TimeRangeLowerBound", 0);
+    filter.end_us = field_time_us(fields, "TimeRangeUpperBound", UINT64_MAX);
+    if (!call_is_valid(call) || !call_may(call, API_READS, VIEW(""))) {
+        return;
+    }
+    json_begin(&call->output, VIEW("BackupSummaries"), '[');
+    const struct table *last = list_backups(call, &filter, after.name, limit);
+    json_end(&call->output, ']');
+    if (last != NULL) {
+        json_text(&call->output, VIEW("LastEvaluatedBackupArn"), backup_arn(call, last->origin.table_name, last->name));
+    }
+}

@@ -1,0 +1,97 @@
+#include "tables/history.h"
+
+#include "base/mutant.h"
+#include "items/text.h"
+
+enum { TIME_OFFSET = 1 + sizeof(uint64_t), STEP_ROWS = 1024 };
+/* Rows outlive the recovery period a little, so that a restore to its very start still finds them. */
+enum { GRACE_MS = 10 * 60 * 1000 };
+
+void history_note_change(struct table *table) {
+    table->version++;
+    if (table->recovery_days == 0 && table->snapshot_count == 0) {
+        table->history_epoch = 0;
+    } else if (table->history_epoch == 0) {
+        table->history_epoch = table->version;
+    }
+}
+
+/* ---- writing ---- */
+
+void history_open(struct bucket *bucket) {
+    struct bucket_history *history = &bucket->state.history;
+    const uint64_t epoch = bucket->table->history_epoch;
+    const uint64_t clock_us = bucket->call->plausible_wall.ms * US_PER_MS;
+    if (history->epoch != epoch) {
+        history->epoch = epoch;
+        history->time_us = history->complete_from_us = epoch != 0 ? clock_us : 0;
+    }
+    if (epoch != 0) {
+        bucket->change_us = clock_us > history->time_us || MUTANT(HISTORY_BY_CLOCK) ? clock_us : history->time_us + 1;
+    }
+}
+
+void history_share_time(struct bucket *const *buckets, size_t count) {
+    uint64_t time_us = 0;
+    for (size_t i = 0; i < count; i++) {
+        time_us = buckets[i]->change_us > time_us ? buckets[i]->change_us : time_us;
+    }
+    for (size_t i = 0; i < count && !MUTANT(HISTORY_TIME_UNSHARED); i++) {
+        if (buckets[i]->change_us != 0) {
+            buckets[i]->change_us = buckets[i]->state.history.time_us = time_us;
+        }
+    }
+}
+
+void history_add(struct bucket *bucket, struct view item_row, struct attribute old) {
+    struct bucket_history *history = &bucket->state.history;
+    struct arena *arena = bucket->call->memory;
+    const struct view name =
+        FORMAT(arena, "%%", row_of_pair(ROW_HISTORY, history->epoch, bucket->change_us, arena), item_row);
+    const struct view value = FORMAT(arena, "%%", ROW_PRESENT, old.bytes);
+    rows_add_change(&bucket->changes, name, value);
+    history->time_us = bucket->change_us;
+    history->bytes += name.size + value.size;
+}
+
+/* ---- trimming ---- */
+
+uint64_t history_due_ms(const struct table *table, struct row row) {
+    if (row_number(row.name, 0) != table->history_epoch) {
+        return 0;
+    }
+    if (table->snapshot_count > 0 && !MUTANT(HISTORY_TRIMMED_EARLY)) {
+        return UINT64_MAX;
+    }
+    return row_number(row.name, 1) / US_PER_MS + table->recovery_days * MS_PER_DAY + GRACE_MS;
+}
+
+void history_trim(struct bucket *bucket) {
+    struct bucket_history *history = &bucket->state.history;
+    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, STEP_ROWS, bucket->call->memory));
+    for (uint32_t i = 0; i < page.count && history_due_ms(bucket->table, page.rows[i]) <= bucket->call->wall.ms; i++) {
+        const struct row row = page.rows[i];
+        const uint64_t bytes = row.name.size + row.value.size;
+        rows_add_change(&bucket->changes, row.name, VIEW(""));
+        history->bytes -= bytes < history->bytes ? bytes : history->bytes;
+        if (row_number(row.name, 0) == history->epoch && row_number(row.name, 1) > history->complete_from_us) {
+            history->complete_from_us = row_number(row.name, 1);
+        }
+    }
+}
+
+/* ---- reading ---- */
+
+struct view history_after(const struct table *table, uint64_t time_us, struct arena *arena) {
+    return row_of_pair(ROW_HISTORY, table->history_epoch, time_us + 1, arena);
+}
+
+struct row history_undo_row(struct row row, struct arena *arena) {
+    struct reader name = reader_of(row.name);
+    struct reader value = reader_of(row.value);
+    (void)read_bytes(&name, TIME_OFFSET);
+    (void)read_u8(&value);
+    const struct view time = read_bytes(&name, sizeof(uint64_t));
+    return (struct row){read_bytes(&name, reader_left(&name)),
+                        FORMAT(arena, "%%", time, read_bytes(&value, reader_left(&value)))};
+}

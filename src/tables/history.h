@@ -1,0 +1,35 @@
+/* The history of a bucket: the old image of each changed item, under the time of the change.
+ *
+ * A write's time is its clock's, but later than the time of every bucket that it has locked, and all those buckets take
+ * that time. Cutting all buckets at one time therefore never divides a transaction, and never keeps a write without
+ * one that it has read or overtaken. Times are in microseconds, or a busy bucket would run ahead of the clock.
+ *
+ * Invariant: a bucket has a row for each change that it has made after its `complete_from_us`. */
+#ifndef GRAMME_TABLES_HISTORY_H
+#define GRAMME_TABLES_HISTORY_H
+
+#include "tables/bucket.h"
+
+#define US_PER_MS  UINT64_C(1000)
+#define MS_PER_DAY UINT64_C(86400000)
+
+/* Raises the table's version after a change of `recovery_days` or `snapshot_count`. */
+void history_note_change(struct table *table);
+
+/* Starts or ends the history as the bucket's schema says, and picks the time of the program's changes. */
+void history_open(struct bucket *bucket);
+/* Gives the buckets of a program that changes items one time, including those that it only checks. */
+void history_share_time(struct bucket *const *buckets, size_t count);
+void history_add(struct bucket *bucket, struct view item_row, struct attribute old);
+
+/* When the row may be removed; UINT64_MAX while a snapshot needs it. */
+uint64_t history_due_ms(const struct table *table, struct row row);
+/* Removes some of the rows that are due. */
+void history_trim(struct bucket *bucket);
+
+/* The name at which the changes after that time begin. */
+struct view history_after(const struct table *table, uint64_t time_us, struct arena *arena);
+/* What undoes the change of a history row, as COPY_PASS_UNDO takes it. */
+struct row history_undo_row(struct row row, struct arena *arena);
+
+#endif

@@ -1,0 +1,182 @@
+#include "tables/snapshot.h"
+
+#include "base/mutant.h"
+#include "items/text.h"
+#include "tables/growth.h"
+#include "tables/jobs.h"
+#include "tables/rebuild.h"
+
+/* A bucket that has yet to hear of the history will begin it about now. */
+struct result snapshot_read_span(struct task *task, const struct table *table, struct history_span *ret_span) {
+    const struct row_range state_row = row_named(STATE_ROW);
+    const struct view query = rows_query(&state_row, 1, task->arena);
+    struct submission *reads = ARENA_ARRAY(task->arena, struct submission, table_buckets(table));
+    for (uint32_t i = 0; i < table_buckets(table); i++) {
+        reads[i].operation = rows_read_operation(bucket_key(table, table_primary(table), i, task->arena), query, true);
+    }
+    task_submit(task, reads, table_buckets(table));
+    const uint64_t now_us = core_plausible_wall(task->scheduler->core).ms * US_PER_MS;
+    struct history_span span = {.latest_us = now_us};
+    for (uint32_t i = 0; i < table_buckets(table); i++) {
+        struct row_page page;
+        const struct result result = rows_take_result(&reads[i].result, task->arena, &page, 1);
+        if (result.outcome != OUTCOME_DONE) {
+            return result;
+        }
+        const struct bucket_history history = bucket_state_decode(row_page_value(page)).history;
+        const uint64_t from_us = history.epoch == table->history_epoch ? history.complete_from_us : now_us;
+        span.earliest_us = from_us > span.earliest_us ? from_us : span.earliest_us;
+        if (history.time_us > span.latest_us && !MUTANT(SNAPSHOT_BY_OWN_CLOCK)) {
+            span.latest_us = history.time_us;
+        }
+    }
+    *ret_span = span;
+    return (struct result){.outcome = OUTCOME_DONE};
+}
+
+/* ---- beginning ---- */
+
+/* A backup never changes, so its time needs no fixing. */
+struct table *snapshot_new(struct task *task, const struct table *source, struct view name, uint64_t time_us) {
+    const uint64_t version = table_first_version(task->scheduler->core);
+    struct table *table = ARENA_ARRAY(task->arena, struct table, 1);
+    *table = (struct table){
+        .name = name,
+        .bucket_count = source->bucket_count,
+        .grows = source->grows,
+        .version = version + 1,
+        .rebuilt_in = version + 1,
+        .finished_version = version,
+        .indexes = ARENA_ARRAY(task->arena, struct table_index, INDEXES_MAX),
+        .index_count = 1,
+        .created_ms = task_moment(task).wall.ms,
+        .origin = {.stage = SNAPSHOT_PLANNED, .source = source->name, .table_name = source->name, .time_us = time_us}};
+    table->indexes[0] = *table_primary(source);
+    table->indexes[0].id = core_random(task->scheduler->core) >> 1;
+    if (table_is_backup(source)) {
+        table->origin.stage = SNAPSHOT_COPYING;
+        table->origin.table_name = source->origin.table_name;
+        table->origin.time_us = source->origin.time_us;
+    }
+    return table;
+}
+
+struct table *snapshot_new_backup(struct task *task, const struct table *source, struct view backup_name,
+                                  uint64_t time_us, uint32_t days) {
+    enum { TIME_DIGITS = 14, RANDOM_DIGITS = 8 };
+    const struct view name =
+        FORMAT(task->arena, "%%-%", BACKUP_PREFIX, text_of_digits(task->arena, task_moment(task).wall.ms, TIME_DIGITS),
+               text_of_digits(task->arena, core_random(task->scheduler->core), RANDOM_DIGITS));
+    struct table *table = snapshot_new(task, source, name, time_us);
+    table->backup = (struct table_backup){.name = backup_name,
+                                          .definition = table_encode(source, task->arena),
+                                          .expires_ms = days > 0 ? table->created_ms + days * MS_PER_DAY : 0};
+    return table;
+}
+
+/* The source's new version also cancels a split that has not handed over. */
+static struct result store_both(struct tables *tables, struct task *task, const struct table *table,
+                                struct view expected_table, struct table *source, struct view expected_source) {
+    history_note_change(source);
+    const struct row_swap swaps[] = {{table->name, expected_table, table_encode(table, task->arena)},
+                                     {source->name, expected_source, table_encode(source, task->arena)}};
+    const struct result result = catalogue_swap_all(&tables->catalogue, task, swaps, 2);
+    if (result.outcome == OUTCOME_DONE) {
+        tables_start_change(tables, source->name);
+    }
+    return result;
+}
+
+struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source,
+                             struct view expected) {
+    source->snapshot_count++;
+    return store_both(tables, task, table, VIEW(""), source, expected);
+}
+
+/* ---- the stages ---- */
+
+static struct result raise_time(struct task *task, const struct table *source, uint64_t time_us) {
+    struct upkeep_request *requests = ARENA_ARRAY(task->arena, struct upkeep_request, table_buckets(source));
+    for (uint32_t i = 0; i < table_buckets(source); i++) {
+        requests[i] = (struct upkeep_request){.scope = UPKEEP_RAISES_TIME, .time_us = time_us};
+    }
+    return upkeep_everywhere(task, source, requests,
+                             ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(source)));
+}
+
+/* The history may have been trimmed since the request was checked. The snapshot is then given up. */
+static struct result fix_time(struct task *task, struct table *table, const struct table *source) {
+    struct history_span span = {0};
+    struct result result = raise_time(task, source, table->origin.time_us);
+    result = result.outcome == OUTCOME_DONE ? snapshot_read_span(task, source, &span) : result;
+    if (result.outcome == OUTCOME_DONE && table->origin.time_us == 0) {
+        table->origin.time_us = span.latest_us;
+        return raise_time(task, source, span.latest_us);
+    }
+    table->is_deleting = table->origin.time_us < span.earliest_us;
+    return result;
+}
+
+static void measure_backup(struct task *task, struct table *table) {
+    const struct bucket_size *sizes = buckets_measure(task, table, table_primary(table), false);
+    for (uint32_t i = 0; i < table_buckets(table); i++) {
+        table->backup.bytes += sizes[i].bytes;
+    }
+}
+
+struct result snapshot_advance(struct tables *tables, struct task *task, struct table *table) {
+    const struct view before = table_encode(table, task->arena);
+    struct table *source = NULL;
+    task_renew(task);
+    struct result result = catalogue_read(&tables->catalogue, task, table->origin.source, &source);
+    if (result.outcome == OUTCOME_DONE && (source == NULL || source->snapshot_count == 0)) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED}; /* another shard was faster */
+    }
+    if (result.outcome == OUTCOME_DONE && table->origin.stage == SNAPSHOT_PLANNED && !table->is_deleting) {
+        result = fix_time(task, table, source);
+    }
+    if (result.outcome != OUTCOME_DONE) {
+        return result;
+    }
+    table->origin.stage = table->is_deleting ? SNAPSHOT_INDEXING : table->origin.stage + 1;
+    table->rebuilt_in = ++table->version;
+    if (table_needs_source(table)) {
+        return catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
+    }
+    for (uint32_t i = 1; i < table->index_count; i++) {
+        table->indexes[i].added_in = table->indexes[i].kind == INDEX_GLOBAL ? table->version : 0;
+    }
+    if (table_is_backup(table)) {
+        measure_backup(task, table);
+    }
+    const struct view source_before = table_encode(source, task->arena);
+    source->snapshot_count--;
+    return store_both(tables, task, table, before, source, source_before);
+}
+
+/* ---- giving up ---- */
+
+static struct table *read_live_table(struct tables *tables, struct task *task, struct view name) {
+    struct table *table = NULL;
+    task_renew(task);
+    (void)catalogue_read(&tables->catalogue, task, name, &table);
+    return table != NULL && !table->is_deleting ? table : NULL;
+}
+
+/* The snapshot of a deleted source is all that will be left of it, so that one waits for free space. */
+bool snapshot_discard(struct tables *tables, struct task *task, struct view name) {
+    struct table *table = read_live_table(tables, task, name);
+    if (table == NULL || table->snapshot_count > 0) {
+        return false;
+    }
+    const bool lacks_space = task->has_met_full_disk && !table_is_complete(table) &&
+                             read_live_table(tables, task, table->origin.source) != NULL;
+    if (!lacks_space && !backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms)) {
+        return false;
+    }
+    const struct view before = table_encode(table, task->arena);
+    table->is_deleting = true;
+    const struct result result =
+        catalogue_swap(&tables->catalogue, task, name, before, table_encode(table, task->arena));
+    return result.outcome == OUTCOME_DONE;
+}

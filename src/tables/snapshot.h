@@ -1,0 +1,41 @@
+/* Fills a new table with the items that its *source* had at a time T. Every restore and backup is such a *snapshot*.
+ * A backup is a hidden table without secondary indexes.
+ *
+ *     PLANNED     the source's buckets keep history, and take a time of at least T, so no later write falls before T
+ *     COPYING     the source's present items are copied into buckets with the same ranges
+ *     REWINDING   the old image of an item's earliest change after T replaces the copy, or removes it
+ *     INDEXING    the indexes are built from the table's own items
+ *
+ * The catalogue has the stage, so any shard can go on. The last three are backfills, each with its own pass of the row
+ * copy (copy.h). COPYING is closed before REWINDING asks where the history ends, so that covers every copied change.
+ *
+ * Invariant: a source's `snapshot_count` counts its snapshots before INDEXING, because one swap changes both
+ * definitions. While it is above 0, the source keeps all its history, hands over no range, and is not removed. */
+#ifndef GRAMME_TABLES_SNAPSHOT_H
+#define GRAMME_TABLES_SNAPSHOT_H
+
+#include "tables/history.h"
+#include "tables/tables.h"
+
+/* The times to which a table's history can take it back. The latest one is after every acknowledged write. */
+struct history_span {
+    uint64_t earliest_us;
+    uint64_t latest_us;
+};
+
+struct result snapshot_read_span(struct task *task, const struct table *table, struct history_span *ret_span);
+
+/* A definition with only the primary index, and room for all others. A time of 0 stands for the present. */
+struct table *snapshot_new(struct task *task, const struct table *source, struct view name, uint64_t time_us);
+/* The backup is kept for ever if `days` is 0. */
+struct table *snapshot_new_backup(struct task *task, const struct table *source, struct view backup_name,
+                                  uint64_t time_us, uint32_t days);
+/* Stores both definitions. Returns OUTCOME_UNCHANGED if the source is no longer `expected`, or the name is taken. */
+struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source,
+                             struct view expected);
+/* Ends a stage before INDEXING, whose backfill is finished, or lets go of the source if the table is being deleted. */
+struct result snapshot_advance(struct tables *tables, struct task *task, struct table *table);
+/* Begins to delete a backup that has expired, or a snapshot that has met a full disk. Returns whether it has. */
+bool snapshot_discard(struct tables *tables, struct task *task, struct view name);
+
+#endif
