@@ -1,6 +1,6 @@
 /* A *task* is a function that submits operations and waits for their results, written as straight-line code. This
  * module gives it a stack (base/fiber.h) and an arena. Both serve one task after another, because new ones cost system
- * calls and page faults. Each front end decides when its tasks run: see front/command_task.h and tables/task.h. */
+ * calls and page faults. The scheduler in tables/task.h decides when tasks run. */
 #ifndef GRAMME_BASE_TASK_FIBER_H
 #define GRAMME_BASE_TASK_FIBER_H
 
@@ -24,7 +24,7 @@ struct task_fibers {
     size_t idle_count;
 };
 
-/* How many tasks of one shard and front end have room for their stacks. `budget` may be NULL. */
+/* How many tasks of one shard have room for their stacks. `budget` may be NULL. */
 size_t task_fibers_max(const struct memory_budget *budget, size_t shard_count);
 /* Frees some of the fibers that a burst has left idle. */
 void task_fibers_tick(struct task_fibers *pool);

@@ -1,6 +1,6 @@
 #include "front/front.h"
 
-#include "front/command_task.h"
+#include "front/pending.h"
 #include "front/tracking/cache_clients.h"
 #include "front/users.h"
 #include "ring/regions.h"
@@ -33,7 +33,6 @@ struct front *front_new(struct front_options options, struct front_port port) {
     list_init(&front->tombstone_holds);
     list_init(&front->reservations.sessions);
     list_init(&front->reservations.postponed);
-    list_init(&front->tasks.queue);
     pool_init(&front->session_pool, sizeof(struct session), SESSIONS_PER_SLAB);
     pool_init(&front->pending_pool, sizeof(struct pending), PENDING_PER_SLAB);
     pool_init(&front->batch_pool, sizeof(struct batch), BATCHES_PER_SLAB);
@@ -55,14 +54,9 @@ struct function_index *front_functions(struct front *front) {
 
 void front_free(struct front *front) {
     struct list_node *node;
-    /* Sessions of queued tasks go first, or the end of another task would wake them in a driver that has stopped. */
-    while ((node = list_first(&front->tasks.queue)) != NULL) {
-        front_close(front, CONTAINER_OF(node, struct command_task, link)->pending->session);
-    }
     while ((node = list_first(&front->sessions)) != NULL) {
         front_close(front, CONTAINER_OF(node, struct session, link));
     }
-    task_fibers_release(&front->tasks.fibers);
     cache_clients_release(front);
     subscriptions_release(&front->subscriptions);
     front_users_release(front);

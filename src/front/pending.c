@@ -118,9 +118,6 @@ void pending_orphan_all(struct front *front, struct session *session) {
         next = pending->next;
         pending->session = NULL;
         leave_blocked(front, pending);
-        if (pending_is_task(pending) && !pending->is_done) {
-            pending->kind->abandon(pending);
-        }
         if (pending->answered == pending->submitted) {
             pending_free(front, pending);
         }
@@ -354,7 +351,7 @@ static void pending_finish(struct front *front, struct answer *answer) {
 }
 
 void pending_finish_empty(struct front *front, struct pending *pending, const struct turn *turn) {
-    ENSURE(pending->answered == pending->parts);
+    ENSURE(pending->parts == 0);
     pending_finish(front,
                    &(struct answer){.front = front, .pending = pending, .wall = turn->wall, .arena = turn->arena});
 }
@@ -602,6 +599,7 @@ bool answer_keep(struct answer *answer, struct view bytes) {
 
 static struct operation scatter_operation(const struct pending_kind *kind, struct view key, struct view value) {
     struct operation operation = kind->operation;
+    operation.kind = operation.kind == OPERATION_READ && value.size > 0 ? OPERATION_QUERY : operation.kind;
     operation.key = key;
     operation.value = value;
     return operation;
@@ -612,7 +610,7 @@ static struct operation scatter_operation(const struct pending_kind *kind, struc
  * grows only while they turn out to be small. */
 static uint32_t scatter_window(const struct pending *pending) {
     enum { FIRST_WINDOW = 16, WINDOW_BYTES = 32 * 1024 * 1024 };
-    if (pending->kind->has_values) {
+    if (pending->kind->has_values && !operation_is_read(&pending->kind->operation)) {
         return SCATTER_WINDOW;
     }
     size_t by_answers = FIRST_WINDOW * ((size_t)pending->answered + 1);
@@ -627,7 +625,7 @@ static bool scatter_is_full(const struct pending *pending) {
 
 /* Operations that are answered at once never fill the window. So a step also begins at most one window of them, and
  * other clients are served before the next. A transaction's commands run on copies and must finish in their step. */
-bool scatter_must_pause(const struct pending *pending, uint32_t submitted_before) {
+static bool scatter_must_pause(const struct pending *pending, uint32_t submitted_before) {
     bool has_done_enough = pending->submitted - submitted_before >= SCATTER_WINDOW && !pending->session->is_on_copies;
     return has_done_enough || scatter_is_full(pending);
 }
@@ -676,6 +674,23 @@ void scatter_begin(struct front *front, struct pending *pending, const struct vi
         scatter_cut_short(front, pending);
         parts = pending->parts;
         pending_submit_in_turn(front, pending, part, &operation, turn);
+    }
+}
+
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count) {
+    const struct front_port *port = &answer->front->port;
+    struct pending *pending = answer->pending;
+    ENSURE(pending->kind->is_alone && pending->answered == pending->parts && count > 0);
+    pending->rest = blob_copy(&answer->front->blobs, pairs);
+    pending->rest_position = 0;
+    pending->parts += count;
+    pending->arena_start = arena_bytes(answer->arena);
+    pending->session->scatter = pending;
+    pending->session->has_more = !pending->session->is_on_copies;
+    if (pending->session->is_on_copies && port->expect != NULL) {
+        for (struct reader reader = reader_of(pairs); reader_left(&reader) > 0; (void)read_sized(&reader)) {
+            port->expect(port->self, read_sized(&reader));
+        }
     }
 }
 

@@ -26,14 +26,13 @@ struct pending_kind {
     /* Of a chain: after gather(), the operation that comes next; false when that was the last. Its views are borrowed
      * from the front's encoding buffer or the step's arena. May be NULL. */
     bool (*next)(struct answer *answer, struct operation *ret_operation);
-    void (*abandon)(struct pending *pending); /* only of a task (command_task.h): its session has closed */
     /* Of a scatter, what becomes of each key: */
     struct operation operation; /* without a key and a value */
-    bool has_values;            /* arguments are pairs of key and value */
-    bool is_alone;              /* begins when all before it of the session are over, and those behind wait for it */
-    bool only_removes;          /* its writes add nothing to a collection */
-    bool is_optional;           /* it fails instead of waiting for memory, which the replies behind it may be holding */
-    bool outlives_session;      /* a chain that leaves nothing half done because its client went away */
+    bool has_values;   /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
+    bool is_alone;     /* begins when all before it of the session are over, and those behind wait for it */
+    bool only_removes; /* its writes add nothing to a collection */
+    bool is_optional;  /* it fails instead of waiting for memory, which the replies behind it may be holding */
+    bool outlives_session; /* a chain that leaves nothing half done because its client went away */
 };
 
 /* What is kept of one result until all are there. */
@@ -41,6 +40,7 @@ struct part {
     struct blob bytes;
     enum outcome outcome;
     bool is_there;
+    uint8_t tag; /* for the handler */
 };
 
 /* Results of a command with several parts, by outcome. */
@@ -108,9 +108,6 @@ struct pending {
     struct blob typed;       /* the start of the command as it was typed, for the slow log (latency.h) */
 };
 
-static inline bool pending_is_task(const struct pending *pending) {
-    return pending->kind != NULL && pending->kind->abandon != NULL;
-}
 /* Whether the command only reads, and would hold much memory with a further result of that size. */
 bool pending_is_long_read(const struct pending *pending, size_t bytes);
 uint32_t pending_usual_deadline_ms(const struct front *front, const struct operation *operation);
@@ -142,7 +139,7 @@ void pending_sleep(struct front *front, struct pending *pending);
 /* Goes on with one that sleeps: with its next operation, or to its end. That it slept is not counted as time
  * that it took. */
 void pending_wake(struct front *front, struct pending *pending, struct answer *answer);
-/* Finishes a command that has no unanswered parts. */
+/* For a command that turns out to have no parts: finishes it at once. */
 void pending_finish_empty(struct front *front, struct pending *pending, const struct turn *turn);
 /* The result of a flight came; `answer` lacks the pending command, the part and the reply buffer. */
 void pending_answer(struct front *front, struct flight *flight, struct answer *answer);
@@ -160,8 +157,9 @@ bool answer_keep(struct answer *answer, struct view bytes);
 
 /* `arguments` without the command's name. What does not fit the window is copied, and the session's scatter set. */
 void scatter_begin(struct front *front, struct pending *pending, const struct view *arguments);
-/* `submitted_before`: how many operations the command had submitted when this step began. */
-bool scatter_must_pause(const struct pending *pending, uint32_t submitted_before);
+/* For next(), once all parts of a command that is alone are answered: adds reads, as sized pairs of key and value. The
+ * session submits them. On copies, the handler must call scatter_continue() instead. */
+void scatter_extend(struct answer *answer, struct view pairs, uint32_t count);
 bool scatter_has_room(const struct pending *pending);
 void scatter_continue(struct front *front, struct session *session);
 

@@ -40,8 +40,7 @@ static bool fits(struct front *front, const struct pending *pending, size_t byte
     if (!is_first_in_line(pending) || (others > budget->tight_bytes && others + bytes > budget->full_bytes)) {
         return false;
     }
-    const bool gathers = pending->gathered.data != NULL || pending_is_task(pending);
-    return !gathers || memory_permit_take(budget, PERMIT_GATHER, pending);
+    return pending->gathered.data == NULL || memory_permit_take(budget, PERMIT_GATHER, pending);
 }
 
 /* A shard's only large write needs less room, because its own queued commands may be what fills the budget. A delete

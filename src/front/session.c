@@ -9,7 +9,6 @@
  * session that may go on after one is woken, and its driver calls front_resume(). */
 #include "front/session.h"
 
-#include "front/command_task.h"
 #include "front/commands/commands.h"
 #include "front/runs.h"
 #include "front/tracking/cache_clients.h"
@@ -215,11 +214,7 @@ static void session_run(struct front *front, struct session *session, struct vie
         session->waits_alone = false;
         session->waits_paused = false;
         if (session->scatter != NULL) {
-            if (pending_is_task(session->scatter)) {
-                command_task_continue(session->scatter, turn);
-            } else {
-                scatter_continue(front, session);
-            }
+            scatter_continue(front, session);
             step = session->scatter == NULL ? INPUT_USED : INPUT_WAITS;
         } else if (batch_is_running(session)) {
             step = exec_continue(front, session, turn) ? INPUT_USED : INPUT_WAITS;
@@ -458,7 +453,6 @@ void front_beat(struct front *front, struct instant now) {
     strangers_look(front);
     backlogs_look_at_limit(front);
     reservations_tick(front);
-    task_fibers_tick(&front->tasks.fibers);
     if (backlogs_need_care(front)) {
         front_care_for_backlogs(front);
     }

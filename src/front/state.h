@@ -15,7 +15,6 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "base/task_fiber.h"
 #include "front/backlog.h"
 #include "front/command.h"
 #include "front/front.h"
@@ -324,13 +323,6 @@ struct traffic_sample {
     uint64_t commands, input_bytes, output_bytes;
 };
 
-/* The stacks of commands that run as tasks (command_task.h). */
-struct command_tasks {
-    struct task_fibers fibers;
-    size_t fiber_count; /* in use */
-    struct list queue;  /* tasks that wait for a stack */
-};
-
 struct front {
     struct pool memory; /* of the front itself */
     struct front_options options;
@@ -369,7 +361,6 @@ struct front {
     bool holds_sessions;         /* some wait for that */
     struct backlogs backlogs;
     struct reservations reservations;
-    struct command_tasks tasks;
     struct buffer users; /* the table of users (users/table.h), ... */
     uint64_t users_version;
     struct view shared_settings; /* shared_settings.h */

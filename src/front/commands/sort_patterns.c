@@ -1,9 +1,10 @@
 /* SORT with BY or GET patterns. The client's node reads the keys that they name, many at a time, as MGET does.
  *
- * Without a BY pattern, the collection's coordinator sorts and applies LIMIT, so only the selected elements travel.
- * With STORE, all of this runs inside a transaction (front/joint.h). */
+ *      ELEMENTS --> WEIGHTS --> VALUES --> STORING
+ *
+ * A phase that has nothing to read is skipped. Without a BY pattern, the collection's coordinator sorts and applies
+ * LIMIT, so only the selected elements travel. With STORE, all of this runs inside a transaction (front/joint.h). */
 #include "base/sort.h"
-#include "front/command_task.h"
 #include "front/commands/commands.h"
 #include "front/replies.h"
 #include "ring/page.h"
@@ -14,22 +15,34 @@
 #include "wire/limit_errors.h"
 #include "wire/transfer_message.h"
 
+enum sort_phase { SORT_ELEMENTS, SORT_WEIGHTS, SORT_VALUES, SORT_STORING };
+
+/* The pending command's `extra`, followed by the bytes of the patterns. Its pieces are the elements, and its key is
+ * the destination. */
 struct sort {
+    enum sort_phase phase;
     struct sorting options;
-    size_t destination; /* the index of that argument, or 0 */
-    struct view *elements;
-    uint32_t count;
+    bool stores;
+    uint32_t count;      /* of the elements */
+    uint32_t first_part; /* of this phase */
+    struct view gets[];
 };
 
-struct sort_value {
-    struct view text;
-    bool exists;
-};
+static struct sort *sort_of(const struct pending *pending) {
+    return (struct sort *)(void *)pending->extra.data;
+}
 
-static struct view encode_query(struct command_task *task, const struct view *arguments, size_t count) {
-    buffer_clear(&task->front->encoding);
-    type_arguments_encode(&task->front->encoding, arguments, count, 2);
-    return arena_copy(task->arena, buffer_view(&task->front->encoding));
+static void refuse(struct answer *answer, struct view error) {
+    answer_count_failure(answer, OUTCOME_REFUSED, error);
+}
+
+static bool refuse_if_error(struct answer *answer) {
+    const struct view reply = answer->result->object;
+    if (reply.size < 3 || reply.data[0] != '-') {
+        return false;
+    }
+    refuse(answer, view_slice(reply, 1, reply.size - 3));
+    return true;
 }
 
 /* ---- reading the keys that patterns name ---- */
@@ -38,145 +51,128 @@ static struct view encode_query(struct command_task *task, const struct view *ar
 struct key_pattern {
     struct view before;
     struct view after;
-    struct view query; /* an encoded HGET, or empty for a string */
+    struct view field; /* empty for a string */
 };
 
-static struct key_pattern split_pattern(struct command_task *task, struct view text) {
+static struct key_pattern split_pattern(struct view text) {
     const size_t star = view_find(text, '*');
     const struct view rest = view_slice(text, star + 1, text.size - star - 1);
     struct key_pattern pattern = {.before = view_slice(text, 0, star), .after = rest};
-    for (size_t i = 0; i + 2 < rest.size && pattern.query.size == 0; i++) {
+    for (size_t i = 0; i + 2 < rest.size && pattern.field.size == 0; i++) {
         if (rest.data[i] == '-' && rest.data[i + 1] == '>') {
             pattern.after = view_slice(rest, 0, i);
-            const struct view hget[] = {VIEW("hget"), VIEW(""), view_slice(rest, i + 2, rest.size - i - 2)};
-            pattern.query = encode_query(task, hget, 3);
+            pattern.field = view_slice(rest, i + 2, rest.size - i - 2);
         }
     }
     return pattern;
 }
 
-/* Reads each pattern's key for each element. */
-struct lookup {
-    const struct sort *sort;
-    struct key_pattern *patterns;
-    struct sort_value *values;
-};
+/* What a part of the pending command reads. Its `tag` holds this. */
+enum read_kind { READ_STRING, READ_FIELD, READ_NOTHING };
 
-static struct operation make_read(struct command_task *task, void *self, size_t index) {
-    struct lookup *lookup = self;
-    const struct key_pattern *pattern = &lookup->patterns[index / lookup->sort->count];
-    struct buffer *text = &task->front->encoding;
+static enum read_kind add_read(struct answer *answer, const struct key_pattern *pattern, struct view element,
+                               struct buffer *reads) {
+    const uint8_t database = answer->pending->session->database;
+    struct buffer *text = &answer->front->encoding;
     buffer_clear(text);
     buffer_append_view(text, pattern->before);
-    buffer_append_view(text, lookup->sort->elements[index % lookup->sort->count]);
+    buffer_append_view(text, element);
     buffer_append_view(text, pattern->after);
-    const struct view key =
-        database_stored(task->database, arena_copy(task->scratch, buffer_view(text)), task->scratch);
-    /* No client can have written such a key, and it must not reach into another database. The task reads the empty
+    const struct view key = database_stored(database, buffer_view(text), answer->arena);
+    /* No client can have written such a key, and it must not reach into another database. The part reads the empty
      * name instead, and ignores the result. */
-    const bool is_invalid =
-        key.size > LIMIT_KEY_BYTES || (task->database == 0 && (page_has_mark(key) || key_has_mark(key)));
-    lookup->values[index] = (struct sort_value){.exists = !is_invalid};
-    return (struct operation){.kind = pattern->query.size > 0 ? OPERATION_QUERY : OPERATION_READ,
-                              .key = is_invalid ? VIEW("") : key,
-                              .value = pattern->query};
+    const bool is_invalid = key.size > LIMIT_KEY_BYTES || (database == 0 && (page_has_mark(key) || key_has_mark(key)));
+    write_sized(reads, is_invalid ? VIEW("") : key);
+    buffer_clear(text);
+    if (pattern->field.size > 0) {
+        type_arguments_encode(text, (const struct view[]){VIEW("hget"), VIEW(""), pattern->field}, 3, 2);
+    }
+    write_sized(reads, buffer_view(text));
+    return is_invalid ? READ_NOTHING : pattern->field.size > 0 ? READ_FIELD : READ_STRING;
+}
+
+/* Reads each pattern's key for all elements. Returns false if the phase has nothing to wait for. */
+static bool begin_phase(struct answer *answer, enum sort_phase phase, const struct view *patterns, size_t count) {
+    struct pending *pending = answer->pending;
+    struct sort *sort = sort_of(pending);
+    struct buffer reads = {0};
+    uint32_t part = pending->parts;
+    sort->phase = phase;
+    sort->first_part = part;
+    for (size_t i = 0; i < count; i++) {
+        if (!sort_is_pattern(patterns[i])) {
+            continue;
+        }
+        const struct key_pattern pattern = split_pattern(patterns[i]);
+        for (struct reader elements = pending_pieces(pending); reader_left(&elements) > 0;) {
+            pending_part(pending, part++)->tag = (uint8_t)add_read(answer, &pattern, read_sized(&elements), &reads);
+        }
+    }
+    if (part > sort->first_part) {
+        scatter_extend(answer, buffer_view(&reads), part - sort->first_part);
+    }
+    buffer_release(&reads);
+    return part > sort->first_part;
 }
 
 /* As in Redis, a key of another type counts as missing. */
-static void take_value(struct command_task *task, void *self, size_t index, struct answer *answer) {
-    struct lookup *lookup = self;
-    struct sort_value *value = &lookup->values[index];
+static void take_value(struct answer *answer) {
+    const enum read_kind kind = pending_part(answer->pending, answer->part)->tag;
     const struct view reply = answer->result->object;
-    if (!value->exists || answer->result->reason == REASON_WRONG_TYPE) {
-        value->exists = false;
-    } else if (lookup->patterns[index / lookup->sort->count].query.size > 0) {
+    struct view field;
+    if (kind == READ_STRING) {
+        const struct value *value = answer_count_shown(answer);
+        if (value != NULL && !value_is_element(value)) {
+            (void)answer_keep(answer, value->bytes);
+        }
+    } else if (kind == READ_FIELD && answer->result->reason != REASON_WRONG_TYPE) {
         answer_count(answer);
-        value->exists = command_task_check_reply(task, reply) && replies_read_bulk(reply, &value->text);
-    } else {
-        const struct value *shown = answer_count_shown(answer);
-        value->exists = shown != NULL && !value_is_element(shown);
-        value->text = value->exists ? shown->bytes : VIEW("");
-    }
-    value->text = value->exists ? command_task_keep(task, value->text) : VIEW("");
-}
-
-/* Returns the values of one pattern after another, or NULL after a failure. Texts that are no patterns are skipped. */
-static const struct sort_value *look_up(struct command_task *task, const struct sort *sort, const struct view *texts,
-                                        size_t text_count) {
-    struct lookup lookup = {.sort = sort, .patterns = ARENA_ARRAY(task->arena, struct key_pattern, text_count)};
-    size_t count = 0;
-    for (size_t i = 0; i < text_count; i++) {
-        if (sort_is_pattern(texts[i])) {
-            lookup.patterns[count++] = split_pattern(task, texts[i]);
+        if (!refuse_if_error(answer) && replies_read_bulk(reply, &field)) {
+            (void)answer_keep(answer, field);
         }
     }
-    const struct command_batch reads = {count * sort->count, make_read, take_value, &lookup};
-    lookup.values = ARENA_ARRAY(task->arena, struct sort_value, reads.count);
-    return command_task_submit(task, &reads) ? lookup.values : NULL;
 }
 
 /* ---- the elements and their order ---- */
 
-static bool read_elements(struct command_task *task, struct sort *sort) {
-    const struct sorting *options = &sort->options;
-    struct view arguments[9] = {VIEW("sort_ro"), task->arguments[1]};
-    size_t count = 2;
-    if (options->keeps_order || options->by.size > 0) {
-        arguments[count++] = VIEW("by");
-        arguments[count++] = VIEW("nosort");
-    } else if (options->is_alphabetic) {
-        arguments[count++] = VIEW("alpha");
-    }
-    if (options->by.size == 0) {
-        arguments[count++] = options->is_descending ? VIEW("desc") : VIEW("asc");
-        arguments[count++] = VIEW("limit");
-        arguments[count++] = decimal_text(options->start, task->scratch);
-        arguments[count++] = decimal_text(options->count, task->scratch);
-    }
-    const struct operation query = {
-        .kind = OPERATION_QUERY, .key = arguments[1], .value = encode_query(task, arguments, count)};
-    struct view reply;
-    if (!command_task_apply(task, &query, &reply) || !command_task_check_reply(task, reply)) {
-        return false;
-    }
-    for (struct view rest = replies_of_array(reply), element; replies_read_bulk(replies_take(&rest, 1), &element);) {
-        sort->elements = arena_grow(task->arena, sort->elements, sort->count, sizeof(element));
-        sort->elements[sort->count++] = element;
-    }
-    return true;
-}
-
 /* An upper bound for the names of all keys that the command reads. */
-static size_t name_bytes(const struct sort *sort, size_t selected) {
-    size_t total = 0;
-    size_t longest = 0;
-    for (uint32_t i = 0; i < sort->count; i++) {
-        total += sort->elements[i].size;
-        longest = sort->elements[i].size > longest ? sort->elements[i].size : longest;
-    }
-    size_t bytes = sort->options.by.size * sort->count + total;
+static size_t name_bytes(const struct pending *pending, size_t selected, size_t longest_element) {
+    const struct sort *sort = sort_of(pending);
+    const size_t selected_bytes = selected * longest_element;
+    size_t bytes = sort->options.by.size * sort->count + pending->pieces_bytes;
     for (size_t i = 0; i < sort->options.get_count; i++) {
-        bytes += sort->options.gets[i].size * selected + (selected * longest < total ? selected * longest : total);
+        bytes += sort->gets[i].size * selected;
+        bytes += selected_bytes < pending->pieces_bytes ? selected_bytes : pending->pieces_bytes;
     }
     return bytes;
 }
 
-static bool check_limits(struct command_task *task, const struct sort *sort) {
-    const struct front_options *limits = &task->front->options;
+static void take_elements(struct answer *answer) {
+    const struct front_options *limits = &answer->front->options;
+    struct pending *pending = answer->pending;
+    struct sort *sort = sort_of(pending);
+    struct view replies = replies_of_array(answer->result->object);
+    size_t longest = 0;
+    for (struct view element; replies_read_bulk(replies_take(&replies, 1), &element); sort->count++) {
+        pending_add_piece(answer->front, pending, element);
+        longest = element.size > longest ? element.size : longest;
+    }
     const size_t weights = sort->options.by.size > 0 ? sort->count : 0;
     const size_t selected = weights > 0 ? span_count(sorting_span(&sort->options, sort->count)) : sort->count;
     const size_t results = selected * sort->options.get_count;
-    const size_t bytes = name_bytes(sort, selected);
+    const size_t bytes = name_bytes(pending, selected, longest);
     if (bytes > limits->reply_bytes ||
         !elements_fit(ELEMENTS_LISTED, weights + results, bytes, limits->command_bytes)) {
-        return command_task_fail_limit(task, VIEW(LIMIT_ERROR_ELEMENTS));
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
+        return;
     }
     /* With STORE, the transaction locks every key that it reads, and writes the result in one step. */
     const size_t reads = weights + selected * sort->options.get_pattern_count;
-    if (sort->destination != 0 && (reads > RECIPE_ONE_STEP_ELEMENTS_MAX || results > RECIPE_ONE_STEP_ELEMENTS_MAX)) {
-        return command_task_fail_limit(task, VIEW(LIMIT_ERROR_SORT_PATTERNS));
+    if (sort->stores && (reads > RECIPE_ONE_STEP_ELEMENTS_MAX || results > RECIPE_ONE_STEP_ELEMENTS_MAX)) {
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_SORT_PATTERNS));
+        return;
     }
-    return true;
+    pending_gather_parts(answer->front, pending, (uint32_t)(1 + reads));
 }
 
 struct weighted {
@@ -192,116 +188,222 @@ static int compare_weighted(const void *left, const void *right) {
     return order != 0 ? order : view_compare(a->element, b->element);
 }
 
-/* Replaces the elements with those that LIMIT selects, in their order. */
-static bool order_by_weights(struct command_task *task, struct sort *sort) {
-    const struct sort_value *weights = look_up(task, sort, &sort->options.by, 1);
-    if (weights == NULL) {
-        return false;
-    }
-    struct weighted *all = ARENA_ARRAY(task->scratch, struct weighted, sort->count);
+/* Replaces the elements with those that LIMIT selects, in their order. Returns false after an error. */
+static bool order_by_weights(struct answer *answer) {
+    struct pending *pending = answer->pending;
+    struct sort *sort = sort_of(pending);
+    struct reader elements = pending_pieces(pending);
+    struct weighted *all = ARENA_ARRAY(answer->arena, struct weighted, sort->count);
     for (uint32_t i = 0; i < sort->count; i++) {
-        all[i] = (struct weighted){.element = sort->elements[i]};
-        if (weights[i].exists && sort->options.is_alphabetic) {
+        const struct part *weight = pending_part(pending, sort->first_part + i);
+        all[i] = (struct weighted){.element = arena_copy(answer->arena, read_sized(&elements))};
+        if (weight->is_there && sort->options.is_alphabetic) {
             all[i].number = 1;
-            all[i].text = weights[i].text;
-        } else if (weights[i].exists && !score_parse_freely(weights[i].text, &all[i].number)) {
-            return command_task_fail(task, VIEW(SORT_ERROR_NOT_A_NUMBER));
+            all[i].text = blob_view(&weight->bytes);
+        } else if (weight->is_there && !score_parse_freely(blob_view(&weight->bytes), &all[i].number)) {
+            refuse(answer, VIEW(SORT_ERROR_NOT_A_NUMBER));
+            return false;
         }
     }
-    all = sort_stable(all, sort->count, sizeof(*all), compare_weighted, task->scratch);
+    all = sort_stable(all, sort->count, sizeof(*all), compare_weighted, answer->arena);
     const struct span span = sorting_span(&sort->options, sort->count);
     sort->count = span_count(span);
+    pending->pieces_bytes = 0;
     for (uint32_t i = 0; i < sort->count; i++) {
-        sort->elements[i] = all[sort->options.is_descending ? span.to - 1 - i : span.from + i].element;
+        const uint32_t rank = sort->options.is_descending ? span.to - 1 - i : span.from + i;
+        pending_add_piece(answer->front, pending, all[rank].element);
     }
     return true;
 }
 
 /* ---- the result ---- */
 
-/* Returns NULL after a failure. */
-static const struct sort_value *read_results(struct command_task *task, const struct sort *sort) {
-    const struct sorting *options = &sort->options;
-    const struct sort_value *values = look_up(task, sort, options->gets, options->get_count);
-    if (values == NULL) {
-        return NULL;
-    }
-    struct sort_value *results = ARENA_ARRAY(task->scratch, struct sort_value, sort->count * options->get_count);
-    for (size_t get = 0; get < options->get_count; get++) {
-        const bool is_pattern = sort_is_pattern(options->gets[get]);
-        const bool is_element = view_equal(options->gets[get], VIEW("#"));
-        for (size_t i = 0; i < sort->count; i++) {
-            const struct sort_value element = {is_element ? sort->elements[i] : VIEW(""), is_element};
-            results[i * options->get_count + get] = is_pattern ? *values++ : element;
+struct sort_result {
+    struct view text;
+    bool is_null;
+};
+
+static size_t result_count(const struct sort *sort) {
+    return sort->count * sort->options.get_count;
+}
+
+static const struct sort_result *list_results(struct answer *answer) {
+    const struct sort *sort = sort_of(answer->pending);
+    struct sort_result *results = ARENA_ARRAY(answer->arena, struct sort_result, result_count(sort));
+    uint32_t next_part = sort->first_part;
+    for (size_t get = 0; get < sort->options.get_count; get++) {
+        const bool is_pattern = sort_is_pattern(sort->gets[get]);
+        struct reader elements = pending_pieces(answer->pending);
+        for (size_t i = get; i < result_count(sort); i += sort->options.get_count) {
+            if (is_pattern) {
+                const struct part *part = pending_part(answer->pending, next_part++);
+                results[i] = (struct sort_result){blob_view(&part->bytes), !part->is_there};
+            } else if (view_equal(sort->gets[get], VIEW("#"))) {
+                results[i] = (struct sort_result){.text = read_sized(&elements)};
+            } else {
+                results[i] = (struct sort_result){.is_null = true};
+            }
         }
     }
     return results;
 }
 
-static void store_results(struct command_task *task, struct view key, const struct sort_value *results, size_t count) {
-    struct front *front = task->front;
+static bool store_results(struct answer *answer, struct operation *ret_operation) {
+    struct pending *pending = answer->pending;
+    const size_t count = result_count(sort_of(pending));
+    const struct sort_result *results = list_results(answer);
     struct buffer items = {0};
     struct rng rng;
-    rng_init(&rng, front->now.ns ^ task->pending->session_id);
-    int64_t position = position_number_at(task->wall);
+    rng_init(&rng, answer->front->now.ns ^ pending->session_id);
+    int64_t position = position_number_at(answer->wall);
     for (size_t i = 0; i < count; i++) {
-        element_list_add(&items, position_pushed(position++, &rng, task->scratch), results[i].text);
+        element_list_add(&items, position_pushed(position++, &rng, answer->arena), results[i].text);
     }
-    if (buffer_size(&items) > front->options.reply_bytes ||
-        !elements_fit(ELEMENTS_WRITTEN, count, buffer_size(&items), front->options.command_bytes)) {
-        buffer_release(&items);
-        (void)command_task_fail_limit(task, VIEW(LIMIT_ERROR_ELEMENTS));
-        return;
+    const bool fits = buffer_size(&items) <= answer->front->options.reply_bytes &&
+                      elements_fit(ELEMENTS_WRITTEN, count, buffer_size(&items), answer->front->options.command_bytes);
+    if (fits) {
+        buffer_clear(&answer->front->encoding);
+        *ret_operation = recipe_write(arena_copy(answer->arena, blob_view(&pending->key)), VALUE_ITEM,
+                                      buffer_view(&items), 0, &answer->front->encoding, answer->arena);
+    } else {
+        answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
     }
-    buffer_clear(&front->encoding);
-    const struct operation write =
-        recipe_write(arena_copy(task->arena, key), VALUE_ITEM, buffer_view(&items), 0, &front->encoding, task->arena);
     buffer_release(&items);
-    struct view reply;
-    /* An empty result is a plain delete, which has no reply. */
-    if (command_task_apply(task, &write, &reply) && (count == 0 || command_task_check_reply(task, reply))) {
-        resp_write_integer(&task->reply, (int64_t)count);
-    }
+    sort_of(pending)->phase = SORT_STORING;
+    return fits;
 }
 
-static void write_results(struct command_task *task, const struct sort_value *results, size_t count) {
-    const struct resp_limit limit = resp_limit_begin(&task->reply, task->front->options.reply_bytes);
-    resp_write_array(&task->reply, count);
+static void finish_sort(struct answer *answer) {
+    const size_t count = result_count(sort_of(answer->pending));
+    if (!answer_all_good(answer)) {
+        return;
+    }
+    if (sort_of(answer->pending)->stores) {
+        resp_write_integer(answer->reply, (int64_t)count);
+        return;
+    }
+    const struct sort_result *results = list_results(answer);
+    const struct resp_limit limit = resp_limit_begin(answer->reply, answer->front->options.reply_bytes);
+    resp_write_array(answer->reply, count);
     for (size_t i = 0; i < count; i++) {
-        if (results[i].exists) {
-            resp_write_bulk(&task->reply, results[i].text);
+        if (results[i].is_null) {
+            resp_write_null(answer->reply, answer->pending->protocol);
         } else {
-            resp_write_null(&task->reply, task->pending->protocol);
+            resp_write_bulk(answer->reply, results[i].text);
         }
     }
-    if (!resp_limit_end(&task->reply, limit)) {
-        (void)command_task_fail_limit(task, VIEW(LIMIT_ERROR_REPLY));
+    if (!resp_limit_end(answer->reply, limit)) {
+        answer_limit_error(answer, VIEW(LIMIT_ERROR_REPLY));
     }
 }
 
-static void sort_with_patterns(struct command_task *task) {
-    struct sort sort = {.destination = command_next_key(task->pending->command, task->arguments, task->count, 1)};
-    struct type_call parsing = {
-        .arguments = task->arguments, .count = task->count, .arena = task->arena, .reply = &task->reply};
-    if (!sorting_read(&parsing, 2, sort.destination != 0, &sort.options) || !read_elements(task, &sort) ||
-        !check_limits(task, &sort)) {
+/* ---- the phases ---- */
+
+static void gather_sort(struct answer *answer) {
+    const struct sort *sort = sort_of(answer->pending);
+    if (sort->phase == SORT_WEIGHTS || sort->phase == SORT_VALUES) {
+        take_value(answer);
+        answer->pending->is_cut_short |= answer->pending->tally.failed > 0;
         return;
     }
-    if (sort.options.by.size > 0 && !order_by_weights(task, &sort)) {
-        return;
+    answer_count(answer);
+    const bool has_reply = sort->phase == SORT_ELEMENTS || sort->count > 0; /* an empty result is a plain delete */
+    if (answer->pending->tally.failed == 0 && has_reply && !refuse_if_error(answer) && sort->phase == SORT_ELEMENTS) {
+        take_elements(answer);
     }
-    const struct sort_value *results = read_results(task, &sort);
-    const size_t count = sort.count * sort.options.get_count;
-    if (results != NULL && sort.destination != 0) {
-        store_results(task, task->arguments[sort.destination], results, count);
-    } else if (results != NULL) {
-        write_results(task, results, count);
+}
+
+static bool next_phase(struct answer *answer, struct operation *ret_operation) {
+    const struct pending *pending = answer->pending;
+    const struct sort *sort = sort_of(pending);
+    if (pending->answered < pending->parts || pending->tally.failed > 0 || sort->phase == SORT_STORING) {
+        return false;
+    }
+    if (sort->phase == SORT_ELEMENTS && begin_phase(answer, SORT_WEIGHTS, &sort->options.by, 1)) {
+        return false;
+    }
+    if (sort->phase == SORT_WEIGHTS && ((sort->options.by.size > 0 && !order_by_weights(answer)) ||
+                                        begin_phase(answer, SORT_VALUES, sort->gets, sort->options.get_count))) {
+        return false;
+    }
+    return sort->stores && store_results(answer, ret_operation);
+}
+
+static const struct pending_kind sort_kind = {.gather = gather_sort,
+                                              .next = next_phase,
+                                              .finish = finish_sort,
+                                              .operation.kind = OPERATION_READ,
+                                              .has_values = true,
+                                              .is_alone = true};
+
+/* ---- starting ---- */
+
+static struct operation read_of_elements(struct call *call, const struct sorting *options) {
+    struct view arguments[9] = {VIEW("sort_ro"), call->arguments[1]};
+    size_t count = 2;
+    if (options->keeps_order || options->by.size > 0) {
+        arguments[count++] = VIEW("by");
+        arguments[count++] = VIEW("nosort");
+    } else if (options->is_alphabetic) {
+        arguments[count++] = VIEW("alpha");
+    }
+    if (options->by.size == 0) {
+        arguments[count++] = options->is_descending ? VIEW("desc") : VIEW("asc");
+        arguments[count++] = VIEW("limit");
+        arguments[count++] = decimal_text(options->start, call->turn->arena);
+        arguments[count++] = decimal_text(options->count, call->turn->arena);
+    }
+    buffer_clear(&call->front->encoding);
+    type_arguments_encode(&call->front->encoding, arguments, count, 2);
+    return (struct operation){.kind = OPERATION_QUERY,
+                              .key = call->arguments[1],
+                              .value = arena_copy(call->turn->arena, buffer_view(&call->front->encoding))};
+}
+
+static void keep_options(struct call *call, const struct sorting *options, struct pending *pending) {
+    const size_t head_bytes = sizeof(struct sort) + options->get_count * sizeof(struct view);
+    struct buffer kept = {0};
+    memset(buffer_reserve(&kept, head_bytes), 0, head_bytes);
+    buffer_commit(&kept, head_bytes);
+    write_sized(&kept, options->by);
+    for (size_t i = 0; i < options->get_count; i++) {
+        write_sized(&kept, options->gets[i]);
+    }
+    pending->extra = blob_copy(&call->front->blobs, buffer_view(&kept));
+    buffer_release(&kept);
+
+    struct sort *sort = sort_of(pending);
+    struct reader patterns = reader_of(blob_view(&pending->extra));
+    patterns.position = head_bytes;
+    sort->options = *options;
+    sort->options.gets = sort->gets;
+    sort->options.by = read_sized(&patterns);
+    for (size_t i = 0; i < options->get_count; i++) {
+        sort->gets[i] = read_sized(&patterns);
     }
 }
 
 void run_sort_with_patterns(struct call *call, size_t destination) {
-    if (call_key_fits(call, call->arguments[1]) &&
-        (destination == 0 || call_key_fits(call, call->arguments[destination]))) {
-        command_task_start(call, sort_with_patterns);
+    struct type_call parsing = {
+        .arguments = call->arguments, .count = call->count, .arena = call->turn->arena, .reply = call->reply};
+    struct sorting options;
+    if (!sorting_read(&parsing, 2, destination != 0, &options)) {
+        call->front->statistics.errors++;
+        return;
+    }
+    if (!call_key_fits(call, call->arguments[1]) ||
+        (destination != 0 && !call_key_fits(call, call->arguments[destination])) || call_must_wait_alone(call)) {
+        return;
+    }
+    struct pending *pending = pending_begin(call->front, call->session, &sort_kind, 1);
+    keep_options(call, &options, pending);
+    if (destination != 0) {
+        sort_of(pending)->stores = true;
+        pending->key = blob_copy(&call->front->blobs, call->arguments[destination]);
+    }
+    const struct operation read = read_of_elements(call, &options);
+    pending_submit(call->front, pending, 0, &read);
+    while (call->session->is_on_copies && call->session->scatter != NULL) {
+        scatter_continue(call->front, call->session);
     }
 }
