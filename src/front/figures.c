@@ -121,13 +121,6 @@ static void add_numbers(uint64_t *to, const uint64_t *from, size_t bytes) {
     }
 }
 
-static void read_numbers(struct reader *reader, void *to, size_t bytes) {
-    struct view read = read_bytes(reader, bytes);
-    if (read.size == bytes) {
-        memcpy(to, read.data, bytes);
-    }
-}
-
 static void add_error(struct figures *figures, struct view name, uint64_t count) {
     uint32_t at = 0;
     while (at < figures->error_count && !view_equal(figures->errors[at].name, name)) {
@@ -153,14 +146,16 @@ static struct figures_command *command_of(struct figures *figures, struct view n
     return command;
 }
 
-static void add_command(struct figures *figures, struct reader *reader) {
-    struct figures_command *command = command_of(figures, read_sized(reader));
-    command->calls += read_u64(reader);
-    command->total_us += read_u64(reader);
-    command->rejected += read_u64(reader);
-    command->failed += read_u64(reader);
-    for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
-        command->buckets[bucket] += read_u64(reader);
+void figures_add_commands(struct figures *figures, struct reader reader) {
+    while (reader_left(&reader) > 0 && !reader.failed) {
+        struct figures_command *command = command_of(figures, read_sized(&reader));
+        command->calls += read_u64(&reader);
+        command->total_us += read_u64(&reader);
+        command->rejected += read_u64(&reader);
+        command->failed += read_u64(&reader);
+        for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
+            command->buckets[bucket] += read_u64(&reader);
+        }
     }
 }
 
@@ -200,12 +195,12 @@ void figures_add(struct figures *figures, struct view told) {
     struct session_counts sessions = {0};
     uint64_t numbers[2] = {0};
     uint32_t channels[CHANNEL_KINDS] = {0};
-    read_numbers(&reader, &statistics, sizeof(statistics));
-    read_numbers(&reader, numbers, sizeof(numbers));
-    read_numbers(&reader, channels, sizeof(channels));
-    read_numbers(&reader, &keys, sizeof(keys));
-    read_numbers(&reader, &tracking, sizeof(tracking));
-    read_numbers(&reader, &sessions, sizeof(sessions));
+    read_into(&reader, &statistics, sizeof(statistics));
+    read_into(&reader, numbers, sizeof(numbers));
+    read_into(&reader, channels, sizeof(channels));
+    read_into(&reader, &keys, sizeof(keys));
+    read_into(&reader, &tracking, sizeof(tracking));
+    read_into(&reader, &sessions, sizeof(sessions));
     add_sessions(&figures->sessions, sessions);
     add_numbers((uint64_t *)&figures->tracking, (const uint64_t *)&tracking, sizeof(tracking));
     add_numbers((uint64_t *)&figures->statistics, (const uint64_t *)&statistics, sizeof(statistics));
@@ -226,9 +221,7 @@ void figures_add(struct figures *figures, struct view told) {
         struct view name = read_sized(&reader);
         add_error(figures, name, read_u64(&reader));
     }
-    while (reader_left(&reader) > 0 && !reader.failed) {
-        add_command(figures, &reader);
-    }
+    figures_add_commands(figures, reader);
 }
 
 /* ---- listing, as INFO has it ---- */

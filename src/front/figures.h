@@ -67,6 +67,8 @@ void figures_tell(const struct front *front, struct buffer *text);
 void figures_forget(struct front *front);
 /* Adds what a thread told, whose bytes must last as long as the figures. */
 void figures_add(struct figures *figures, struct view told);
+/* Adds only what latency_tell_times() wrote. */
+void figures_add_commands(struct figures *figures, struct reader reader);
 /* As INFO has them: of clients, of what became of commands, and what shards tell of themselves. */
 void figures_list_clients(const struct figures *figures, const struct figure_list *list);
 void figures_list_stats(const struct figures *figures, const struct figure_list *list);

@@ -1,5 +1,6 @@
 /* SLOWLOG, LATENCY, DEBUG SLEEP: what took long, in all threads of this node (Redis command reference). */
 #include "front/commands/commands.h"
+#include "front/figures.h"
 #include "front/latency.h"
 #include "front/rights.h"
 #include "front/threads.h"
@@ -85,17 +86,13 @@ static void write_phases(struct buffer *reply, struct view phases) {
         words += phases.data[i] == ' ' ? 1 : 0;
     }
     resp_write_array(reply, words);
-    size_t begin = 0;
-    for (size_t i = 0; i <= phases.size && words > 0; i++) {
-        if (i == phases.size || phases.data[i] == ' ') {
-            struct view word = view_slice(phases, begin, i - begin);
-            int64_t us;
-            begin = i + 1;
-            if (view_to_int64(word, &us)) {
-                resp_write_integer(reply, us);
-            } else {
-                resp_write_bulk(reply, word);
-            }
+    for (uint32_t i = 0; i < words; i++) {
+        const struct view word = view_take_until(&phases, ' ');
+        int64_t us;
+        if (view_to_int64(word, &us)) {
+            resp_write_integer(reply, us);
+        } else {
+            resp_write_bulk(reply, word);
         }
     }
 }
@@ -219,12 +216,6 @@ void run_slowlog_reset(struct call *call) {
 
 /* ---- LATENCY HISTOGRAM ---- */
 
-struct histogram {
-    struct view name;
-    uint64_t calls;
-    uint64_t buckets[LATENCY_BUCKETS];
-};
-
 enum { HISTOGRAMS_MOST = 512 };
 
 static bool is_asked(const struct pending *pending, struct view name) {
@@ -239,41 +230,8 @@ static bool is_asked(const struct pending *pending, struct view name) {
     return is_named;
 }
 
-static struct histogram *histogram_of(struct histogram *histograms, uint32_t *count, struct view name) {
-    for (uint32_t i = 0; i < *count; i++) {
-        if (view_equal(histograms[i].name, name)) {
-            return &histograms[i];
-        }
-    }
-    ENSURE(*count < HISTOGRAMS_MOST);
-    histograms[*count] = (struct histogram){.name = name};
-    return &histograms[(*count)++];
-}
-
-static uint32_t add_histograms(const struct pending *pending, struct histogram *histograms) {
-    struct reader answers = pending_pieces(pending);
-    struct view told;
-    uint32_t count = 0;
-    while (threads_read(&answers, &told)) {
-        struct reader list = reader_of(told);
-        while (reader_left(&list) > 0 && !list.failed) {
-            struct view name = read_sized(&list);
-            uint64_t calls = read_u64(&list);
-            (void)read_bytes(&list, 3 * sizeof(uint64_t)); /* what INFO tells */
-            struct histogram ignored = {.calls = 0};
-            struct histogram *into =
-                calls > 0 && is_asked(pending, name) ? histogram_of(histograms, &count, name) : &ignored;
-            into->calls += calls;
-            for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
-                into->buckets[bucket] += read_u64(&list);
-            }
-        }
-    }
-    return count;
-}
-
 /* Counts up to each bound, and only the bounds below which something lies and not yet all. */
-static void write_histogram(struct buffer *reply, const struct histogram *histogram, int protocol) {
+static void write_histogram(struct buffer *reply, const struct figures_command *histogram, int protocol) {
     uint64_t below = 0;
     size_t bounds = 0;
     for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
@@ -298,8 +256,18 @@ static void finish_histogram(struct answer *answer) {
     if (!answer_all_good(answer)) {
         return;
     }
-    struct histogram *histograms = ARENA_ARRAY(answer->arena, struct histogram, HISTOGRAMS_MOST);
-    uint32_t count = add_histograms(answer->pending, histograms);
+    struct figures *figures = figures_new(0, answer->arena);
+    struct figures_command *histograms = figures->commands;
+    struct reader answers = pending_pieces(answer->pending);
+    for (struct view times; threads_read(&answers, &times);) {
+        figures_add_commands(figures, reader_of(times));
+    }
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < figures->command_count; i++) {
+        if (histograms[i].calls > 0 && is_asked(answer->pending, histograms[i].name)) {
+            histograms[count++] = histograms[i];
+        }
+    }
     resp_write_map(answer->reply, count, answer->pending->protocol);
     for (uint32_t i = 0; i < count; i++) {
         write_histogram(answer->reply, &histograms[i], answer->pending->protocol);
