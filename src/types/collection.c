@@ -253,26 +253,11 @@ static int item_compare_dots(const struct item *a, const struct item *b) {
     return dot_compare(a->dot, b->dot);
 }
 
-/* LPUSH gives each new item a smaller name, so the dot order of many lists is their name order reversed. */
-static void reverse_if_descending(struct item_list list, item_comparison *compare) {
-    for (uint32_t i = 1; i < list.count; i++) {
-        if (compare(list.items[i - 1], list.items[i]) <= 0) {
-            return;
-        }
-    }
-    for (uint32_t i = 0; i < list.count / 2; i++) {
-        const struct item *item = list.items[i];
-        list.items[i] = list.items[list.count - 1 - i];
-        list.items[list.count - 1 - i] = item;
-    }
-}
-
 /* A bottom-up merge sort. */
 struct item_list item_list_sorted(struct item_list list, item_comparison *compare, struct arena *arena) {
     const struct item **items = list.items;
     uint32_t count = list.count;
     bool is_sorted = true;
-    reverse_if_descending(list, compare);
     for (uint32_t i = 1; is_sorted && i < count; i++) {
         is_sorted = compare(items[i - 1], items[i]) <= 0;
     }

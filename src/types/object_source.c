@@ -4,17 +4,12 @@
 #include "ring/page.h"
 #include "types/collection.h"
 
-/* One pass over the elements finds a rank or an end of the order, and costs much less than a sort. A command that
- * needs more than this many passes gets the sort. */
-enum { PASSES_BEFORE_SORT = 3 };
-
 struct object_source {
     struct element_source source;
     struct object object;
     struct item *items;
     struct name_index index;    /* of `items` */
     const struct item **sorted; /* NULL until it is needed */
-    uint32_t passes;
     size_t bytes;
     struct arena *arena;
 };
@@ -132,10 +127,6 @@ static bool is_before(const struct item *item, enum element_order order, const s
     return bound->side == BOUND_AFTER_NAME ? names <= 0 : names < 0;
 }
 
-static bool may_use_pass(struct object_source *self) {
-    return self->sorted == NULL && self->passes++ < PASSES_BEFORE_SORT;
-}
-
 /* Each kind has only one order besides its storage order, so one sorted array is enough. */
 static const struct item **sorted_items(struct object_source *self, enum element_order order) {
     if (self->sorted == NULL) {
@@ -146,15 +137,6 @@ static const struct item **sorted_items(struct object_source *self, enum element
         self->sorted = item_list_sorted(list, comparison_of(order), self->arena).items;
     }
     return self->sorted;
-}
-
-static const struct item *find_end(const struct object_source *self, enum element_order order, bool is_last) {
-    item_comparison *compare = comparison_of(order);
-    const struct item *end = &self->items[0];
-    for (uint32_t i = 1; i < self->source.count; i++) {
-        end = (compare(&self->items[i], end) > 0) == is_last ? &self->items[i] : end;
-    }
-    return end;
 }
 
 /* ---- the source's functions ---- */
@@ -173,12 +155,6 @@ static uint32_t object_source_rank(struct element_source *source, enum element_o
                                    struct element_bound bound) {
     struct object_source *self = object_source_of(source);
     uint32_t low = 0;
-    if (may_use_pass(self)) {
-        for (uint32_t i = 0; i < source->count; i++) {
-            low += is_before(&self->items[i], order, &bound) ? 1 : 0;
-        }
-        return low;
-    }
     const struct item **sorted = sorted_items(self, order);
     for (uint32_t high = source->count; low < high;) {
         uint32_t middle = low + (high - low) / 2;
@@ -195,11 +171,6 @@ static uint32_t object_source_read(struct element_source *source, enum element_o
                                    enum direction direction, struct item *items) {
     struct object_source *self = object_source_of(source);
     uint32_t count = span_count(span);
-    bool is_end = count == 1 && (span.from == 0 || span.to == source->count);
-    if (order != ORDER_OF_STORAGE && is_end && may_use_pass(self)) {
-        items[0] = *find_end(self, order, span.from > 0);
-        return 1;
-    }
     const struct item **sorted = order == ORDER_OF_STORAGE ? NULL : sorted_items(self, order);
     for (uint32_t i = 0; i < count; i++) {
         uint32_t rank = direction == FORWARDS ? span.from + i : span.to - 1 - i;
