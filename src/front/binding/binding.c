@@ -118,75 +118,33 @@ static bool on_question(void *self, struct view question, struct buffer *answer)
 
 /* ---- client-side caches ---- */
 
-static bool key_changed(void *self, uint64_t key_hash, uint64_t watch) {
-    return front_key_changed(front_of(self), key_hash, watch);
-}
-
-static void stream_failed(void *self, uint64_t stream) {
-    front_stream_failed(front_of(self), stream);
-}
-
-static bool invalidate_lost(void *self, uint32_t count) {
-    return front_invalidate_lost(front_of(self), count);
-}
-
-static void broadcast(void *self, struct view key, uint64_t writer) {
-    front_broadcast(front_of(self), key, writer);
-}
-
-static void flush_caches(void *self, unsigned scopes) {
-    front_flush_caches(front_of(self), scopes);
-}
-
-static bool accept_redirect(void *self, uint64_t client) {
-    return front_accept_redirect(front_of(self), client);
-}
-
-static bool deliver_invalidation(void *self, uint64_t client, struct view keys) {
-    return front_deliver_invalidation(front_of(self), client, keys);
-}
-
-static void redirect_lost(void *self, struct shard_address shard, uint64_t client) {
-    front_redirect_lost(front_of(self), shard, client);
-}
-
-static bool has_redirects(void *self) {
-    return front_has_redirects(front_of(self));
-}
-
-static const struct prefix_table *prefixes(void *self) {
-    return front_prefixes(front_of(self));
-}
-
 static void caches_synced(void *self, uint64_t token) {
-    binding_complete(self, token, &(struct result){.outcome = OUTCOME_DONE});
+    const struct front *front = self;
+    binding_complete(front->port.self, token, &(struct result){.outcome = OUTCOME_DONE});
 }
 
 static void caches_tick(void *self) {
-    front_tracking_tick(front_of(self), moment_of(self).wall);
-}
-
-static void send_invalidations(void *self) {
-    front_send_invalidations(front_of(self));
+    struct front *front = self;
+    front_tracking_tick(front, core_moment(front->port.core).wall);
 }
 
 /* ---- life ---- */
 
 static void add_listeners(struct binding *binding) {
-    binding->caches = (struct cache_listener){.self = binding,
-                                              .key_changed = key_changed,
-                                              .stream_failed = stream_failed,
-                                              .invalidate_lost = invalidate_lost,
-                                              .broadcast = broadcast,
-                                              .flush = flush_caches,
-                                              .accept_redirect = accept_redirect,
-                                              .deliver = deliver_invalidation,
-                                              .redirect_lost = redirect_lost,
-                                              .has_redirects = has_redirects,
-                                              .prefixes = prefixes,
+    binding->caches = (struct cache_listener){.self = binding->front,
+                                              .key_changed = front_key_changed,
+                                              .stream_failed = front_stream_failed,
+                                              .invalidate_lost = front_invalidate_lost,
+                                              .broadcast = front_broadcast,
+                                              .flush = front_flush_caches,
+                                              .accept_redirect = front_accept_redirect,
+                                              .deliver = front_deliver_invalidation,
+                                              .redirect_lost = front_redirect_lost,
+                                              .has_redirects = front_has_redirects,
+                                              .prefixes = front_prefixes,
                                               .synced = caches_synced,
                                               .tick = caches_tick,
-                                              .send = send_invalidations};
+                                              .send = front_send_invalidations};
     core_set_cache_listener(binding->core, &binding->caches);
     core_add_listener(binding->core, &(struct core_listener){.self = binding,
                                                              .on_tick = on_tick,

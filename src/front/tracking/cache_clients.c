@@ -46,7 +46,8 @@ struct cache_client *cache_client_of(struct front *front, struct session *sessio
 
 /* ---- prefixes ---- */
 
-const struct prefix_table *front_prefixes(const struct front *front) {
+const struct prefix_table *front_prefixes(void *self) {
+    const struct front *front = self;
     return front->caches != NULL && front->caches->prefixes.prefixes.size > 0 ? &front->caches->prefixes : NULL;
 }
 
@@ -76,7 +77,8 @@ static bool may_know_key(const struct session *session, struct view name) {
     return !session->is_restricted || (session->user != NULL && rights_have_key(session->user, USER_READS, name));
 }
 
-void front_broadcast(struct front *front, struct view key, uint64_t writer) {
+void front_broadcast(void *self, struct view key, uint64_t writer) {
+    struct front *front = self;
     const struct view name = database_strip(key);
     struct prefix_subscription *match = NULL;
     while ((match = prefix_table_match(&front->caches->prefixes, name, match)) != NULL) {
@@ -120,7 +122,8 @@ void cache_client_free(struct front *front, struct session *session) {
     session->cache = NULL;
 }
 
-void front_flush_caches(struct front *front, unsigned scopes) {
+void front_flush_caches(void *self, unsigned scopes) {
+    struct front *front = self;
     struct map_cursor cursor = {0};
     struct cache_client *client;
     while ((client = cache_clients_each(front, &cursor)) != NULL) {
@@ -138,7 +141,8 @@ void front_flush_caches(struct front *front, unsigned scopes) {
 
 /* ---- redirection ---- */
 
-bool front_accept_redirect(struct front *front, uint64_t client) {
+bool front_accept_redirect(void *self, uint64_t client) {
+    struct front *front = self;
     const struct list *sessions = &front->sessions;
     for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
         struct session *session = CONTAINER_OF(node, struct session, link);
@@ -150,7 +154,8 @@ bool front_accept_redirect(struct front *front, uint64_t client) {
     return false;
 }
 
-bool front_deliver_invalidation(struct front *front, uint64_t client, struct view keys) {
+bool front_deliver_invalidation(void *self, uint64_t client, struct view keys) {
+    struct front *front = self;
     struct map_node *node = map_first(&caches_of(front)->clients, client);
     struct cache_client *target = node != NULL ? CONTAINER_OF(node, struct cache_client, node) : NULL;
     if (target == NULL || target->session->is_closing) {
@@ -166,7 +171,8 @@ static bool is_lost(uint64_t target, struct shard_address shard, uint64_t client
 
 /* An application notices when its own connection closes, but not when two nodes lose contact. RESP2 has no message for
  * that, so the connection is closed. */
-void front_redirect_lost(struct front *front, struct shard_address shard, uint64_t client) {
+void front_redirect_lost(void *self, struct shard_address shard, uint64_t client) {
+    struct front *front = self;
     struct map_cursor cursor = {0};
     struct cache_client *source;
     while ((source = cache_clients_each(front, &cursor)) != NULL) {
@@ -182,7 +188,8 @@ void front_redirect_lost(struct front *front, struct shard_address shard, uint64
     }
 }
 
-bool front_has_redirects(const struct front *front) {
+bool front_has_redirects(void *self) {
+    const struct front *front = self;
     struct map_cursor cursor = {0};
     const struct cache_client *client;
     do {

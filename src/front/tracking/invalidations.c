@@ -183,7 +183,8 @@ void invalidations_send(struct front *front, struct session *session) {
     session->has_invalidations = false;
 }
 
-void front_send_invalidations(struct front *front) {
+void front_send_invalidations(void *self) {
+    struct front *front = self;
     struct list_node *node;
     while (front->caches != NULL && (node = list_take_first(&front->caches->queued)) != NULL) {
         struct session *session = CONTAINER_OF(node, struct cache_client, queued)->session;

@@ -104,7 +104,8 @@ static void leave_stream(struct key_table *table, struct tracked_key *key) {
     }
 }
 
-void front_stream_failed(struct front *front, uint64_t stream) {
+void front_stream_failed(void *self, uint64_t stream) {
+    struct front *front = self;
     struct stream_keys *failed = front->caches != NULL ? find_stream(&front->caches->table, stream) : NULL;
     if (failed != NULL) {
         list_append(&front->caches->table.lost, &failed->keys);
@@ -152,7 +153,8 @@ void key_table_invalidate(struct front *front, struct view key) {
     }
 }
 
-bool front_key_changed(struct front *front, uint64_t key_hash, uint64_t watch) {
+bool front_key_changed(void *self, uint64_t key_hash, uint64_t watch) {
+    struct front *front = self;
     struct map_node *node = map_first(&front->caches->table.keys, key_hash);
     while (node != NULL && key_of(node)->watch != watch) {
         node = map_next(node);
@@ -163,7 +165,8 @@ bool front_key_changed(struct front *front, uint64_t key_hash, uint64_t watch) {
     return node != NULL;
 }
 
-bool front_invalidate_lost(struct front *front, uint32_t count) {
+bool front_invalidate_lost(void *self, uint32_t count) {
+    struct front *front = self;
     const struct list *lost = front->caches != NULL ? &front->caches->table.lost : NULL;
     for (; lost != NULL && !list_empty(lost); count--) {
         if (count == 0) {
