@@ -95,7 +95,10 @@ if(NOT GRAMME_PURE_ONLY)
     gramme_layer(tls DEPENDS base PACKAGES PkgConfig::openssl)
     gramme_layer(server DEPENDS node store rocksdb tls http PACKAGES PkgConfig::libuv Threads::Threads m)
     include(cmake/page.cmake)
-    gramme_layer(cli DEPENDS server PACKAGES PkgConfig::jansson)
+    # Only libcurl's headers are needed: src/cli/dynamodb/aws_client.c loads the library on demand.
+    pkg_check_modules(curl REQUIRED libcurl>=7.88)
+    gramme_layer(cli DEPENDS server PACKAGES PkgConfig::jansson ${CMAKE_DL_LIBS})
+    target_include_directories(gramme_cli SYSTEM PRIVATE ${curl_INCLUDE_DIRS})
     gramme_main(gramme SOURCE src/cli/main.c LAYER cli)
 
     # The next protocol, to upgrade a cluster to and back (tests/cluster/upgrade/test_upgrade.py); not shipped.

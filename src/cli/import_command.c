@@ -1,4 +1,6 @@
 #include "base/heap.h"
+#include "cli/dynamodb/aws_client.h"
+#include "cli/dynamodb/live_table.h"
 #include "cli/dynamodb/transfer.h"
 #include "cli/follow/follow.h"
 #include "cli/import/from_file.h"
@@ -8,7 +10,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
-enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, TABLE, TIMEOUT, LOGIN };
+enum { SOURCE_USER, SOURCE_PASSWORD_FILE, SOURCE_CA, SOURCE_CERT, SOURCE_KEY, SOURCE_TABLE, TABLE, TIMEOUT, LOGIN };
 
 struct source {
     const char *word; /* the argument that is its URL, or NULL */
@@ -120,6 +122,30 @@ static int run_into_table(struct import *import, const char *table, const char *
     return import->job.exit_code;
 }
 
+static int run_from_dynamodb(struct import *import, const struct option *options, const struct source *source) {
+    const char *table = options[TABLE].value;
+    const char *authority = options[SOURCE_CA].value != NULL ? options[SOURCE_CA].value : getenv("AWS_CA_BUNDLE");
+    bool is_for_redis = import->goal == GOAL_CHECK || import->is_quick || import->uses_notifications ||
+                        import->trusts_replica || source->accepts_any_name;
+    for (int i = SOURCE_USER; i <= SOURCE_KEY; i++) {
+        is_for_redis |= i != SOURCE_CA && options[i].value != NULL;
+    }
+    if (is_for_redis || table == NULL || strpbrk(source->word, "@?") != NULL) {
+        return command_usage_error(import->job.command,
+                                   "a DynamoDB endpoint needs --table NAME. It takes neither credentials in the URL, "
+                                   "nor --check, --scan, --quick or the options for logging in to Redis");
+    }
+    struct aws_client *client = aws_client_new(&import->job, source->word, authority);
+    if (client != NULL) {
+        if (remote_open_gramme(&import->target, &import->job, &import->target_address)) {
+            live_table_import(import, client, options[SOURCE_TABLE].value != NULL ? options[SOURCE_TABLE].value : table,
+                              table);
+        }
+        aws_client_free(client);
+    }
+    return import->job.exit_code;
+}
+
 static bool is_folder(const char *path) {
     struct stat status;
     return stat(path, &status) == 0 && S_ISDIR(status.st_mode);
@@ -148,15 +174,11 @@ static int run_from_file(struct import *import, const struct option *options, co
 
 static int parse_and_run(struct import *import, int argc, char **argv) {
     const struct command *command = import->job.command;
-    struct option options[] = {{"--source-user", NULL},
-                               {"--source-password-file", NULL},
-                               {"--source-ca", NULL},
-                               {"--source-cert", NULL},
-                               {"--source-key", NULL},
-                               {"--table", NULL},
-                               {"--timeout", NULL},
-                               LOGIN_OPTIONS,
-                               {NULL, NULL}};
+    struct option options[] = {{"--source-user", NULL}, {"--source-password-file", NULL},
+                               {"--source-ca", NULL},   {"--source-cert", NULL},
+                               {"--source-key", NULL},  {"--source-table", NULL},
+                               {"--table", NULL},       {"--timeout", NULL},
+                               LOGIN_OPTIONS,           {NULL, NULL}};
     struct source source = {0};
     const char *words[2] = {NULL};
     size_t count;
@@ -171,8 +193,14 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
         return command_usage_error(command, "%s",
                                    count == 0 ? "the source is missing: FILE or redis://HOST:PORT" : conflict);
     }
-    if (options[TABLE].value != NULL && words[0] == source.word) {
-        return command_usage_error(command, "--table needs a folder or a file; download an export with 'aws s3 sync'");
+    const bool is_dynamodb =
+        words[0] == source.word && text_is_among(text_after(view_of_string(words[0]), "", ':'), "http https");
+    if (!is_dynamodb && options[SOURCE_TABLE].value != NULL) {
+        return command_usage_error(command, "--source-table needs a DynamoDB endpoint as the source: https://HOST");
+    }
+    if (!is_dynamodb && options[TABLE].value != NULL && words[0] == source.word) {
+        return command_usage_error(
+            command, "--table needs a folder, a file or an https:// endpoint; download an export with 'aws s3 sync'");
     }
     if (!option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &import->job.timeout_s)) {
         return EXIT_CODE_USAGE;
@@ -181,13 +209,16 @@ static int parse_and_run(struct import *import, int argc, char **argv) {
     if (code != EXIT_CODE_OK) {
         return code;
     }
+    if (is_dynamodb) {
+        return run_from_dynamodb(import, options, &source);
+    }
     return words[0] == source.word ? run_from_server(import, options, &source)
                                    : run_from_file(import, options, &source, words[0]);
 }
 
 static int run_import(const struct command *command, int argc, char **argv) {
     struct import *import = heap_take_zeroed(sizeof(*import));
-    import->job = (struct job){.command = command, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
+    import->job = (struct job){.command = command, .unit = "key", .timeout_s = JOB_TIMEOUT_S_DEFAULT};
     import->target_address = address_default();
     int code = parse_and_run(import, argc, argv);
     remote_close(&import->target);
@@ -200,7 +231,8 @@ const struct command command_import = {
     .name = "import",
     .arguments = "SOURCE [--check | --verify | --replace] [HOST:PORT]\n"
                  "       gramme import URL --follow [--scan | --quick] [--replace] [HOST:PORT]\n"
-                 "       gramme import FOLDER --table NAME [--check] [HOST:PORT]",
+                 "       gramme import FOLDER --table NAME [--check] [HOST:PORT]\n"
+                 "       gramme import ENDPOINT --table NAME [--follow | --verify] [HOST:PORT]",
     .summary = "copy data from Redis, Valkey or DynamoDB, or from their files",
     .help = "Copies all databases into Gramme, with TTLs, groups and functions, and names\n"
             "everything that Gramme cannot store. If an import is interrupted, run the same\n"
@@ -228,6 +260,13 @@ const struct command command_import = {
             "into that table, which must exist. FOLDER is the export's folder or one above\n"
             "it. Files without a manifest work too, plain or gzipped, with a line such as\n"
             "{\"Item\": {\"id\": {\"N\": \"7\"}}} for each item.\n"
+            "\n"
+            "With an ENDPOINT such as https://dynamodb.eu-west-1.amazonaws.com, it copies a\n"
+            "live table, and creates it if necessary. --follow, --verify, --replace and\n"
+            "--source-ca work as for a URL. Credentials come from AWS_ACCESS_KEY_ID,\n"
+            "AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or from AWS_PROFILE in ~/.aws.\n"
+            "\n"
+            "  --source-table NAME          the table's name at the source, if that differs\n"
             "\n"
             "Options for a URL:\n"
             "\n"

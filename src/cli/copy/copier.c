@@ -251,7 +251,7 @@ const char *pass_activity(const struct pass *pass) {
 }
 
 void pass_show_progress(const struct pass *pass, struct job *job) {
-    job_progress(job, "%s: %" PRIu64 " key%s", pass_activity(pass), pass->keys, plural(pass->keys));
+    job_progress(job, "%s: %" PRIu64 " %s%s", pass_activity(pass), pass->keys, job->unit, plural(pass->keys));
 }
 
 void copier_report(struct copier *copier, const struct pass *pass) {
@@ -266,7 +266,7 @@ void copier_report(struct copier *copier, const struct pass *pass) {
     const char *result = pass->mode == MODE_CHECK     ? "can be imported"
                          : pass->mode == MODE_COMPARE ? "compared, no differences"
                                                       : "imported";
-    job_print(job, "%" PRIu64 " key%s %s", pass->keys, plural(pass->keys), result);
+    job_print(job, "%" PRIu64 " %s%s %s", pass->keys, job->unit, plural(pass->keys), result);
     if (pass->expired > 0) {
         job_print(job, "%" PRIu64 " more had already expired", pass->expired);
     }

@@ -1,6 +1,7 @@
 #include "cli/dynamodb/definition.h"
 
 #include "dynamodb/operations/table_fields.h"
+#include "items/text.h"
 
 static bool index_comes_after_items(const struct table_index *index) {
     return index_is_live_global(index) && index->added_in != 0;
@@ -137,6 +138,17 @@ const char *definition_add_indexes(struct remote *remote, const struct table *ta
             await_index(remote, table->name);
         }
     }
+    return problem;
+}
+
+const char *definition_delete_index(struct remote *remote, const struct table *table, struct view index,
+                                    struct arena *arena) {
+    struct buffer body = {0};
+    struct json json = request_begin(&body, "TableName", table->name);
+    json_as_is(&json, VIEW("GlobalSecondaryIndexUpdates"),
+               FORMAT(arena, "[{\"Delete\":{\"IndexName\":\"%\"}}]", index));
+    const char *problem = change(remote, "UpdateTable", &json, arena);
+    await_index(remote, table->name);
     return problem;
 }
 

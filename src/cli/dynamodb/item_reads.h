@@ -11,8 +11,12 @@ struct items {
     size_t count;
 };
 
+void items_add(struct items *items, struct attribute item, struct arena *arena);
 /* Appends an item or a key that a server has sent. Fails the job if it is invalid. */
 void items_add_json(struct items *items, const struct json_value *json, struct job *job, struct arena *arena);
+
+/* Returns the table's current item, or a missing value, for each key. The keys may repeat, and may be whole items. */
+struct attribute *items_fetch(struct remote *remote, const struct table *table, struct items keys, struct arena *arena);
 
 /* Set `remote` and `table`, and leave the rest zero. Release the arena at the end. */
 struct table_scan {

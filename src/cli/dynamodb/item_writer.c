@@ -94,10 +94,7 @@ bool item_writer_flush(struct item_writer *writer) {
     while (writer->count > 0 && item_writer_works(writer)) {
         const size_t before = writer->count;
         send_window(writer);
-        retry = writer->count < before ? (struct retry){0} : retry;
-        if (writer->count > 0 && item_writer_works(writer)) {
-            (void)job_retry(writer->remote->job, &retry, "the cluster leaves items unprocessed");
-        }
+        job_retry_rest(writer->remote->job, &retry, before, writer->count, "the cluster leaves items unprocessed");
     }
     if (!item_writer_works(writer)) {
         return false;

@@ -1,6 +1,8 @@
 #include "cli/dynamodb/requests.h"
 
+#include "cli/dynamodb/aws_client.h"
 #include "cli/remote/topology.h"
+#include "dynamodb/operations/table_fields.h"
 #include "items/number.h"
 #include "items/text.h"
 #include "server/clock.h"
@@ -27,7 +29,9 @@ const char *arena_string(struct arena *arena, struct view text) {
 
 /* ---- requests ---- */
 
-enum answer_kind { ANSWER_LASTING, ANSWER_THROTTLED, ANSWER_NODE_FAILED };
+/* LimitExceededException is how a stream throttles. An expired token may yet be renewed in its profile file. */
+#define TEMPORARY_IN_AWS                                                                                               \
+    "ProvisionedThroughputExceededException RequestLimitExceeded LimitExceededException ExpiredTokenException"
 
 const char *table_request_problem(const struct table_request *request, struct arena *arena) {
     return arena_string(arena, FORMAT(arena, "% failed with %: %", view_of_string(request->operation), request->error,
@@ -50,49 +54,60 @@ struct view request_end(struct json *json, struct arena *arena) {
     return arena_adopt(arena, json->output);
 }
 
-static enum answer_kind take_answer(struct remote *remote, struct table_request *request,
-                                    const struct resp_reply *answer, struct arena *arena) {
-    const int64_t status = reply_item(answer, 0)->integer;
+/* Returns false if the request must be repeated. */
+static bool take_answer(const struct remote *remote, struct table_request *request, struct arena *arena) {
     const struct json_value *json = NULL;
-    if (!remote_expect(remote, answer, "GRAMME.DYNAMODB")) {
-        return ANSWER_LASTING;
-    }
-    if (json_value_parse(arena_copy(arena, reply_item(answer, 1)->text), SIZE_MAX, arena, &json) != NULL) {
-        job_fail(remote->job, "%s sent a malformed reply to %s", remote->current->address.text, request->operation);
-        return ANSWER_LASTING;
-    }
-    request->reply = status == 200 ? json : NULL;
-    request->error = text_after(member_text(json, "__type"), "#", ' ');
+    json = json_value_parse(request->body, SIZE_MAX, arena, &json) == NULL ? json : NULL;
+    const struct view type = member_text(json, "__type");
+    request->reply = request->status == 200 ? json : NULL;
+    request->error = text_contains(type, "#") ? text_after(type, "#", ' ') : type;
     request->message = member_text(json, member(json, "message") != NULL ? "message" : "Message");
-    request->was_in_doubt |= status == 500;
-    return status >= 500                                               ? ANSWER_NODE_FAILED
-           : table_request_failed_with(request, "ThrottlingException") ? ANSWER_THROTTLED
-                                                                       : ANSWER_LASTING;
+    if (request->reply == NULL && type.size == 0) {
+        request->error =
+            request->status == 0 ? VIEW("no reply") : FORMAT(arena, "HTTP %", text_of_integer(arena, request->status));
+        request->message = arena_copy(arena, view_of_string(quote(request->body).text));
+    }
+    return request->status != 0 && request->status != 429 && request->status < 500 &&
+           !table_request_failed_with(request, "ThrottlingException") &&
+           !(remote->http != NULL && text_is_among(request->error, TEMPORARY_IN_AWS));
 }
 
-/* Keeps the requests that must be repeated at the start of `waiting`, and returns their number. */
-static size_t attempt(struct remote *remote, struct table_request **waiting, size_t count, struct arena *arena) {
+static void send_to_gramme(struct remote *remote, struct table_request **requests, size_t count, struct arena *arena) {
     const uint64_t doubts = remote->writes_in_doubt;
     struct pipeline pipeline = {0};
     bool has_node_failed = false;
-    size_t left = 0;
     for (size_t i = 0; i < count; i++) {
         pipeline_request(&pipeline, REQUEST_WRITE, VIEW(""));
         pipeline_command(&pipeline,
-                         WORDS(VIEW("GRAMME.DYNAMODB"), view_of_string(waiting[i]->operation), waiting[i]->json));
+                         WORDS(VIEW("GRAMME.DYNAMODB"), view_of_string(requests[i]->operation), requests[i]->json));
     }
     (void)remote_run(remote, &pipeline);
-    for (size_t i = 0; i < count && job_ok(remote->job); i++) {
-        const enum answer_kind kind = take_answer(remote, waiting[i], pipeline.requests[i].reply, arena);
-        waiting[i]->was_in_doubt |= remote->writes_in_doubt > doubts;
-        has_node_failed |= kind == ANSWER_NODE_FAILED;
-        if (kind != ANSWER_LASTING) {
-            waiting[left++] = waiting[i];
-        }
+    for (size_t i = 0; i < count && remote_expect(remote, pipeline.requests[i].reply, "GRAMME.DYNAMODB"); i++) {
+        struct table_request *request = requests[i];
+        request->status = reply_item(pipeline.requests[i].reply, 0)->integer;
+        request->body = arena_copy(arena, reply_item(pipeline.requests[i].reply, 1)->text);
+        remote->writes_in_doubt += request->status == 500 ? 1 : 0;
+        request->was_in_doubt |= remote->writes_in_doubt > doubts;
+        has_node_failed |= request->status >= 500;
     }
     pipeline_release(&pipeline);
     if (has_node_failed) {
         topology_fail_over(remote);
+    }
+}
+
+/* Keeps the requests that must be repeated at the start of `waiting`, and returns their number. */
+static size_t attempt(struct remote *remote, struct table_request **waiting, size_t count, struct arena *arena) {
+    size_t left = 0;
+    if (remote->http != NULL) {
+        aws_client_send(remote->http, waiting, count, arena);
+    } else {
+        send_to_gramme(remote, waiting, count, arena);
+    }
+    for (size_t i = 0; i < count && job_ok(remote->job); i++) {
+        if (!take_answer(remote, waiting[i], arena)) {
+            waiting[left++] = waiting[i];
+        }
     }
     return left;
 }
@@ -106,10 +121,7 @@ bool table_requests_run(struct remote *remote, struct table_request *requests, s
     while (count > 0 && job_ok(remote->job)) {
         const size_t before = count;
         count = attempt(remote, waiting, count, arena);
-        retry = count < before ? (struct retry){0} : retry;
-        if (count > 0) {
-            (void)job_retry(remote->job, &retry, table_request_problem(waiting[0], arena));
-        }
+        job_retry_rest(remote->job, &retry, before, count, table_request_problem(waiting[0], arena));
     }
     return job_ok(remote->job);
 }
@@ -134,7 +146,8 @@ const struct json_value *table_describe(struct remote *remote, struct view name,
                                         struct arena *arena) {
     const struct table_request request = table_request_about(remote, "DescribeTable", name, arena);
     if (table_request_failed_with(&request, "ResourceNotFoundException")) {
-        job_fail(remote->job, "the cluster has no table %s%s", quote(name).text, advice);
+        job_fail(remote->job, "the %s has no table %s%s", remote->http != NULL ? "source" : "cluster", quote(name).text,
+                 advice);
     } else if (member(request.reply, "Table") == NULL) {
         job_fail(remote->job, "%s", table_request_problem(&request, arena));
     }
@@ -150,13 +163,36 @@ static enum attribute_type defined_type(const struct json_value *description, st
     return ATTRIBUTE_MISSING;
 }
 
+/* The place of the name among `names`, or 0. */
+static int choice_of(struct view name, const char *const *names) {
+    for (int i = 0; names[i] != NULL; i++) {
+        if (view_equal(name, view_of_string(names[i]))) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 static void add_index(struct table *table, enum index_kind kind, const struct json_value *json,
-                      const struct json_value *description) {
+                      const struct json_value *description, struct arena *arena) {
     if (table->index_count == INDEXES_MAX || view_equal(member_text(json, "IndexStatus"), VIEW("DELETING"))) {
         return;
     }
     struct table_index *index = &table->indexes[table->index_count++];
-    *index = (struct table_index){.kind = kind, .name = member_text(json, "IndexName")};
+    const struct json_value *projection = member(json, "Projection");
+    const struct json_value *units = member(json, "ProvisionedThroughput");
+    struct buffer included = {0};
+    for (const struct json_value *at = member_first(projection, "NonKeyAttributes"); at != NULL; at = at->next) {
+        attribute_write(&included, (struct attribute){ATTRIBUTE_STRING, at->text});
+    }
+    *index = (struct table_index){
+        .kind = kind,
+        .name = member_text(json, "IndexName"),
+        .projection = (enum projection_type)choice_of(member_text(projection, "ProjectionType"), projection_names),
+        .included = {ATTRIBUTE_LIST, arena_adopt(arena, &included)},
+        .added_in = kind == INDEX_GLOBAL ? 1 : 0,
+        .throughput = {text_number(member_text(units, "ReadCapacityUnits")),
+                       text_number(member_text(units, "WriteCapacityUnits"))}};
     for (const struct json_value *key = member_first(json, "KeySchema"); key != NULL && index->key_count < KEYS_MAX;
          key = key->next) {
         const struct view name = member_text(key, "AttributeName");
@@ -170,12 +206,16 @@ static void add_index(struct table *table, enum index_kind kind, const struct js
 struct table table_of_description(const struct json_value *description, struct arena *arena) {
     struct table table = {.name = member_text(description, "TableName"),
                           .indexes = ARENA_ARRAY(arena, struct table_index, INDEXES_MAX)};
-    add_index(&table, INDEX_PRIMARY, description, description);
+    const struct json_value *stream = member(description, "StreamSpecification");
+    table.stream.is_enabled = view_equal(member_text(stream, "StreamEnabled"), VIEW("true"));
+    table.stream.view = (enum stream_view)choice_of(member_text(stream, "StreamViewType"), stream_view_names);
+    table.is_protected = view_equal(member_text(description, "DeletionProtectionEnabled"), VIEW("true"));
+    add_index(&table, INDEX_PRIMARY, description, description, arena);
     for (const struct json_value *at = member_first(description, "LocalSecondaryIndexes"); at != NULL; at = at->next) {
-        add_index(&table, INDEX_LOCAL, at, description);
+        add_index(&table, INDEX_LOCAL, at, description, arena);
     }
     for (const struct json_value *at = member_first(description, "GlobalSecondaryIndexes"); at != NULL; at = at->next) {
-        add_index(&table, INDEX_GLOBAL, at, description);
+        add_index(&table, INDEX_GLOBAL, at, description, arena);
     }
     return table;
 }

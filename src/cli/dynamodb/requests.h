@@ -1,5 +1,5 @@
-/* Requests of the DynamoDB API, sent with GRAMME.DYNAMODB. A request is repeated, through another node if necessary,
- * until it gets a lasting answer or the job's timeout has passed. */
+/* Requests of the DynamoDB API, sent with GRAMME.DYNAMODB or over HTTP. A request is repeated, through another node if
+ * necessary, until it gets a lasting answer or the job's timeout has passed. */
 #ifndef GRAMME_CLI_DYNAMODB_REQUESTS_H
 #define GRAMME_CLI_DYNAMODB_REQUESTS_H
 
@@ -12,6 +12,8 @@ struct table_request {
     const char *operation;
     struct view json;
 
+    int64_t status; /* of HTTP; 0: there was no reply, and `body` says why */
+    struct view body;
     const struct json_value *reply; /* NULL unless the request has succeeded */
     struct view error;              /* such as ValidationException */
     struct view message;
@@ -42,7 +44,7 @@ bool table_request_expect(const struct table_request *request, struct job *job, 
 /* The result of DescribeTable. Returns NULL and fails the job if there is no such table; `advice` ends that message. */
 const struct json_value *table_describe(struct remote *remote, struct view name, const char *advice,
                                         struct arena *arena);
-/* A definition that has only the table's name, and the names and keys of its indexes. */
+/* A description has neither the TTL nor the tags. Any global index may be newer than the items. */
 struct table table_of_description(const struct json_value *description, struct arena *arena);
 /* Whether the table's TTL would have deleted the item `after_s` seconds from now. */
 bool item_expires(const struct table *table, struct attribute item, uint64_t after_s);

@@ -42,7 +42,9 @@ static bool check_target(struct import *import) {
 }
 
 void import_mark(struct import *import) {
-    if (import_writes(import)) {
+    if (import->set_marker != NULL) {
+        import->set_marker(import->self, true);
+    } else if (import_writes(import)) {
         struct buffer marker = {0};
         const bool has_history = buffer_size(&import->history) > 0;
         buffer_append_view(&marker, has_history ? VIEW(MARKER_FORMAT_2 "\n") : VIEW(""));
@@ -107,7 +109,7 @@ void import_run_passes(struct import *import, bool (*run_pass)(void *self), void
             job_fail(&import->job, "writes keep ending in doubt: %s", import->target.problem);
             return;
         }
-        job_print(&import->job, "the outcome of some writes is unknown, so all keys will be compared");
+        job_print(&import->job, "the outcome of some writes is unknown, so all %ss will be compared", import->job.unit);
     }
     import_unmark(import);
     copier_report(&import->copier, &import->pass);
@@ -115,7 +117,9 @@ void import_run_passes(struct import *import, bool (*run_pass)(void *self), void
 
 bool import_unmark(struct import *import) {
     struct remote *target = &import->target;
-    if (import_writes(import) && job_ok(&import->job)) {
+    if (import->set_marker != NULL) {
+        import->set_marker(import->self, false);
+    } else if (import_writes(import) && job_ok(&import->job)) {
         remote_expect(target, remote_ask(target, NULL, 0, WORDS(VIEW("DEL"), VIEW(IMPORT_MARKER_KEY))), "DEL");
     }
     return job_ok(&import->job);

@@ -27,6 +27,9 @@ struct import {
     struct remote target;
     struct copier copier;
     struct pass pass; /* the current or last one */
+    /* If set, it replaces the marker key. It is called with `true` before the first write, and `false` at the end. */
+    void (*set_marker)(void *self, bool is_unfinished);
+    void *self;
     bool target_had_keys;
     uint64_t settled_doubts; /* how many of the target's writes in doubt can no longer take effect */
 };

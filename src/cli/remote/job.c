@@ -89,6 +89,13 @@ bool job_retry(struct job *job, struct retry *retry, const char *problem) {
     return job_ok(job);
 }
 
+void job_retry_rest(struct job *job, struct retry *retry, size_t before, size_t left, const char *problem) {
+    *retry = left < before ? (struct retry){0} : *retry;
+    if (left > 0) {
+        (void)job_retry(job, retry, problem);
+    }
+}
+
 struct quoted quote(struct view bytes) {
     struct quoted quoted = {"\""};
     size_t size = 1;

@@ -10,6 +10,7 @@ enum { JOB_TIMEOUT_S_DEFAULT = 300, JOB_TIMEOUT_S_MAX = 7 * 24 * 3600 };
 
 struct job {
     const struct command *command;
+    const char *unit;   /* what an import counts: "key" or "item" */
     uint32_t timeout_s; /* for how long a server may fail before the job gives up */
     int exit_code;      /* sticky */
     /* May be NULL. Called between requests and while waiting; must not send requests through a `struct remote`. */
@@ -40,6 +41,8 @@ struct retry {
 
 /* Pauses before the next attempt. Fails the job and returns false once the series has lasted for `timeout_s`. */
 bool job_retry(struct job *job, struct retry *retry, const char *problem);
+/* Like job_retry(), after an attempt that has left some of `before` requests. Any progress starts a new series. */
+void job_retry_rest(struct job *job, struct retry *retry, size_t before, size_t left, const char *problem);
 
 struct quoted {
     char text[400];

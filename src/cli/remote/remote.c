@@ -162,12 +162,7 @@ bool remote_run(struct remote *remote, struct pipeline *pipeline) {
         size_t before = waiting;
         waiting = attempt(remote, pipeline);
         job_tick(remote->job);
-        if (waiting < before) {
-            retry = (struct retry){0};
-        }
-        if (waiting > 0) {
-            job_retry(remote->job, &retry, remote->problem);
-        }
+        job_retry_rest(remote->job, &retry, before, waiting, remote->problem);
     }
     return job_ok(remote->job);
 }

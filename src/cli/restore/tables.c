@@ -3,6 +3,7 @@
 #include "cli/backup/table_rows.h"
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/item_writer.h"
+#include "cli/dynamodb/live_table.h"
 #include "cli/remote/topology.h"
 
 #include <inttypes.h>
@@ -235,6 +236,8 @@ bool restore_tables(struct restore_run *run) {
             struct table table = tables.all[i];
             table.name = run->options.new_name.size > 0 ? run->options.new_name : table.name;
             table.ttl_attribute = run->options.omits_ttl ? VIEW("") : table.ttl_attribute;
+            /* A restored marker would let a finished import continue, and overwrite what clients have written. */
+            table.tags = attribute_map_with(table.tags, VIEW(IMPORT_MARKER_TAG), NO_ATTRIBUTE, &definitions);
             restore.table = &table;
             restore.expiring = 0;
             restore.writer = (struct item_writer){.remote = &restore.remote, .table = restore.table};

@@ -1,0 +1,372 @@
+/* An item that was read from the source is written before the source is read again. So an older version never replaces
+ * a newer one, however the scan and the stream interleave. */
+#include "cli/dynamodb/live_table.h"
+
+#include "base/hash.h"
+#include "base/heap.h"
+#include "cli/dynamodb/definition.h"
+#include "cli/dynamodb/export_files.h"
+#include "cli/dynamodb/item_writer.h"
+#include "cli/dynamodb/stream_reader.h"
+#include "dynamodb/request/item_json.h"
+#include "items/text.h"
+#include "server/clock.h"
+#include "tables/layout.h"
+
+#include <inttypes.h>
+
+/* DynamoDB serves only a few GetRecords a second for each shard. */
+enum { ROUND_MS = 250, LAST_ROUNDS = 8, WINDOW_ITEMS = 800, KEY_SUMS = 1 << 22 };
+
+enum target_kind { TARGET_MISSING, TARGET_CREATED, TARGET_EXISTING };
+
+struct live_table {
+    struct import *import;
+    struct job *job;
+    struct remote source;
+    struct table original;
+    struct table copy; /* the same definition, with the target's name */
+    uint64_t source_id;
+    struct view stream_arn;
+    enum target_kind target; /* the definition of an existing one is left alone */
+    struct item_writer writer;
+    struct stream_reader stream;
+    struct follower follower;
+    int64_t poll_at_ms;
+    /* A pass adds the hash of each key of the source to one of these sums, and subtracts those of the target. A key
+     * that only the target has leaves its sum nonzero, so the source is asked about few keys. */
+    uint64_t *key_sums;
+    struct arena arena;
+};
+
+static bool succeeds(struct live_table *live, const char *problem) {
+    return problem == NULL ? job_ok(live->job) : job_fail(live->job, "%s", problem);
+}
+
+/* ---- the two tables ---- */
+
+static bool describe_source(struct live_table *live) {
+    struct arena *arena = &live->arena;
+    const struct view name = live->copy.name;
+    const struct json_value *table =
+        table_describe(&live->source, live->original.name, "; check the region and the account", arena);
+    const struct table_request request =
+        table_request_about(&live->source, "DescribeTimeToLive", live->original.name, arena);
+    const struct json_value *ttl = member(request.reply, "TimeToLiveDescription");
+    const uint64_t id = hash64(member_text(table, "TableArn"), hash64(member_text(table, "TableId"), 0));
+    if (!table_request_expect(&request, live->job, arena)) {
+        return false;
+    }
+    if (live->source_id != 0 && live->source_id != id) {
+        return job_fail(live->job, "the source is now another table of the same name; to import it, use --replace");
+    }
+    live->source_id = id;
+    live->stream_arn = member_text(table, "LatestStreamArn");
+    live->original = table_of_description(table, arena);
+    if (text_is_among(member_text(ttl, "TimeToLiveStatus"), "ENABLED ENABLING")) {
+        live->original.ttl_attribute = member_text(ttl, "AttributeName");
+    }
+    live->copy = live->original;
+    live->copy.name = name;
+    return true;
+}
+
+static struct view marker_of(struct live_table *live, enum target_kind kind) {
+    return view_of_string(arena_printf(&live->arena, "1 %s %016" PRIx64,
+                                       kind == TARGET_CREATED ? "created" : "existing", live->source_id));
+}
+
+/* `fields` is empty, or JSON that begins with a comma. */
+static const struct json_value *request_tags(struct live_table *live, const char *operation, struct view fields) {
+    struct remote *target = &live->import->target;
+    const struct view arn = member_text(table_describe(target, live->copy.name, "", &live->arena), "TableArn");
+    const struct table_request request = table_request_run(
+        target, operation, FORMAT(&live->arena, "{\"ResourceArn\":\"%\"%}", arn, fields), &live->arena);
+    (void)table_request_expect(&request, live->job, &live->arena);
+    return member_first(request.reply, "Tags");
+}
+
+static bool have_same_keys(const struct table_index *a, const struct table_index *b) {
+    bool are_same = a->key_count == b->key_count;
+    for (uint32_t i = 0; i < a->key_count && are_same; i++) {
+        are_same = view_equal(a->keys[i].name, b->keys[i].name) && a->keys[i].type == b->keys[i].type;
+    }
+    return are_same;
+}
+
+static bool target_has_items(struct live_table *live) {
+    struct table_scan scan = {.remote = &live->import->target, .table = live->copy.name};
+    bool has_items = false;
+    while (!has_items && table_scan_next(&scan)) {
+        for (size_t i = 0; i < SCAN_SEGMENTS; i++) {
+            has_items |= scan.pages[i].count > 0;
+        }
+    }
+    arena_release(&scan.arena);
+    return has_items;
+}
+
+static bool check_marker(struct live_table *live) {
+    struct import *import = live->import;
+    live->target = TARGET_EXISTING;
+    for (const struct json_value *tag = request_tags(live, "ListTagsOfResource", VIEW("")); tag != NULL;
+         tag = tag->next) {
+        if (view_equal(member_text(tag, "Key"), VIEW(IMPORT_MARKER_TAG))) {
+            live->target = text_contains(member_text(tag, "Value"), "created") ? TARGET_CREATED : TARGET_EXISTING;
+            import->resumes = view_equal(member_text(tag, "Value"), marker_of(live, live->target));
+            import->target.writes_in_doubt++; /* the interrupted process may have left writes in flight */
+        }
+    }
+    import->target_had_keys = import->resumes || target_has_items(live);
+    if (import->resumes) {
+        job_print(live->job, "continuing an interrupted import");
+    } else if (import->target_had_keys && !import->replaces) {
+        job_fail(live->job,
+                 "the table %s already has items, so nothing was imported. With --replace, the import overwrites them, "
+                 "and deletes those that the source lacks",
+                 quote(live->copy.name).text);
+    }
+    return job_ok(live->job);
+}
+
+static bool check_target(struct live_table *live) {
+    const struct table_request request =
+        table_request_about(&live->import->target, "DescribeTable", live->copy.name, &live->arena);
+    const struct table found = table_of_description(member(request.reply, "Table"), &live->arena);
+    if (import_writes(live->import) && table_request_failed_with(&request, "ResourceNotFoundException")) {
+        return true;
+    }
+    if (table_request_expect(&request, live->job, &live->arena) &&
+        !have_same_keys(table_primary(&found), table_primary(&live->copy))) {
+        job_fail(live->job,
+                 "the table %s has other keys than the source; delete it, or use another name and --source-table",
+                 quote(found.name).text);
+    }
+    return job_ok(live->job) && (!import_writes(live->import) || check_marker(live));
+}
+
+/* The TTL comes last, because until then only the source decides when an item goes. */
+static void set_marker(void *self, bool is_unfinished) {
+    struct live_table *live = self;
+    struct remote *target = &live->import->target;
+    struct arena *arena = &live->arena;
+    if (is_unfinished && live->target == TARGET_MISSING) {
+        live->target = TARGET_CREATED;
+        struct named_attribute tag = {VIEW(IMPORT_MARKER_TAG), {ATTRIBUTE_STRING, marker_of(live, live->target)}};
+        live->copy.tags = attribute_map_of(&tag, 1, arena);
+        (void)succeeds(live, definition_create(target, &live->copy, arena));
+    } else if (is_unfinished) {
+        (void)request_tags(live, "TagResource",
+                           FORMAT(arena, ",\"Tags\":[{\"Key\":\"" IMPORT_MARKER_TAG "\",\"Value\":\"%\"}]",
+                                  marker_of(live, live->target)));
+    } else if (live->target != TARGET_CREATED || (succeeds(live, definition_finish(target, &live->copy, arena)) &&
+                                                  succeeds(live, definition_enable_ttl(target, &live->copy, arena)))) {
+        (void)request_tags(live, "UntagResource", VIEW(",\"TagKeys\":[\"" IMPORT_MARKER_TAG "\"]"));
+    }
+}
+
+/* ---- items ---- */
+
+enum item_origin { FROM_SOURCE, FROM_TARGET, FROM_STREAM };
+
+/* Each side deletes an expired item in its own time. */
+static struct attribute unless_expired(const struct live_table *live, struct attribute item) {
+    return item_expires(&live->original, item, 0) ? NO_ATTRIBUTE : item;
+}
+
+/* Counts or names a difference. Returns whether the pass must repair it. */
+static bool compare(struct live_table *live, struct attribute key, struct attribute original, struct attribute copy) {
+    struct pass *pass = &live->import->pass;
+    const bool counts = !attribute_equal(unless_expired(live, original), unless_expired(live, copy));
+    pass->different += counts ? 1 : 0;
+    if (counts && pass->mode == MODE_COMPARE) {
+        struct buffer text = {0};
+        json_item(&(struct json){.output = &text}, JSON_NO_NAME, key);
+        job_print(live->job, "%.*s %s", (int)buffer_size(&text), (const char *)buffer_view(&text).data,
+                  !attribute_exists(copy)      ? "is missing"
+                  : attribute_exists(original) ? "differs"
+                                               : "is not in the source");
+        buffer_release(&text);
+    }
+    return pass->mode == MODE_REPAIR && !attribute_equal(original, copy);
+}
+
+static void copy_window(struct live_table *live, enum item_origin origin, struct items items, struct arena *arena) {
+    const bool compares = origin != FROM_STREAM && live->import->pass.mode != MODE_WRITE;
+    const struct attribute *originals =
+        origin == FROM_SOURCE ? items.all : items_fetch(&live->source, &live->original, items, arena);
+    const struct attribute *copies =
+        origin == FROM_SOURCE && compares ? items_fetch(&live->import->target, &live->copy, items, arena) : items.all;
+    for (size_t i = 0; i < items.count && job_ok(live->job); i++) {
+        const struct attribute key = item_keys(&live->copy, table_primary(&live->copy), items.all[i], arena);
+        const bool exists = attribute_exists(originals[i]);
+        const bool was_compared = origin == FROM_TARGET && exists;
+        if (!was_compared && (!compares || compare(live, key, originals[i], copies[i]))) {
+            (void)item_writer_add(&live->writer, exists ? CHANGE_PUT : CHANGE_DELETE, exists ? originals[i] : key);
+        }
+    }
+}
+
+/* An item that is older than a global index can change and keep a value that does not fit the index's key, but no put
+ * can write such an item. The next pass adds the index again. */
+static bool recover_from_refusal(struct live_table *live) {
+    const struct view name = text_after(view_of_string(live->writer.refusal), "IndexName: ", ',');
+    if (name.size == 0 || live->target != TARGET_CREATED) {
+        return succeeds(live, live->writer.refusal);
+    }
+    job_print(live->job, "an item does not fit the index %s, which will be built again before the import ends",
+              quote(name).text);
+    const char *problem = definition_delete_index(&live->import->target, &live->copy, name, &live->arena);
+    item_writer_release(&live->writer);
+    live->writer = (struct item_writer){.remote = &live->import->target, .table = &live->copy};
+    return succeeds(live, problem);
+}
+
+static void copy_items(struct live_table *live, enum item_origin origin, struct items items) {
+    do {
+        for (size_t first = 0; first < items.count && item_writer_works(&live->writer); first += WINDOW_ITEMS) {
+            const size_t left = items.count - first;
+            struct arena arena = {0};
+            copy_window(live, origin, (struct items){items.all + first, left < WINDOW_ITEMS ? left : WINDOW_ITEMS},
+                        &arena);
+            arena_release(&arena);
+        }
+    } while (!item_writer_flush(&live->writer) && job_ok(live->job) && recover_from_refusal(live));
+}
+
+/* ---- the stream ---- */
+
+static void take_keys(void *self, struct items keys) {
+    copy_items(self, FROM_STREAM, keys);
+}
+
+static void attach(void *self) {
+    struct live_table *live = self;
+    for (struct retry retry = {0}; describe_source(live);) {
+        if (!live->original.stream.is_enabled) {
+            job_fail(live->job, "--follow needs a stream on the source's table; enable one with 'aws dynamodb "
+                                "update-table --stream-specification StreamEnabled=true,StreamViewType=KEYS_ONLY'");
+        }
+        if (stream_reader_start(&live->stream, live->stream_arn) || !job_ok(live->job)) {
+            return;
+        }
+        (void)job_retry(live->job, &retry, live->stream.status.gap);
+    }
+}
+
+static bool apply(void *self) {
+    struct live_table *live = self;
+    live->poll_at_ms = clock_now_ms() + ROUND_MS;
+    return stream_reader_poll(&live->stream);
+}
+
+/* A stream never says that a reader has all records. One can come a moment after its write, after empty pages, or in a
+ * new shard. */
+static bool await_records(void *self) {
+    struct live_table *live = self;
+    live->stream.list_at_ms = 0;
+    for (int round = 0; round < LAST_ROUNDS && apply(live); round++) {
+        job_sleep(live->job, live->poll_at_ms - clock_now_ms());
+    }
+    return job_ok(live->job);
+}
+
+static struct source_status status(void *self) {
+    return ((struct live_table *)self)->stream.status;
+}
+
+/* ---- passes ---- */
+
+enum scan_purpose { COPY_SOURCE, SUM_TARGET, PRUNE_TARGET };
+
+static void take_pages(struct live_table *live, enum scan_purpose purpose, struct table_scan *scan) {
+    struct items chosen = {0};
+    for (const struct items *page = scan->pages; page < scan->pages + SCAN_SEGMENTS; page++) {
+        for (size_t i = 0; i < page->count; i++) {
+            const struct digest hash =
+                hash128(item_keys(&live->copy, table_primary(&live->copy), page->all[i], &scan->arena).bytes);
+            uint64_t *sum = &live->key_sums[hash.low % KEY_SUMS];
+            if (purpose == COPY_SOURCE) {
+                *sum += hash.high;
+                live->import->pass.keys++;
+            }
+            if (purpose == SUM_TARGET) {
+                *sum -= hash.high;
+            } else if (purpose == COPY_SOURCE || *sum != 0) {
+                items_add(&chosen, page->all[i], &scan->arena);
+            }
+        }
+    }
+    copy_items(live, purpose == COPY_SOURCE ? FROM_SOURCE : FROM_TARGET, chosen);
+}
+
+/* The stream is read meanwhile, because a scan can take longer than the stream keeps its records. */
+static bool scan_all(struct live_table *live, enum scan_purpose purpose) {
+    struct table_scan scan = {.remote = purpose == COPY_SOURCE ? &live->source : &live->import->target,
+                              .table = purpose == COPY_SOURCE ? live->original.name : live->copy.name};
+    bool goes_on = true;
+    while (goes_on && table_scan_next(&scan)) {
+        take_pages(live, purpose, &scan);
+        pass_show_progress(&live->import->pass, live->job);
+        if (live->import->goal == GOAL_FOLLOW && clock_now_ms() >= live->poll_at_ms) {
+            goes_on = apply(live) && follower_continues_pass(&live->follower);
+        }
+    }
+    arena_release(&scan.arena);
+    return goes_on && job_ok(live->job);
+}
+
+static bool prune_target(struct live_table *live) {
+    for (size_t i = 0; i < KEY_SUMS; i++) {
+        if (live->key_sums[i] != 0) {
+            return scan_all(live, PRUNE_TARGET);
+        }
+    }
+    return true;
+}
+
+static bool run_pass(void *self) {
+    struct live_table *live = self;
+    /* The comparison covers all earlier writes. From the stream's end, no backlog can hide a later one. */
+    if (live->follower.state == COMPARING) {
+        attach(live);
+    }
+    live->key_sums = heap_take_zeroed(KEY_SUMS * sizeof(*live->key_sums));
+    const bool is_complete = scan_all(live, COPY_SOURCE) && (live->import->pass.mode == MODE_WRITE ||
+                                                             (scan_all(live, SUM_TARGET) && prune_target(live)));
+    heap_give(live->key_sums);
+    return is_complete && (live->target != TARGET_CREATED ||
+                           succeeds(live, definition_add_indexes(&live->import->target, &live->copy, &live->arena)));
+}
+
+void live_table_import(struct import *import, struct aws_client *source, const char *source_name, const char *name) {
+    static const struct followed_source dynamodb = {.round_ms = ROUND_MS,
+                                                    .attach = attach,
+                                                    .pass = run_pass,
+                                                    .apply = apply,
+                                                    .await = await_records,
+                                                    .status = status};
+    struct live_table live = {.import = import,
+                              .job = &import->job,
+                              .source = {.job = &import->job, .http = source},
+                              .original = {.name = view_of_string(source_name)},
+                              .copy = {.name = view_of_string(name)},
+                              .writer = {.remote = &import->target, .table = &live.copy},
+                              .stream = {.source = &live.source, .take_keys = take_keys, .self = &live},
+                              .follower = {.import = import, .source = &dynamodb, .self = &live}};
+    import->job.unit = "item";
+    import->copier.job = live.job;
+    import->set_marker = import_writes(import) ? set_marker : NULL;
+    import->self = &live;
+    if (describe_source(&live) && check_target(&live)) {
+        if (import->goal == GOAL_FOLLOW) {
+            follower_run(&live.follower);
+        } else {
+            import_run_passes(import, run_pass, &live);
+        }
+    }
+    import->self = NULL;
+    stream_reader_release(&live.stream);
+    item_writer_release(&live.writer);
+    arena_release(&live.arena);
+}
