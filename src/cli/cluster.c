@@ -6,21 +6,54 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { WAIT_S = 60, WAIT_S_MOST = 86400 };
+enum { WAIT_S = 60, WAIT_S_MOST = 86400, WEIGHT_MAX = 1000, DIGEST_DIGITS = 16 };
 
 static int run_wait_healthy(const struct cluster_call *call) {
     return wait_healthy(call->command, &call->address, call->is_local ? MEMBERS_LOCAL : MEMBERS_ALL, call->timeout_s,
                         call->json);
 }
 
+static int check_number(const struct cluster_call *call, const char *word, const char *rule, uint64_t max) {
+    uint64_t number;
+    return word == NULL || (view_to_uint64(view_of_string(word), &number) && number >= 1 && number <= max)
+               ? EXIT_CODE_OK
+               : command_usage_error(call->command, "%s from 1 to %d, not '%s'", rule, (int)max, word);
+}
+
+static int check_weight(const struct cluster_call *call) {
+    return check_number(call, call->words[1], "the weight must be a number", WEIGHT_MAX);
+}
+
+static int check_replicas(const struct cluster_call *call) {
+    return check_number(call, call->words[0], "the number of replicas must be", LIMIT_REPLICAS);
+}
+
+static int check_region(const struct cluster_call *call) {
+    if (!call->is_lost && !region_name_is_valid(call->words[0])) {
+        return command_usage_error(call->command, "'%s' is not valid: " REGION_NAME_RULE, call->words[0]);
+    }
+    return check_number(call, call->words[1], "the number of replicas must be", LIMIT_REPLICAS);
+}
+
+static int check_digest(const struct cluster_call *call) {
+    if (strlen(call->words[0]) != DIGEST_DIGITS || strspn(call->words[0], "0123456789abcdef") != DIGEST_DIGITS) {
+        return command_usage_error(call->command,
+                                   "'%s' is not a valid DIGEST: copy it from the last line of 'gramme cluster plan'",
+                                   call->words[0]);
+    }
+    return EXIT_CODE_OK;
+}
+
 struct subcommand {
     const char *name;
     const char *words[CLUSTER_WORDS_MOST]; /* that it takes before the address; NULL: no more */
     int (*run)(const struct cluster_call *call);
-    bool waits;              /* takes --timeout and --local */
-    bool may_be_of_dead;     /* takes --dead */
-    bool needs_confirmation; /* takes --confirm */
-    bool may_be_of_lost;     /* takes --lost, and then --confirm */
+    int (*check)(const struct cluster_call *call); /* of the words, before connecting; may be NULL */
+    unsigned among;                                /* where the first word names a node; 0: it names none */
+    bool waits;                                    /* takes --timeout and --local */
+    bool may_be_of_dead;                           /* takes --dead */
+    bool needs_confirmation;                       /* takes --confirm */
+    bool may_be_of_lost;                           /* takes --lost, and then --confirm */
 };
 
 static const struct subcommand subcommands[] = {
@@ -28,21 +61,29 @@ static const struct subcommand subcommands[] = {
     {.name = "ring", .run = cluster_ring},
     {.name = "check", .run = cluster_check},
     {.name = "acknowledge-loss", .run = cluster_acknowledge_loss},
-    {.name = "join", .words = {"NODE"}, .run = cluster_join},
-    {.name = "leave", .words = {"NODE"}, .run = cluster_leave},
-    {.name = "replace", .words = {"OLD", "NEW"}, .run = cluster_replace, .may_be_of_dead = true},
-    {.name = "weight", .words = {"NODE", "N"}, .run = cluster_weight},
-    {.name = "zone", .words = {"NODE", "ZONE"}, .run = cluster_zone},
-    {.name = "replicas", .words = {"N"}, .run = cluster_replicas},
-    {.name = "mark-down", .words = {"NODE"}, .run = cluster_mark_down},
-    {.name = "remove", .words = {"NODE"}, .run = cluster_remove},
+    {.name = "join", .words = {"NODE"}, .run = cluster_join, .among = AMONG_WAITING},
+    {.name = "leave", .words = {"NODE"}, .run = cluster_leave, .among = AMONG_MEMBERS},
+    {.name = "replace",
+     .words = {"OLD", "NEW"},
+     .run = cluster_replace,
+     .among = AMONG_MEMBERS,
+     .may_be_of_dead = true},
+    {.name = "weight", .words = {"NODE", "N"}, .run = cluster_weight, .check = check_weight, .among = AMONG_MEMBERS},
+    {.name = "zone", .words = {"NODE", "ZONE"}, .run = cluster_zone, .among = AMONG_MEMBERS},
+    {.name = "replicas", .words = {"N"}, .run = cluster_replicas, .check = check_replicas},
+    {.name = "mark-down", .words = {"NODE"}, .run = cluster_mark_down, .among = AMONG_MEMBERS},
+    {.name = "remove", .words = {"NODE"}, .run = cluster_remove, .among = AMONG_MEMBERS},
     {.name = "remove-lost", .run = cluster_remove_lost, .needs_confirmation = true},
-    {.name = "region name", .words = {"NAME"}, .run = cluster_region_name},
-    {.name = "region add", .words = {"NAME", "REPLICAS"}, .run = cluster_region_add},
-    {.name = "region replicas", .words = {"NAME", "N"}, .run = cluster_region_replicas},
-    {.name = "region remove", .words = {"NAME"}, .run = cluster_region_remove, .may_be_of_lost = true},
+    {.name = "region name", .words = {"NAME"}, .run = cluster_region_name, .check = check_region},
+    {.name = "region add", .words = {"NAME", "REPLICAS"}, .run = cluster_region_add, .check = check_region},
+    {.name = "region replicas", .words = {"NAME", "N"}, .run = cluster_region_replicas, .check = check_region},
+    {.name = "region remove",
+     .words = {"NAME"},
+     .run = cluster_region_remove,
+     .check = check_region,
+     .may_be_of_lost = true},
     {.name = "plan", .run = cluster_plan},
-    {.name = "commit", .words = {"DIGEST"}, .run = cluster_commit},
+    {.name = "commit", .words = {"DIGEST"}, .run = cluster_commit, .check = check_digest},
     {.name = "abort", .run = cluster_abort},
     {.name = "drain", .run = cluster_drain},
     {.name = "watch", .run = cluster_watch},
@@ -78,6 +119,21 @@ static int take_words(const struct subcommand *subcommand, const char *const *wo
         return command_usage_error(call->command, "unexpected argument '%s'", words[at + 1]);
     }
     return login_read(call->command, at < count ? words[at] : NULL, login, &call->address);
+}
+
+static int run_with_state(const struct subcommand *subcommand, struct cluster_call call) {
+    struct cluster_state state;
+    cluster_state_init(&state, call.command, &call.address);
+    call.state = &state;
+    int code = subcommand->check != NULL ? subcommand->check(&call) : EXIT_CODE_OK;
+    code = code == EXIT_CODE_OK ? cluster_state_read(&state, false) : code;
+    if (code == EXIT_CODE_OK && subcommand->among != 0) {
+        call.node = cluster_find(&state, call.words[0], subcommand->among);
+        code = call.node != NULL ? code : EXIT_CODE_FAILURE;
+    }
+    code = code == EXIT_CODE_OK ? subcommand->run(&call) : code;
+    cluster_state_release(&state);
+    return code;
 }
 
 static int run_cluster(const struct command *command, int argc, char **argv) {
@@ -135,7 +191,7 @@ static int run_cluster(const struct command *command, int argc, char **argv) {
     if (!option_number(command, &options[0], 0, WAIT_S_MOST, &call.timeout_s)) {
         return EXIT_CODE_USAGE;
     }
-    return subcommand->run(&call);
+    return subcommand->waits ? subcommand->run(&call) : run_with_state(subcommand, call);
 }
 
 /* The help is longer than the 4,095 bytes that ISO C guarantees for a string. */

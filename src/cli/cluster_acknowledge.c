@@ -1,6 +1,5 @@
 /* gramme cluster acknowledge-loss: ends the findings data-lost and majority-lost. */
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "cli/findings.h"
 
 #include <stdio.h>
@@ -10,9 +9,7 @@
 static int acknowledge_at(struct cluster_state *state, bool *was_reported) {
     const struct view words[] = {VIEW("GRAMME.MEMBERS"), VIEW("ACKNOWLEDGE-LOSS")};
     bool has_loss = false;
-    size_t index;
-    json_t *finding;
-    json_array_foreach(cluster_list(state, "findings"), index, finding) {
+    FOR_EACH(finding, cluster_list(state, "findings")) {
         has_loss = has_loss || finding_is(finding, FINDING_DATA_LOST) || finding_is(finding, FINDING_MAJORITY_LOST);
     }
     *was_reported = *was_reported || has_loss;
@@ -23,9 +20,7 @@ static int acknowledge_at(struct cluster_state *state, bool *was_reported) {
  * cannot be asked now hear of it by gossip. */
 static int acknowledge_at_members(const struct cluster_state *asked, bool *was_reported) {
     int code = EXIT_CODE_OK;
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(asked, "members"), index, member) {
+    FOR_EACH(member, cluster_list(asked, "members")) {
         struct address address;
         struct cluster_state state;
         if (code == EXIT_CODE_OK && cluster_is(member, "reachable") &&
@@ -41,13 +36,9 @@ static int acknowledge_at_members(const struct cluster_state *asked, bool *was_r
 }
 
 int cluster_acknowledge_loss(const struct cluster_call *call) {
-    struct cluster_state state;
     bool was_reported = false;
-    cluster_state_init(&state, call->command, &call->address);
-    int code = cluster_state_read(&state, false);
-    code = code == EXIT_CODE_OK ? acknowledge_at(&state, &was_reported) : code;
-    code = code == EXIT_CODE_OK ? acknowledge_at_members(&state, &was_reported) : code;
-    cluster_state_release(&state);
+    int code = acknowledge_at(call->state, &was_reported);
+    code = code == EXIT_CODE_OK ? acknowledge_at_members(call->state, &was_reported) : code;
     if (code == EXIT_CODE_OK && call->json) {
         printf("{\"acknowledged\":%s}\n", was_reported ? "true" : "false");
     } else if (code == EXIT_CODE_OK) {

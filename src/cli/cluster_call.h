@@ -2,11 +2,7 @@
 #ifndef GRAMME_CLI_CLUSTER_CALL_H
 #define GRAMME_CLI_CLUSTER_CALL_H
 
-#include "cli/address.h"
-#include "cli/command.h"
-
-#include <stdbool.h>
-#include <stdint.h>
+#include "cli/cluster_state.h"
 
 enum { CLUSTER_WORDS_MOST = 2 };
 
@@ -14,6 +10,8 @@ struct cluster_call {
     const struct command *command;
     struct address address;                /* of the member that is asked */
     const char *words[CLUSTER_WORDS_MOST]; /* behind the subcommand's name */
+    struct cluster_state *state;           /* of that member; its status has been read */
+    const json_t *node;                    /* the one that the first word names, if the subcommand takes a node */
     bool json;
     bool is_dead;  /* --dead: whoever goes is to be declared dead */
     bool is_lost;  /* --lost */

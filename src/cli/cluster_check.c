@@ -1,7 +1,6 @@
 /* `gramme cluster check` merges the findings of all members, so it does not depend on gossip having arrived. It adds
  * the two things that no single node can see: a client port that does not answer, and members that disagree. */
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "cli/findings.h"
 #include "server/clock.h"
 
@@ -12,7 +11,7 @@ enum { RETRY_MS = 2000, PAUSE_MS = 400, KEY_SIZE = 3 * MEMBER_ADDRESS_SIZE };
 
 struct check {
     const struct cluster_call *call;
-    struct cluster_state asked;
+    struct cluster_state *asked;
     json_t *findings; /* an object, because several members report the same finding */
 };
 
@@ -33,10 +32,8 @@ static bool is_unreachable(const struct check *check, const char *member) {
 /* One finding stands for all members of an unreachable region. */
 static bool is_in_unreachable_region(const json_t *status, const json_t *member) {
     char subject[KEY_SIZE];
-    size_t index;
-    json_t *finding;
     (void)snprintf(subject, sizeof(subject), "region %s", cluster_text(member, "region"));
-    json_array_foreach(json_object_get(status, "findings"), index, finding) {
+    FOR_EACH(finding, json_object_get(status, "findings")) {
         if (finding_is(finding, FINDING_REGION_UNREACHABLE) && strcmp(cluster_text(finding, "member"), subject) == 0) {
             return true;
         }
@@ -62,11 +59,9 @@ static void add_own_finding(struct check *check, const char *name, const char *m
 /* A gossiped report of a broken link can be out of date, so check_links() uses each member's own view instead. */
 static void merge(struct check *check, const json_t *status) {
     json_t *list = findings_of_status(status);
-    size_t index;
-    json_t *finding;
-    json_array_foreach(list, index, finding) {
+    FOR_EACH(finding, list) {
         bool is_link = finding_is(finding, FINDING_LINK_DOWN) ||
-                       (status != check->asked.status && finding_is(finding, FINDING_UNREACHABLE));
+                       (status != check->asked->status && finding_is(finding, FINDING_UNREACHABLE));
         if (!is_link) {
             take_finding(check, json_incref(finding));
         }
@@ -75,12 +70,9 @@ static void merge(struct check *check, const json_t *status) {
 }
 
 static void check_links(struct check *check, const json_t *status, const char *member) {
-    size_t index;
-    json_t *peer;
-    json_array_foreach(json_object_get(status, "members"), index, peer) {
+    FOR_EACH(peer, json_object_get(status, "members")) {
         const char *address = cluster_text(peer, "client");
-        if (!cluster_is(peer, "reachable") && strcmp(cluster_text(peer, "state"), "dead") != 0 &&
-            !is_unreachable(check, address) && !is_in_unreachable_region(status, peer)) {
+        if (member_is_unreachable(peer) && !is_unreachable(check, address) && !is_in_unreachable_region(status, peer)) {
             take_finding(check, finding_to_json(FINDING_LINK_DOWN, member, address, ""));
         }
     }
@@ -89,7 +81,7 @@ static void check_links(struct check *check, const json_t *status, const char *m
 static void compare(struct check *check, const json_t *status, const char *member) {
     static const char *const fields[] = {"version", "ring", "phase", "settled", "partitions", "replicas"};
     for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
-        const json_t *expected = json_object_get(check->asked.status, fields[i]);
+        const json_t *expected = json_object_get(check->asked->status, fields[i]);
         const json_t *found = json_object_get(status, fields[i]);
         bool may_differ = strcmp(fields[i], "replicas") == 0 && json_object_get(status, "region") != NULL;
         if (!may_differ && expected != NULL && found != NULL && !json_equal(expected, found)) {
@@ -125,28 +117,19 @@ static void ask_member(struct check *check, const char *member) {
     cluster_state_release(&state);
 }
 
-/* Returns an exit code, which is a failure only if the queried node does not answer. */
-static int ask_all(struct check *check) {
+static void ask_all(struct check *check) {
     json_object_clear(check->findings);
-    int code = cluster_state_read(&check->asked, false);
-    if (code != EXIT_CODE_OK) {
-        return code;
-    }
-    merge(check, check->asked.status);
-    size_t index;
-    json_t *member;
-    json_array_foreach(cluster_list(&check->asked, "members"), index, member) {
-        if (strcmp(cluster_text(member, "state"), "dead") != 0 &&
-            !is_in_unreachable_region(check->asked.status, member)) {
+    merge(check, check->asked->status);
+    FOR_EACH(member, cluster_list(check->asked, "members")) {
+        if (!member_is_dead(member) && !is_in_unreachable_region(check->asked->status, member)) {
             ask_member(check, cluster_text(member, "client"));
         }
     }
-    return EXIT_CODE_OK;
 }
 
 /* Returns a new reference to the output of --json. */
 static json_t *summarize(const struct check *check) {
-    const json_t *status = check->asked.status;
+    const json_t *status = check->asked->status;
     json_t *problems = json_array();
     json_t *notes = json_array();
     json_t *details = json_array();
@@ -157,7 +140,7 @@ static json_t *summarize(const struct check *check) {
         json_array_append(details, finding);
     }
     return json_pack("{s:b, s:I, s:I, s:s, s:b, s:o, s:o, s:o}", "ok", json_array_size(problems) == 0, "members",
-                     (json_int_t)json_array_size(cluster_list(&check->asked, "members")), "version",
+                     (json_int_t)json_array_size(cluster_list(check->asked, "members")), "version",
                      (json_int_t)cluster_number(status, "version"), "phase", cluster_text(status, "phase"), "settled",
                      cluster_is(status, "settled"), "findings", problems, "notes", notes, "details", details);
 }
@@ -168,12 +151,10 @@ static void print(const json_t *summary, bool as_json) {
         putchar('\n');
         return;
     }
-    size_t index;
-    json_t *text;
-    json_array_foreach(json_object_get(summary, "findings"), index, text) {
+    FOR_EACH(text, json_object_get(summary, "findings")) {
         printf("%s\n", json_string_value(text));
     }
-    json_array_foreach(json_object_get(summary, "notes"), index, text) {
+    FOR_EACH(text, json_object_get(summary, "notes")) {
         printf("note: %s\n", json_string_value(text));
     }
     if (cluster_is(summary, "ok")) {
@@ -185,11 +166,11 @@ static void print(const json_t *summary, bool as_json) {
 
 /* A change or a recovery takes a moment to reach every member, so a failed check is repeated before it counts. */
 int cluster_check(const struct cluster_call *call) {
-    struct check check = {.call = call, .findings = json_object()};
+    struct check check = {.call = call, .asked = call->state, .findings = json_object()};
     int64_t deadline_ms = clock_now_ms() + RETRY_MS;
-    int code;
-    cluster_state_init(&check.asked, call->command, &call->address);
-    for (int tries = 1; (code = ask_all(&check)) == EXIT_CODE_OK; tries++) {
+    int code = EXIT_CODE_OK;
+    for (int tries = 1; code == EXIT_CODE_OK; tries++) {
+        ask_all(&check);
         json_t *summary = summarize(&check);
         bool is_ok = cluster_is(summary, "ok");
         if (is_ok || (tries > 1 && clock_now_ms() >= deadline_ms)) {
@@ -200,8 +181,8 @@ int cluster_check(const struct cluster_call *call) {
         }
         json_decref(summary);
         (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+        code = cluster_state_read(call->state, false);
     }
     json_decref(check.findings);
-    cluster_state_release(&check.asked);
     return code;
 }

@@ -3,7 +3,6 @@
  * The command bypasses the staged changes, which belong to an operator. It talks to a member other than the leaving
  * one, because only a member that stays can tell a finished handoff from a crash. */
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "server/clock.h"
 
 #include <stdio.h>
@@ -15,7 +14,7 @@ enum drain_state { DRAIN_WAITING, DRAIN_DONE, DRAIN_REFUSED };
 
 struct drain {
     const struct cluster_call *call;
-    struct cluster_state leaver; /* its status is read once */
+    const struct cluster_state *leaver; /* its status is read once */
     struct cluster_state observer;
     size_t next_observer;
     char progress[PROGRESS_SIZE]; /* what was printed last */
@@ -33,16 +32,16 @@ static enum drain_state report(struct drain *drain, const char *what, const char
 }
 
 static const char *leaver_id(const struct drain *drain) {
-    return cluster_text(drain->leaver.status, "self");
+    return cluster_text(drain->leaver->status, "self");
 }
 
 static bool is_neighbour(const struct drain *drain, const json_t *member) {
-    return strcmp(cluster_text(member, "region"), cluster_text(drain->leaver.status, "region")) == 0;
+    return strcmp(cluster_text(member, "region"), cluster_text(drain->leaver->status, "region")) == 0;
 }
 
 /* The observer is in the same region, so that it reports that region's number of replicas. */
 static void choose_observer(struct drain *drain) {
-    const json_t *members = cluster_list(&drain->leaver, "members");
+    const json_t *members = cluster_list(drain->leaver, "members");
     struct address address = drain->call->address;
     for (size_t tries = 0; tries < json_array_size(members); tries++) {
         const json_t *member = json_array_get(members, drain->next_observer++ % json_array_size(members));
@@ -81,14 +80,14 @@ static enum drain_state take_step(struct drain *drain) {
     uint64_t staying = 0;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        bool is_dead = strcmp(cluster_text(member, "state"), "dead") == 0;
+        bool is_dead = member_is_dead(member);
         leaver = strcmp(cluster_text(member, "id"), leaver_id(drain)) == 0 ? member : leaver;
         unreachable = is_dead || cluster_is(member, "reachable") ? unreachable : member;
         staying += is_dead || member == leaver || !is_neighbour(drain, member) ? 0 : 1;
     }
     if (leaver == NULL) {
         /* An observer that lags behind may not know yet that the node has joined. */
-        bool is_current = cluster_number(status, "version") >= cluster_number(drain->leaver.status, "version");
+        bool is_current = cluster_number(status, "version") >= cluster_number(drain->leaver->status, "version");
         return is_current ? DRAIN_DONE : DRAIN_WAITING;
     }
     if (cluster_is(status, "settled") && staying < cluster_number(status, "replicas")) {
@@ -133,18 +132,13 @@ static int run_to_end(struct drain *drain) {
 }
 
 int cluster_drain(const struct cluster_call *call) {
-    struct drain drain = {.call = call};
-    cluster_state_init(&drain.leaver, call->command, &call->address);
-    int code = cluster_state_read(&drain.leaver, false);
-    if (code == EXIT_CODE_OK) {
-        choose_observer(&drain);
-        code = run_to_end(&drain);
-        cluster_state_release(&drain.observer);
-    }
+    struct drain drain = {.call = call, .leaver = call->state};
+    choose_observer(&drain);
+    const int code = run_to_end(&drain);
+    cluster_state_release(&drain.observer);
     if (code == EXIT_CODE_OK) {
         printf(call->json ? "{\"done\":\"left\",\"id\":\"%s\"}\n" : "left: %.8s has handed off all its data\n",
                leaver_id(&drain));
     }
-    cluster_state_release(&drain.leaver);
     return code;
 }

@@ -1,7 +1,4 @@
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
-#include "cli/information.h"
-#include "cli/login.h"
 #include "cli/remote/remote.h"
 #include "cli/units.h"
 #include "ring/plan.h"
@@ -14,8 +11,7 @@ enum { SHORT_ID = 8 };
 
 struct planning {
     const struct cluster_call *call;
-    struct cluster_state state;
-    struct membership log;
+    struct cluster_state *state;
     struct ring *before;
     struct ring *after;
     struct plan *plans[LIMIT_REGIONS]; /* by region; NULL where there are no members before or after */
@@ -26,38 +22,18 @@ struct planning {
 
 /* ---- how much there is ---- */
 
-/* What a member keeps, by its own figures; false when it does not tell. */
-static bool ask_bytes(const json_t *member, uint64_t *ret_bytes) {
-    struct address address;
-    struct client client;
-    struct buffer text;
-    bool is_told = false;
-    client_init(&client);
-    buffer_init(&text);
-    if (address_parse(cluster_text(member, "client"), &address) &&
-        login_connect(&client, &address, CLUSTER_TIMEOUT_MS) &&
-        information_ask(&client, "persistence", CLUSTER_TIMEOUT_MS, &text)) {
-        const char *at = (const char *)(text.data + text.begin);
-        *ret_bytes = information_number(at, "gramme_storage_memory_bytes", 0) +
-                     information_number(at, "gramme_storage_file_bytes", 0);
-        is_told = true;
-    }
-    buffer_release(&text);
-    client_release(&client);
-    return is_told;
-}
-
 /* Partitions are taken for equally large: hashes deal keys out evenly. */
 static void estimate(struct planning *planning) {
     uint64_t bytes = 0;
     uint64_t replicas = 0;
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(&planning->state, "members"), index, member) {
-        uint64_t of = 0;
-        if (cluster_is(member, "reachable") && ask_bytes(member, &of)) {
-            bytes += of;
+    FOR_EACH(member, cluster_list(planning->state, "members")) {
+        char *text =
+            cluster_is(member, "reachable") ? member_information(member, "persistence", CLUSTER_TIMEOUT_MS).text : NULL;
+        if (text != NULL) {
+            bytes += information_number(text, "gramme_storage_memory_bytes", 0) +
+                     information_number(text, "gramme_storage_file_bytes", 0);
             replicas += cluster_number(member, "replicas");
+            free(text);
         }
     }
     planning->replica_bytes = replicas == 0 ? 0 : bytes / replicas;
@@ -65,22 +41,13 @@ static void estimate(struct planning *planning) {
 
 /* ---- quorums ---- */
 
-static int64_t integer_of(const struct resp_reply *map, struct view name) {
-    for (size_t i = 0; i + 1 < map->count; i += 2) {
-        if (view_equal(map->items[i].text, name)) {
-            return map->items[i + 1].integer;
-        }
-    }
-    return 0;
-}
-
 static bool is_linearizable(const struct resp_reply *keyspace) {
     return view_equal(reply_field(keyspace, "consistency")->text, VIEW("linearizable"));
 }
 
 /* Keyspaces whose reads and writes would not meet in one replica of the ring to be, R + W <= n. */
 static void find_keyspaces(struct planning *planning) {
-    struct cluster_state *state = &planning->state;
+    struct cluster_state *state = planning->state;
     const struct view words[] = {VIEW("GRAMME.KEYSPACES")};
     const struct resp_reply *reply = NULL;
     int64_t owners = planning->total.after.replica_count;
@@ -90,8 +57,8 @@ static void find_keyspaces(struct planning *planning) {
     }
     for (size_t i = 1; i < reply->count; i++) {
         const struct resp_reply *keyspace = &reply->items[i];
-        int64_t reads = integer_of(keyspace, VIEW("read-quorum"));
-        int64_t writes = integer_of(keyspace, VIEW("write-quorum"));
+        int64_t reads = reply_field(keyspace, "read-quorum")->integer;
+        int64_t writes = reply_field(keyspace, "write-quorum")->integer;
         if (reads + writes <= owners && keyspace->count > 1 && !is_linearizable(keyspace)) {
             json_array_append_new(planning->keyspaces,
                                   json_pack("{s:s%, s:I, s:I}", "prefix", (const char *)keyspace->items[1].text.data,
@@ -175,9 +142,7 @@ static void print_change(const json_t *change) {
 /* The dead first, as it will be done. */
 static void print_changes(const struct planning *planning) {
     for (int are_dead = 1; are_dead >= 0; are_dead--) {
-        size_t index;
-        json_t *change;
-        json_array_foreach((json_t *)cluster_list(&planning->state, "staged"), index, change) {
+        FOR_EACH(change, cluster_list(planning->state, "staged")) {
             if (are_dead == (strcmp(cluster_text(change, "change"), "dead") == 0)) {
                 print_change(change);
             }
@@ -230,9 +195,7 @@ static void print_problems(const struct plan *plan) {
 }
 
 static void print_keyspaces(const struct planning *planning) {
-    size_t index;
-    json_t *keyspace;
-    json_array_foreach(planning->keyspaces, index, keyspace) {
+    FOR_EACH(keyspace, planning->keyspaces) {
         uint32_t owners = planning->total.after.replica_count;
         const char *prefix = cluster_text(keyspace, "prefix");
         printf("WARNING: keyspace '%s' would read %" PRIu64 " and write %" PRIu64
@@ -246,13 +209,9 @@ static void print_keyspaces(const struct planning *planning) {
 /* Members that the change would wait for: not those that it declares dead, which nothing waits for. */
 static json_t *away_of(const struct planning *planning) {
     json_t *away = json_array();
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(&planning->state, "members"), index, member) {
-        size_t at;
-        json_t *change;
-        bool is_awaited = strcmp(cluster_text(member, "state"), "dead") != 0;
-        json_array_foreach((json_t *)cluster_list(&planning->state, "staged"), at, change) {
+    FOR_EACH(member, cluster_list(planning->state, "members")) {
+        bool is_awaited = !member_is_dead(member);
+        FOR_EACH(change, cluster_list(planning->state, "staged")) {
             is_awaited = is_awaited && !(strcmp(cluster_text(change, "change"), "dead") == 0 &&
                                          strcmp(cluster_text(change, "id"), cluster_text(member, "id")) == 0);
         }
@@ -276,15 +235,13 @@ static bool lacks_majority(const struct cluster_state *state) {
 }
 
 static void print_away(const struct planning *planning) {
-    if (lacks_majority(&planning->state)) {
+    if (lacks_majority(planning->state)) {
         printf("WARNING: this plan cannot be committed without a majority of the members: start those that are "
                "unreachable, or run 'gramme cluster remove-lost' if they are gone for good\n");
         return;
     }
     json_t *away = away_of(planning);
-    size_t index;
-    json_t *member;
-    json_array_foreach(away, index, member) {
+    FOR_EACH(member, away) {
         printf("WARNING: %s %.*s is unreachable, and the change would wait for it: start it first, or run 'gramme "
                "cluster remove' or 'mark-down' if it will never come back\n",
                cluster_text(member, "client"), SHORT_ID, cluster_text(member, "id"));
@@ -319,8 +276,8 @@ static void print_region(const struct planning *planning, const char *name, cons
 }
 
 static void print_plan(const struct planning *planning) {
-    const char *digest = cluster_text(planning->state.status, "digest");
-    printf("Changes staged on membership version %" PRIu64 ":\n", cluster_number(planning->state.status, "version"));
+    const char *digest = cluster_text(planning->state->status, "digest");
+    printf("Changes staged on membership version %" PRIu64 ":\n", cluster_number(planning->state->status, "version"));
     print_changes(planning);
     for (struct region region = {0}; region.value < LIMIT_REGIONS; region.value++) {
         const struct plan *plan = planning->plans[region.value];
@@ -337,7 +294,7 @@ static void print_plan(const struct planning *planning) {
     }
     print_keyspaces(planning);
     print_away(planning);
-    if (!cluster_is(planning->state.status, "settled")) {
+    if (!cluster_is(planning->state->status, "settled")) {
         printf("Another change is in progress. Wait for it with 'gramme cluster watch' before you commit.\n");
     }
     printf("\n"
@@ -376,7 +333,7 @@ static json_t *problems_of(const struct plan_cluster *cluster) {
 
 static void print_json(const struct planning *planning) {
     const struct plan *plan = &planning->total;
-    const json_t *status = planning->state.status;
+    const json_t *status = planning->state->status;
     json_t *members = json_array();
     for (struct region region = {0}; region.value < LIMIT_REGIONS; region.value++) {
         const struct plan *part = planning->plans[region.value];
@@ -400,28 +357,26 @@ static void print_json(const struct planning *planning) {
     if (plan->bytes_known) {
         json_object_set_new(whole, "bytes-moved", json_integer((json_int_t)plan->bytes_moved));
     }
-    json_dumpf(whole, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(whole);
+    cluster_print_json(whole);
 }
 
 /* ---- the whole ---- */
 
 static int plan_staged(struct planning *planning) {
-    struct cluster_state *state = &planning->state;
-    int code = cluster_state_read(state, false);
-    if (code == EXIT_CODE_OK && json_array_size(cluster_list(state, "staged")) == 0) {
+    struct cluster_state *state = planning->state;
+    if (json_array_size(cluster_list(state, "staged")) == 0) {
         command_complain(planning->call->command,
                          "nothing is staged; stage a change with 'gramme cluster join', "
                          "'leave', 'replace', 'weight', 'zone', 'replicas', 'region' or 'remove'");
         return EXIT_CODE_FAILURE;
     }
-    code = code == EXIT_CODE_OK ? cluster_read_log(state, &planning->log, &planning->before) : code;
-    if (code == EXIT_CODE_OK && membership_lamport(&planning->log) != cluster_number(state->status, "version")) {
+    int code = cluster_read_log(state);
+    planning->before = state->ring;
+    if (code == EXIT_CODE_OK && membership_lamport(&state->log) != cluster_number(state->status, "version")) {
         command_complain(planning->call->command, "the membership changed while the plan was being made: try again");
         return EXIT_CODE_FAILURE;
     }
-    code = code == EXIT_CODE_OK ? cluster_after(state, &planning->log, &planning->after) : code;
+    code = code == EXIT_CODE_OK ? cluster_after(state, &state->log, &planning->after) : code;
     if (code != EXIT_CODE_OK) {
         return code;
     }
@@ -432,9 +387,7 @@ static int plan_staged(struct planning *planning) {
 }
 
 int cluster_plan(const struct cluster_call *call) {
-    struct planning planning = {.call = call};
-    membership_init(&planning.log);
-    cluster_state_init(&planning.state, call->command, &call->address);
+    struct planning planning = {.call = call, .state = call->state};
     int code = plan_staged(&planning);
     if (code == EXIT_CODE_OK && call->json) {
         print_json(&planning);
@@ -445,9 +398,6 @@ int cluster_plan(const struct cluster_call *call) {
         plan_free(planning.plans[i]);
     }
     json_decref(planning.keyspaces);
-    ring_free(planning.before);
     ring_free(planning.after);
-    membership_release(&planning.log);
-    cluster_state_release(&planning.state);
     return code;
 }

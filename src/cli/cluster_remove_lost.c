@@ -3,7 +3,6 @@
  * interrupted between the two steps, running it again does the second. `region remove --lost` first checks that the
  * unreachable members are exactly one region. */
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "cli/findings.h"
 #include "cli/units.h"
 #include "server/clock.h"
@@ -24,14 +23,6 @@ struct loss {
     char digest[DIGEST_TEXT_SIZE];                       /* of the membership log and the lost members */
 };
 
-static bool is_declared_dead(const json_t *member) {
-    return strcmp(cluster_text(member, "state"), "dead") == 0;
-}
-
-static bool is_unreachable(const json_t *member) {
-    return !is_declared_dead(member) && !cluster_is(member, "reachable");
-}
-
 /* ---- the preview ---- */
 
 static void assess(const struct cluster_state *state, const struct ring *ring, struct loss *loss) {
@@ -42,7 +33,7 @@ static void assess(const struct cluster_state *state, const struct ring *ring, s
         json_t *member = json_array_get(members, i);
         struct node_id id;
         struct member_index index;
-        if (is_declared_dead(member) || is_unreachable(member)) {
+        if (member_is_dead(member) || member_is_unreachable(member)) {
             json_array_append(loss->lost, member);
             digest = hash64(view_of_string(cluster_text(member, "id")), digest);
         } else if (node_id_from_text(cluster_text(member, "id"), &id) && ring_find_member(ring, id, &index)) {
@@ -72,9 +63,7 @@ static void print_members(const char *heading, const json_t *members) {
 }
 
 static void print_last_lags(const struct cluster_state *state) {
-    size_t index;
-    json_t *link;
-    json_array_foreach(cluster_list(state, "region-links"), index, link) {
+    FOR_EACH(link, cluster_list(state, "region-links")) {
         const char *from = cluster_text(link, "from");
         const char *to = cluster_text(link, "to");
         if (cluster_number(cluster_region_named(state->status, from), "reachable") == 0 &&
@@ -88,9 +77,7 @@ static void print_last_lags(const struct cluster_state *state) {
 }
 
 static void print_lost_majority(const struct cluster_state *state) {
-    size_t index;
-    json_t *finding;
-    json_array_foreach(cluster_list(state, "findings"), index, finding) {
+    FOR_EACH(finding, cluster_list(state, "findings")) {
         if (finding_is(finding, FINDING_NO_MAJORITY)) {
             puts("  WARNING: linearizable keys and tables have no majority without these members. They can go back to\n"
                  "  earlier values, so ids and locks can be granted again.");
@@ -138,9 +125,7 @@ static void print_preview_json(const struct loss *loss) {
     }
     json_t *preview = json_pack("{s:s, s:O, s:O, s:o}", "digest", loss->digest, "lost", loss->lost, "remaining",
                                 loss->remaining, "partitions-by-replicas-left", partitions);
-    json_dumpf(preview, stdout, JSON_COMPACT);
-    putchar('\n');
-    json_decref(preview);
+    cluster_print_json(preview);
 }
 
 /* ---- the removal ---- */
@@ -160,13 +145,10 @@ static size_t list_changes(const struct cluster_state *state, bool (*matches)(co
 }
 
 static bool all_are_declared_dead(const struct cluster_state *state, const json_t *lost) {
-    const json_t *members = cluster_list(state, "members");
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
-        for (size_t j = 0; !is_declared_dead(member) && j < json_array_size(lost); j++) {
-            if (strcmp(cluster_text(member, "id"), cluster_text(json_array_get(lost, j), "id")) == 0) {
-                return false;
-            }
+    FOR_EACH(before, lost) {
+        const json_t *member = cluster_member(state, cluster_text(before, "id"));
+        if (member != NULL && !member_is_dead(member)) {
+            return false;
         }
     }
     return true;
@@ -174,7 +156,7 @@ static bool all_are_declared_dead(const struct cluster_state *state, const json_
 
 static int declare_dead(struct cluster_state *state, const json_t *lost) {
     struct view words[WORDS_MAX] = {VIEW("GRAMME.MEMBERS"), VIEW("CHANGE"), VIEW("FORCE")};
-    const size_t count = list_changes(state, is_unreachable, VIEW("DEAD"), words + 3);
+    const size_t count = list_changes(state, member_is_unreachable, VIEW("DEAD"), words + 3);
     const int64_t deadline_ms = clock_now_ms() + CLUSTER_COMMIT_TIMEOUT_MS;
     int code = count > 0 ? cluster_state_ask(state, words, 3 + count, NULL) : EXIT_CODE_OK;
     while (code == EXIT_CODE_OK && !all_are_declared_dead(state, lost)) {
@@ -190,14 +172,14 @@ static int declare_dead(struct cluster_state *state, const json_t *lost) {
 }
 
 static int wait_for_change(const struct cluster_call *call, struct cluster_state *state) {
-    int code = cluster_watch(call);
-    return code == EXIT_CODE_OK ? cluster_state_read(state, false) : code;
+    int code = cluster_state_read(state, false);
+    return code == EXIT_CODE_OK ? cluster_watch(call) : code;
 }
 
 static int take_out_of_ring(const struct cluster_call *call, struct cluster_state *state) {
     struct view words[WORDS_MAX] = {VIEW("GRAMME.MEMBERS"), VIEW("CHANGE")};
     int code = cluster_is(state->status, "settled") ? EXIT_CODE_OK : wait_for_change(call, state);
-    const size_t count = code == EXIT_CODE_OK ? list_changes(state, is_declared_dead, VIEW("LEAVE"), words + 2) : 0;
+    const size_t count = code == EXIT_CODE_OK ? list_changes(state, member_is_dead, VIEW("LEAVE"), words + 2) : 0;
     if (count > 0) {
         code = cluster_state_ask(state, words, 2 + count, NULL);
         code = code == EXIT_CODE_OK ? wait_for_change(call, state) : code;
@@ -229,8 +211,6 @@ static int remove_members(const struct cluster_call *call, struct cluster_state 
 
 static int check_lost_region(const struct cluster_state *state, const char *name) {
     const json_t *region = cluster_find_region(state, name);
-    size_t index;
-    json_t *member;
     if (region == NULL) {
         return EXIT_CODE_FAILURE;
     }
@@ -241,8 +221,9 @@ static int check_lost_region(const struct cluster_state *state, const char *name
                          name);
         return EXIT_CODE_FAILURE;
     }
-    json_array_foreach(cluster_list(state, "members"), index, member) {
-        if (is_unreachable(member) && strcmp(cluster_text(member, "region"), cluster_text(region, "name")) != 0) {
+    FOR_EACH(member, cluster_list(state, "members")) {
+        if (member_is_unreachable(member) &&
+            strcmp(cluster_text(member, "region"), cluster_text(region, "name")) != 0) {
             command_complain(state->command,
                              "all remaining members must take part, but %s is unreachable too; nothing was done. Start "
                              "it, or remove all unreachable members with 'gramme cluster remove-lost'",
@@ -254,32 +235,23 @@ static int check_lost_region(const struct cluster_state *state, const char *name
 }
 
 int cluster_remove_lost(const struct cluster_call *call) {
-    struct cluster_state state;
-    struct membership log;
-    struct ring *ring = NULL;
     struct loss loss = {.lost = json_array(), .remaining = json_array()};
-    membership_init(&log);
-    cluster_state_init(&state, call->command, &call->address);
-    int code = cluster_state_read(&state, false);
-    code = code == EXIT_CODE_OK && call->is_lost ? check_lost_region(&state, call->words[0]) : code;
-    code = code == EXIT_CODE_OK ? cluster_read_log(&state, &log, &ring) : code;
+    int code = call->is_lost ? check_lost_region(call->state, call->words[0]) : EXIT_CODE_OK;
+    code = code == EXIT_CODE_OK ? cluster_read_log(call->state) : code;
     if (code == EXIT_CODE_OK) {
-        assess(&state, ring, &loss);
+        assess(call->state, call->state->ring, &loss);
         if (json_array_size(loss.lost) == 0) {
             command_complain(call->command, "there is nothing to remove: all members are reachable");
             code = EXIT_CODE_FAILURE;
         } else if (call->confirmation != NULL) {
-            code = remove_members(call, &state, &loss);
+            code = remove_members(call, call->state, &loss);
         } else if (call->json) {
             print_preview_json(&loss);
         } else {
-            print_preview(call, &state, &loss);
+            print_preview(call, call->state, &loss);
         }
     }
     json_decref(loss.lost);
     json_decref(loss.remaining);
-    ring_free(ring);
-    membership_release(&log);
-    cluster_state_release(&state);
     return code;
 }

@@ -1,9 +1,7 @@
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "cli/findings.h"
 #include "cli/information.h"
 #include "cli/troubles.h"
-#include "cli/login.h"
 #include "cli/units.h"
 #include "ring/picture.h"
 #include "wire/release.h"
@@ -19,32 +17,24 @@ static const char *const health_name = "local-health";
 
 /* Adds to each member what the asked node's detector says of it. */
 static int add_verdicts(struct cluster_state *state) {
-    struct buffer text;
-    buffer_init(&text);
-    if (!information_ask(&state->client, "members", CLUSTER_TIMEOUT_MS, &text)) {
+    char *at = information_ask(&state->client, "members", CLUSTER_TIMEOUT_MS);
+    if (at == NULL) {
         command_complain(state->command, "%s", state->client.error);
-        buffer_release(&text);
         return EXIT_CODE_UNREACHABLE;
     }
-    char *at = (char *)(text.data + text.begin);
     json_int_t health = (json_int_t)information_number(at, "local_health", 0);
     json_object_set_new(state->status, health_name, json_integer(health));
     const char *line;
     while ((line = information_next_member(&at)) != NULL) {
-        struct member_text id = information_field(line, "id");
-        size_t index;
-        json_t *member;
-        json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-            if (strcmp(cluster_text(member, "id"), id.text) == 0) {
-                json_int_t heard_ms = strtoll(information_field(line, "heard_ms").text, NULL, 10);
-                json_int_t since_ms = strtoll(information_field(line, "since_ms").text, NULL, 10);
-                json_object_set_new(member, "verdict", json_string(information_field(line, "state").text));
-                json_object_set_new(member, "verdict-for-ms", json_integer(since_ms));
-                json_object_set_new(member, "heard-ms", json_integer(heard_ms));
-            }
+        json_t *member = (json_t *)cluster_member(state, information_field(line, "id").text);
+        if (member != NULL) {
+            json_int_t heard_ms = strtoll(information_field(line, "heard_ms").text, NULL, 10);
+            json_int_t since_ms = strtoll(information_field(line, "since_ms").text, NULL, 10);
+            json_object_set_new(member, "verdict", json_string(information_field(line, "state").text));
+            json_object_set_new(member, "verdict-for-ms", json_integer(since_ms));
+            json_object_set_new(member, "heard-ms", json_integer(heard_ms));
         }
     }
-    buffer_release(&text);
     return EXIT_CODE_OK;
 }
 
@@ -53,36 +43,25 @@ static int add_verdicts(struct cluster_state *state) {
 /* Returns the release that the member reports for itself, or an unknown one if it does not answer. */
 static struct release ask_release(const json_t *member) {
     struct release release = {""};
-    struct address address;
-    struct client client;
-    struct buffer text;
-    client_init(&client);
-    buffer_init(&text);
-    if (address_parse(cluster_text(member, "client"), &address) && login_connect(&client, &address, PROBE_TIMEOUT_MS) &&
-        information_ask(&client, "members", PROBE_TIMEOUT_MS, &text)) {
-        char *at = (char *)(text.data + text.begin);
-        const char *line;
-        while ((line = information_next_member(&at)) != NULL) {
-            if (strcmp(information_field(line, "id").text, cluster_text(member, "id")) != 0) {
-                continue;
-            }
-            (void)snprintf(release.text, sizeof(release.text), "%.*s", RELEASE_BYTES,
-                           information_field(line, "version").text);
-            if (release.text[0] == '\0') {
-                release = release_of_protocol((uint16_t)strtoul(information_field(line, "protocol").text, NULL, 10));
-            }
+    char *text = member_information(member, "members", PROBE_TIMEOUT_MS).text;
+    char *at = text;
+    for (const char *line; at != NULL && (line = information_next_member(&at)) != NULL;) {
+        if (strcmp(information_field(line, "id").text, cluster_text(member, "id")) != 0) {
+            continue;
+        }
+        (void)snprintf(release.text, sizeof(release.text), "%.*s", RELEASE_BYTES,
+                       information_field(line, "version").text);
+        if (release.text[0] == '\0') {
+            release = release_of_protocol((uint16_t)strtoul(information_field(line, "protocol").text, NULL, 10));
         }
     }
-    buffer_release(&text);
-    client_release(&client);
+    free(text);
     return release;
 }
 
 /* A node older than 0.3.0 does not report the versions of the members, so each reachable member is asked directly. */
 static void add_missing_versions(struct cluster_state *state) {
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(state, "members")) {
         if (json_object_get(member, "version") == NULL) {
             struct release release = cluster_is(member, "reachable") ? ask_release(member) : (struct release){""};
             json_object_set_new(member, "version", json_string(release_name(&release)));
@@ -94,42 +73,31 @@ static void add_missing_versions(struct cluster_state *state) {
 
 /* Of one that the asked node does not reach: what it says itself, if anything. */
 static void probe(json_t *member) {
-    struct address address;
-    struct client client;
-    struct buffer text;
     const char *problem =
         "is running, but the queried node cannot reach it: check the network between their peer ports";
-    client_init(&client);
-    buffer_init(&text);
-    if (!address_parse(cluster_text(member, "client"), &address) ||
-        !login_connect(&client, &address, PROBE_TIMEOUT_MS) ||
-        !information_ask(&client, "health", PROBE_TIMEOUT_MS, &text)) {
-        json_object_set_new(member, "problem", json_sprintf("is unreachable: %s", client.error));
+    const struct information health = member_information(member, "health", PROBE_TIMEOUT_MS);
+    if (health.text == NULL) {
+        json_object_set_new(member, "problem", json_sprintf("is unreachable: %s", health.error));
     } else {
-        bool loads = information_number((const char *)(text.data + text.begin), "gramme_health_loading", 0) != 0;
+        bool loads = information_number(health.text, "gramme_health_loading", 0) != 0;
         json_object_set_new(member, "problem", json_string(loads ? trouble_of_error(VIEW("LOADING")).text : problem));
     }
-    buffer_release(&text);
-    client_release(&client);
+    free(health.text);
 }
 
 static void add_problems(struct cluster_state *state) {
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        if (!cluster_is(member, "reachable") && strcmp(cluster_text(member, "state"), "dead") != 0) {
+    FOR_EACH(member, cluster_list(state, "members")) {
+        if (member_is_unreachable(member)) {
             probe(member);
         }
     }
 }
 
 static void print_findings(const struct cluster_state *state) {
-    size_t index;
-    json_t *item;
-    json_array_foreach(cluster_list(state, "findings"), index, item) {
+    FOR_EACH(item, cluster_list(state, "findings")) {
         printf("%s: %s\n", finding_is_note(item) ? "note" : "WARNING", cluster_text(item, "text"));
     }
-    json_array_foreach(cluster_list(state, "members"), index, item) {
+    FOR_EACH(item, cluster_list(state, "members")) {
         const char *problem = cluster_text(item, "problem");
         if (problem[0] != '\0') {
             printf("seen from this machine, %s %s\n", cluster_text(item, "client"), problem);
@@ -149,16 +117,14 @@ static void print_head(const struct cluster_state *state) {
 
 /* `region` is empty in a cluster without regions. */
 static void print_members(const struct cluster_state *state, const char *region) {
-    size_t index;
-    json_t *member;
     int width = 11;
-    json_array_foreach(cluster_list(state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(state, "members")) {
         int length = (int)strlen(cluster_text(member, "zone"));
         width = length > width ? length : width;
     }
     printf("%-10s%-23s%-*s %6s  %-8s%-9s%-9s%6s%9s%9s%9s%9s  %s\n", "member", "address", width, "zone", "weight",
            "state", "verdict", "reachable", "first", "replicas", "drained", "incoming", "outgoing", "version");
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(state, "members")) {
         if (strcmp(cluster_text(member, "region"), region) != 0) {
             continue;
         }
@@ -208,29 +174,14 @@ static void print_regions(const struct cluster_state *state) {
     putchar('\n');
 }
 
-static const char *address_of(const struct cluster_state *state, const char *id) {
-    size_t index;
-    json_t *member;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        if (strcmp(cluster_text(member, "id"), id) == 0) {
-            return cluster_text(member, "client");
-        }
-    }
-    return id;
-}
-
 /* Who is away is named before all others that are late. */
 static void print_waited_for(const struct cluster_state *state) {
     const char *id = cluster_text(state->status, "waits-for");
-    size_t index;
-    json_t *member;
-    bool is_away = false;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
-        is_away = is_away || (strcmp(cluster_text(member, "id"), id) == 0 && !cluster_is(member, "reachable"));
-    }
+    const json_t *member = cluster_member(state, id);
+    const bool is_away = member != NULL && !cluster_is(member, "reachable");
     if (id[0] != '\0') {
-        printf("the change is waiting for %s %.*s%s\n", address_of(state, id), SHORT_ID, id,
-               is_away ? ", which is unreachable: see the warning above" : "");
+        printf("the change is waiting for %s %.*s%s\n", member != NULL ? cluster_text(member, "client") : id, SHORT_ID,
+               id, is_away ? ", which is unreachable: see the warning above" : "");
     }
 }
 
@@ -250,13 +201,11 @@ static void print_waiting(const struct cluster_state *state, const json_t *node)
 }
 
 static void print_prepared(const struct cluster_state *state) {
-    size_t index;
-    json_t *node;
     print_waited_for(state);
-    json_array_foreach((json_t *)cluster_list(state, "waiting"), index, node) {
+    FOR_EACH(node, cluster_list(state, "waiting")) {
         print_waiting(state, node);
     }
-    json_array_foreach((json_t *)cluster_list(state, "staged"), index, node) {
+    FOR_EACH(node, cluster_list(state, "staged")) {
         if (strcmp(cluster_text(node, "change"), "replicas") == 0) {
             printf("staged: replicas %llu (see 'gramme cluster plan')\n",
                    (unsigned long long)cluster_number(node, "replicas"));
@@ -272,47 +221,35 @@ static void print_prepared(const struct cluster_state *state) {
 }
 
 static bool all_are_alive(const struct cluster_state *state) {
-    size_t index;
-    json_t *member;
     bool are = true;
-    json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(state, "members")) {
         are = are && strcmp(cluster_text(member, "verdict"), "alive") == 0;
     }
     return are;
 }
 
-static void print_json(json_t *value) {
-    json_dumpf(value, stdout, JSON_COMPACT);
-    putchar('\n');
-}
-
 int cluster_status(const struct cluster_call *call) {
-    struct cluster_state state;
-    cluster_state_init(&state, call->command, &call->address);
-    int code = cluster_state_read(&state, false);
-    code = code == EXIT_CODE_OK ? add_verdicts(&state) : code;
-    if (code == EXIT_CODE_OK) {
-        add_missing_versions(&state);
-        add_problems(&state);
-        json_object_set_new(state.status, "findings", findings_of_status(state.status));
+    struct cluster_state *state = call->state;
+    const int code = add_verdicts(state);
+    if (code != EXIT_CODE_OK) {
+        return code;
     }
-    if (code == EXIT_CODE_OK && call->json) {
-        print_json(state.status);
-    } else if (code == EXIT_CODE_OK) {
-        print_head(&state);
-        if (cluster_list(&state, "regions") != NULL) {
-            print_regions(&state);
+    add_missing_versions(state);
+    add_problems(state);
+    json_object_set_new(state->status, "findings", findings_of_status(state->status));
+    if (call->json) {
+        cluster_print_json(json_incref(state->status));
+    } else {
+        print_head(state);
+        if (cluster_list(state, "regions") != NULL) {
+            print_regions(state);
         } else {
-            print_members(&state, "");
+            print_members(state, "");
         }
-        print_findings(&state);
-        print_prepared(&state);
+        print_findings(state);
+        print_prepared(state);
     }
-    if (code == EXIT_CODE_OK && !all_are_alive(&state)) {
-        code = EXIT_CODE_FAILURE;
-    }
-    cluster_state_release(&state);
-    return code;
+    return all_are_alive(state) ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
 }
 
 /* ---- ring ---- */
@@ -380,8 +317,7 @@ static void print_owners(const struct cluster_state *state, struct ring *ring) {
     if (ring_has_regions(ring)) {
         json_object_set(whole, "regions", regions);
     }
-    print_json(whole);
-    json_decref(whole);
+    cluster_print_json(whole);
     json_decref(regions);
 }
 
@@ -402,20 +338,11 @@ static void draw_regions(const struct cluster_state *state, struct ring *ring) {
 }
 
 int cluster_ring(const struct cluster_call *call) {
-    struct cluster_state state;
-    struct membership log;
-    struct ring *ring = NULL;
-    membership_init(&log);
-    cluster_state_init(&state, call->command, &call->address);
-    int code = cluster_state_read(&state, false);
-    code = code == EXIT_CODE_OK ? cluster_read_log(&state, &log, &ring) : code;
+    const int code = cluster_read_log(call->state);
     if (code == EXIT_CODE_OK && call->json) {
-        print_owners(&state, ring);
+        print_owners(call->state, call->state->ring);
     } else if (code == EXIT_CODE_OK) {
-        draw_regions(&state, ring);
+        draw_regions(call->state, call->state->ring);
     }
-    ring_free(ring);
-    membership_release(&log);
-    cluster_state_release(&state);
     return code;
 }

@@ -6,17 +6,20 @@
 #include <stdio.h>
 #include <strings.h>
 
-enum { ERROR_SHOWN_MOST = 400, ID_LEAST = 4 };
+enum { ID_LEAST = 4 };
 
 void cluster_state_init(struct cluster_state *state, const struct command *command, const struct address *address) {
     memset(state, 0, sizeof(*state));
     state->command = command;
     state->address = *address;
+    membership_init(&state->log);
     client_init(&state->client);
 }
 
 void cluster_state_release(struct cluster_state *state) {
     json_decref(state->status);
+    ring_free(state->ring);
+    membership_release(&state->log);
     client_release(&state->client);
 }
 
@@ -31,12 +34,8 @@ static int ask_client(struct cluster_state *state, const struct view *words, siz
 }
 
 static void complain_of(const struct cluster_state *state, struct view error) {
-    char text[ERROR_SHOWN_MOST];
-    size_t size = error.size < sizeof(text) ? error.size : sizeof(text) - 1;
-    for (size_t i = 0; i < size; i++) {
-        text[i] = (char)(error.data[i] >= ' ' && error.data[i] < 0x7f ? error.data[i] : '?');
-    }
-    text[size] = '\0';
+    const struct trouble_sentence sentence = printable(error, "");
+    const char *text = sentence.text;
     const char *said = strncmp(text, "ERR ", 4) == 0 ? text + 4 : strncmp(text, "STALE ", 6) == 0 ? text + 6 : text;
     command_complain(state->command, "%s%s", said, trouble_advice(error));
 }
@@ -111,7 +110,36 @@ const json_t *cluster_list(const struct cluster_state *state, const char *name) 
     return json_object_get(state->status, name);
 }
 
-/* ---- nodes by name ---- */
+void cluster_print_json(json_t *value) {
+    json_dumpf(value, stdout, JSON_COMPACT);
+    putchar('\n');
+    json_decref(value);
+}
+
+/* ---- members ---- */
+
+bool member_is_dead(const json_t *member) {
+    return strcmp(cluster_text(member, "state"), "dead") == 0;
+}
+
+bool member_is_unreachable(const json_t *member) {
+    return !member_is_dead(member) && !cluster_is(member, "reachable");
+}
+
+struct information member_information(const json_t *member, const char *section, int timeout_ms) {
+    struct address address;
+    return address_parse(cluster_text(member, "client"), &address) ? information_fetch(&address, section, timeout_ms)
+                                                                   : (struct information){0};
+}
+
+const json_t *cluster_member(const struct cluster_state *state, const char *id) {
+    FOR_EACH(member, cluster_list(state, "members")) {
+        if (strcmp(cluster_text(member, "id"), id) == 0) {
+            return member;
+        }
+    }
+    return NULL;
+}
 
 /* Of an address the host will do. */
 static bool name_fits(const json_t *record, const char *name) {
@@ -199,15 +227,16 @@ struct ring_options cluster_shape(const struct cluster_state *state) {
                                  .replica_count = (uint32_t)replicas};
 }
 
-int cluster_read_log(struct cluster_state *state, struct membership *log, struct ring **ret_ring) {
+int cluster_read_log(struct cluster_state *state) {
     const struct view words[] = {VIEW("GRAMME.MEMBERS"), VIEW("LOG"), VIEW("0")};
     struct view text;
     int code = cluster_state_ask(state, words, 3, &text);
     if (code != EXIT_CODE_OK) {
         return code;
     }
-    enum ring_status status =
-        membership_decode(text, log) ? ring_new(log, cluster_shape(state), ret_ring) : RING_NO_MEMBERS;
+    enum ring_status status = membership_decode(text, &state->log)
+                                  ? ring_new(&state->log, cluster_shape(state), &state->ring)
+                                  : RING_NO_MEMBERS;
     if (status != RING_OK) {
         command_complain(state->command, "cannot read the node's membership log: %s", ring_status_text(status));
         return EXIT_CODE_FAILURE;
@@ -255,14 +284,12 @@ static bool add(struct membership *log, uint64_t lamport, struct membership_even
 
 int cluster_after(struct cluster_state *state, const struct membership *log, struct ring **ret_ring) {
     struct membership after;
-    size_t at;
-    json_t *change;
     membership_init(&after);
     (void)membership_merge(&after, log);
     uint64_t version = membership_lamport(log);
     bool is_legal = log->count > 0;
     bool moves = false;
-    json_array_foreach((json_t *)cluster_list(state, "staged"), at, change) {
+    FOR_EACH(change, cluster_list(state, "staged")) {
         struct membership_event event = {0};
         is_legal = is_legal && event_of(change, &event) && add(&after, version + 1, event);
         moves = moves || event.kind != MEMBERSHIP_EXCUSE;

@@ -5,6 +5,7 @@
 
 #include "cli/address.h"
 #include "cli/command.h"
+#include "cli/information.h"
 #include "ring/regions.h"
 #include "server/client.h"
 
@@ -16,7 +17,9 @@ struct cluster_state {
     const struct command *command;
     struct address address;
     struct client client;
-    json_t *status;                     /* NULL before it was told */
+    json_t *status;        /* NULL before it was told */
+    struct membership log; /* both are set by cluster_read_log() */
+    struct ring *ring;
     char problem[CLUSTER_PROBLEM_SIZE]; /* after a failure to read it: "loads its data", behind the node's address */
 };
 
@@ -35,6 +38,19 @@ bool cluster_is(const json_t *object, const char *name); /* false when it is not
 /* The members, those that wait to join, and what is staged: arrays, empty when they are not there. */
 const json_t *cluster_list(const struct cluster_state *state, const char *name);
 
+/* Loops over a JSON array, which may be NULL. */
+#define FOR_EACH(item, array)                                                                                          \
+    for (json_t * (item), *item##_list = (json_t *)(array); item##_list != NULL; item##_list = NULL)                   \
+        for (size_t item##_at = 0; ((item) = json_array_get(item##_list, item##_at)) != NULL; item##_at++)
+
+bool member_is_dead(const json_t *member);        /* as declared by an operator */
+bool member_is_unreachable(const json_t *member); /* and not declared dead */
+/* Returns NULL if no member has exactly that id. */
+const json_t *cluster_member(const struct cluster_state *state, const char *id);
+struct information member_information(const json_t *member, const char *section, int timeout_ms);
+/* Prints the value on one line, and takes the reference. */
+void cluster_print_json(json_t *value);
+
 /* The member, waiting or staged node of that id, unique beginning of an id, or client address, among those lists. NULL,
  * and said so. */
 enum cluster_among { AMONG_MEMBERS = 1, AMONG_WAITING = 2, AMONG_STAGED = 4 };
@@ -48,7 +64,7 @@ const json_t *cluster_find_region(const struct cluster_state *state, const char 
 struct ring *cluster_region_ring(struct ring *ring, struct region region);
 
 /* The whole log, and the ring of it. An exit code. */
-int cluster_read_log(struct cluster_state *state, struct membership *log, struct ring **ret_ring);
+int cluster_read_log(struct cluster_state *state);
 struct ring_options cluster_shape(const struct cluster_state *state);
 /* The log with what is staged done to its end; an exit code. */
 int cluster_after(struct cluster_state *state, const struct membership *log, struct ring **ret_ring);

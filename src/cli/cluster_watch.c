@@ -1,5 +1,4 @@
 #include "cli/cluster_call.h"
-#include "cli/cluster_state.h"
 #include "server/clock.h"
 
 #include <stdio.h>
@@ -17,7 +16,7 @@ struct most {
 
 struct watching {
     const struct cluster_call *call;
-    struct cluster_state state;
+    struct cluster_state *state;
     bool is_terminal;
     int64_t began_ms;
     uint64_t version; /* of what was seen last */
@@ -33,10 +32,8 @@ static uint64_t left_of(const json_t *member) {
 }
 
 static uint64_t left_of_all(const struct watching *watching) {
-    size_t index;
-    json_t *member;
     uint64_t left = 0;
-    json_array_foreach((json_t *)cluster_list(&watching->state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(watching->state, "members")) {
         left += left_of(member);
     }
     return left;
@@ -63,17 +60,11 @@ struct waited {
 };
 
 static struct waited waited_for(const struct watching *watching) {
-    const char *id = cluster_text(watching->state.status, "waits-for");
+    const char *id = cluster_text(watching->state->status, "waits-for");
     struct waited waited = {{0}};
-    size_t index;
-    json_t *member;
-    (void)snprintf(waited.text, sizeof(waited.text), "%s", id);
-    json_array_foreach((json_t *)cluster_list(&watching->state, "members"), index, member) {
-        if (strcmp(cluster_text(member, "id"), id) == 0) {
-            (void)snprintf(waited.text, sizeof(waited.text), "%.80s%s", cluster_text(member, "client"),
-                           cluster_is(member, "reachable") ? "" : ", which is unreachable");
-        }
-    }
+    const json_t *member = cluster_member(watching->state, id);
+    (void)snprintf(waited.text, sizeof(waited.text), "%.80s%s", member != NULL ? cluster_text(member, "client") : id,
+                   member == NULL || cluster_is(member, "reachable") ? "" : ", which is unreachable");
     return waited;
 }
 
@@ -114,19 +105,17 @@ static void draw_bar(struct watching *watching, const json_t *member) {
 }
 
 static void draw(struct watching *watching) {
-    size_t index;
-    json_t *member;
-    const char *phase = cluster_text(watching->state.status, "phase");
+    const char *phase = cluster_text(watching->state->status, "phase");
     if (watching->drawn > 0) {
         printf("\033[%zuA", watching->drawn);
     }
-    if (watching->version != cluster_number(watching->state.status, "version")) {
+    if (watching->version != cluster_number(watching->state->status, "version")) {
         watching->most_count = 0; /* another phase, another thing to be done */
     }
     printf("\r\033[K%.1f s  version %llu, phase %s: %s\n", seconds(watching),
-           (unsigned long long)cluster_number(watching->state.status, "version"), phase, meaning_of(phase));
+           (unsigned long long)cluster_number(watching->state->status, "version"), phase, meaning_of(phase));
     size_t lines = 1;
-    json_array_foreach((json_t *)cluster_list(&watching->state, "members"), index, member) {
+    FOR_EACH(member, cluster_list(watching->state, "members")) {
         draw_bar(watching, member);
         lines++;
     }
@@ -140,10 +129,10 @@ static void draw(struct watching *watching) {
 
 static void print_line(struct watching *watching) {
     char line[LINE_SIZE];
-    const char *phase = cluster_text(watching->state.status, "phase");
+    const char *phase = cluster_text(watching->state->status, "phase");
     struct waited waits = waited_for(watching);
     (void)snprintf(line, sizeof(line), "version %llu, phase %s: %s; %llu partitions left%s%s",
-                   (unsigned long long)cluster_number(watching->state.status, "version"), phase, meaning_of(phase),
+                   (unsigned long long)cluster_number(watching->state->status, "version"), phase, meaning_of(phase),
                    (unsigned long long)left_of_all(watching), waits.text[0] == '\0' ? "" : "; waiting for ",
                    waits.text);
     if (strcmp(line, watching->last) == 0) {
@@ -155,9 +144,9 @@ static void print_line(struct watching *watching) {
 
 static void print_json(struct watching *watching) {
     json_t *value = json_pack(
-        "{s:I, s:s, s:b, s:I, s:s}", "version", (json_int_t)cluster_number(watching->state.status, "version"), "phase",
-        cluster_text(watching->state.status, "phase"), "settled", cluster_is(watching->state.status, "settled"), "left",
-        (json_int_t)left_of_all(watching), "waits-for", cluster_text(watching->state.status, "waits-for"));
+        "{s:I, s:s, s:b, s:I, s:s}", "version", (json_int_t)cluster_number(watching->state->status, "version"), "phase",
+        cluster_text(watching->state->status, "phase"), "settled", cluster_is(watching->state->status, "settled"),
+        "left", (json_int_t)left_of_all(watching), "waits-for", cluster_text(watching->state->status, "waits-for"));
     char *line = json_dumps(value, JSON_COMPACT);
     if (line != NULL && strncmp(line, watching->last, sizeof(watching->last)) != 0) {
         (void)snprintf(watching->last, sizeof(watching->last), "%s", line);
@@ -176,41 +165,38 @@ static void show(struct watching *watching) {
         print_line(watching);
     }
     (void)fflush(stdout);
-    watching->version = cluster_number(watching->state.status, "version");
+    watching->version = cluster_number(watching->state->status, "version");
 }
 
 /* ---- the whole ---- */
 
 static bool is_over(const struct watching *watching) {
-    return cluster_is(watching->state.status, "settled") &&
-           strcmp(cluster_text(watching->state.status, "phase"), "rest") == 0;
+    return cluster_is(watching->state->status, "settled") &&
+           strcmp(cluster_text(watching->state->status, "phase"), "rest") == 0;
 }
 
 /* Only looks: nothing of the change depends on whether anybody does. */
 int cluster_watch(const struct cluster_call *call) {
-    struct watching watching = {.call = call, .is_terminal = isatty(STDOUT_FILENO) == 1, .began_ms = clock_now_ms()};
+    struct watching watching = {
+        .call = call, .state = call->state, .is_terminal = isatty(STDOUT_FILENO) == 1, .began_ms = clock_now_ms()};
     int64_t heard_ms = clock_now_ms();
-    cluster_state_init(&watching.state, call->command, &call->address);
-    int code = cluster_state_read(&watching.state, false);
+    int code = EXIT_CODE_OK;
     while (code == EXIT_CODE_OK || clock_now_ms() < heard_ms + PATIENCE_MS) {
         if (code == EXIT_CODE_OK) {
             heard_ms = clock_now_ms();
             show(&watching);
-        } else if (watching.version == 0) {
-            break; /* nobody was ever there */
         }
         if (code == EXIT_CODE_OK && is_over(&watching)) {
             break;
         }
         (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EACH_MS * 1000000L}, NULL);
-        code = cluster_state_read(&watching.state, true);
+        code = cluster_state_read(call->state, true);
     }
-    if (code != EXIT_CODE_OK && watching.version != 0) {
+    if (code != EXIT_CODE_OK) {
         command_complain(call->command,
                          "%s stopped answering; the change continues, and you can watch it through another member",
                          call->address.text);
     }
     free(watching.most);
-    cluster_state_release(&watching.state);
     return code;
 }

@@ -27,14 +27,12 @@ bool finding_is_note(const json_t *finding) {
 
 static void derive_for_member(const json_t *member, json_t *list) {
     const char *address = cluster_text(member, "client");
-    if (strcmp(cluster_text(member, "state"), "dead") == 0) {
+    if (member_is_dead(member)) {
         json_array_append_new(list, finding_to_json(FINDING_DECLARED_DEAD, address, "", ""));
     } else if (!cluster_is(member, "reachable")) {
         json_array_append_new(list, finding_to_json(FINDING_UNREACHABLE, address, "", "remove"));
     }
-    size_t index;
-    json_t *name;
-    json_array_foreach(json_object_get(member, "troubles"), index, name) {
+    FOR_EACH(name, json_object_get(member, "troubles")) {
         enum finding_kind kind = finding_kind_of(view_of(json_string_value(name), json_string_length(name)));
         json_array_append_new(list, finding_to_json(kind, address, "", ""));
     }
@@ -48,9 +46,7 @@ json_t *findings_of_status(const json_t *status) {
     list = json_array();
     char detail[64];
     size_t with_data = 0;
-    size_t index;
-    json_t *member;
-    json_array_foreach(json_object_get(status, "members"), index, member) {
+    FOR_EACH(member, json_object_get(status, "members")) {
         derive_for_member(member, list);
         with_data += cluster_number(member, "replicas") > 0 ? 1 : 0;
     }

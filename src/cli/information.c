@@ -1,25 +1,37 @@
 #include "cli/information.h"
 
+#include "cli/login.h"
 #include "cli/troubles.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-bool information_ask(struct client *client, const char *section, int timeout_ms, struct buffer *text) {
+char *information_ask(struct client *client, const char *section, int timeout_ms) {
     const struct view request[] = {VIEW("INFO"), view_of_string(section)};
     const struct resp_reply *reply;
     if (!client_ask(client, request, 2, timeout_ms, &reply)) {
-        return false;
+        return NULL;
     }
     if (reply->kind != RESP_REPLY_BULK) {
         struct trouble_sentence trouble = trouble_of_error(reply->text);
         (void)snprintf(client->error, sizeof(client->error), "the node %.*s", (int)sizeof(client->error) - 16,
                        trouble.text);
-        return false;
+        return NULL;
     }
-    buffer_append_view(text, reply->text);
-    buffer_append_byte(text, 0);
-    return true;
+    char *text = arena_take(&client->arena, reply->text.size + 1);
+    text[reply->text.size] = '\0';
+    return memcpy(text, reply->text.data, reply->text.size);
+}
+
+struct information information_fetch(const struct address *address, const char *section, int timeout_ms) {
+    struct client client;
+    client_init(&client);
+    const char *text =
+        login_connect(&client, address, timeout_ms) ? information_ask(&client, section, timeout_ms) : NULL;
+    struct information information = {.text = text != NULL ? strdup(text) : NULL};
+    memcpy(information.error, client.error, sizeof(client.error));
+    client_release(&client);
+    return information;
 }
 
 uint64_t information_number(const char *text, const char *name, uint64_t none) {
@@ -39,12 +51,8 @@ struct member_text information_field(const char *line, const char *name) {
     for (const char *at = line; at != NULL; at = strchr(at, ',')) {
         at += at[0] == ',' ? 1 : 0;
         if (strncmp(at, name, size) == 0 && at[size] == '=') {
-            size_t value = strcspn(at + size + 1, ",\r");
-            value = value < MEMBER_TEXT_SIZE ? value : MEMBER_TEXT_SIZE - 1;
-            for (size_t i = 0; i < value; i++) {
-                char byte = at[size + 1 + i];
-                field.text[i] = (char)(byte > ' ' && byte < 0x7f && byte != '"' && byte != '\\' ? byte : '?');
-            }
+            const struct view value = view_of(at + size + 1, strcspn(at + size + 1, ",\r"));
+            memcpy(field.text, printable(value, " \"\\").text, sizeof(field.text) - 1);
             break;
         }
     }

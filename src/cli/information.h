@@ -2,12 +2,22 @@
 #ifndef GRAMME_CLI_INFORMATION_H
 #define GRAMME_CLI_INFORMATION_H
 
+#include "cli/address.h"
 #include "server/client.h"
 
 enum { MEMBER_TEXT_SIZE = 280 };
 
-/* A section of INFO, appended to the text and ended with a zero; false, with client->error, when it was not told. */
-bool information_ask(struct client *client, const char *section, int timeout_ms, struct buffer *text);
+/* A section of INFO, which lasts until the client's next request. Returns NULL and sets the client's error on failure.
+ */
+char *information_ask(struct client *client, const char *section, int timeout_ms);
+
+/* The same over a connection of its own. The caller frees `text`, which is NULL on failure. */
+struct information {
+    char *text;
+    char error[CLIENT_ERROR_SIZE];
+};
+struct information information_fetch(const struct address *address, const char *section, int timeout_ms);
+
 /* A number in a section; `none` when it is not there. */
 uint64_t information_number(const char *text, const char *name, uint64_t none);
 

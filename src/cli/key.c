@@ -10,20 +10,10 @@
 
 enum { TIMEOUT_MS = 5000 };
 
-/* Without the bytes that would drive a terminal. */
-static void complain_of_answer(const struct command *command, struct view answer) {
-    char text[256];
-    size_t size = answer.size < sizeof(text) ? answer.size : sizeof(text) - 1;
-    for (size_t i = 0; i < size; i++) {
-        text[i] = (char)(answer.data[i] >= ' ' && answer.data[i] < 0x7f ? answer.data[i] : '?');
-    }
-    text[size] = '\0';
-    command_complain(command, "the node answered: %s%s", text, trouble_advice(answer));
-}
-
 static int print_explanation(const struct command *command, const struct resp_reply *reply) {
     if (reply->kind == RESP_REPLY_ERROR) {
-        complain_of_answer(command, reply->text);
+        command_complain(command, "the node answered: %.255s%s", printable(reply->text, "").text,
+                         trouble_advice(reply->text));
         return EXIT_CODE_FAILURE;
     }
     struct buffer text;

@@ -6,6 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
+struct trouble_sentence printable(struct view bytes, const char *banned) {
+    struct trouble_sentence sentence = {""};
+    for (size_t i = 0; i < bytes.size && i + 1 < sizeof(sentence.text); i++) {
+        const uint8_t byte = bytes.data[i];
+        sentence.text[i] = (char)(byte >= ' ' && byte < 0x7f && strchr(banned, byte) == NULL ? byte : '?');
+    }
+    return sentence;
+}
+
 struct trouble_sentence trouble_sentence(const char *name) {
     struct trouble_sentence sentence;
     (void)snprintf(sentence.text, sizeof(sentence.text), "%s", finding_template(finding_kind_of(view_of_string(name))));
@@ -31,12 +40,7 @@ struct trouble_sentence trouble_of_error(struct view error) {
         (void)snprintf(sentence.text, sizeof(sentence.text), "is still loading its data: wait until it has finished");
         return sentence;
     }
-    size_t size = error.size < sizeof(sentence.text) / 2 ? error.size : sizeof(sentence.text) / 2;
-    int used = snprintf(sentence.text, sizeof(sentence.text), "answered: ");
-    for (size_t i = 0; i < size; i++) {
-        sentence.text[(size_t)used + i] = (char)(error.data[i] >= ' ' && error.data[i] < 0x7f ? error.data[i] : '?');
-    }
-    (void)snprintf(sentence.text + used + size, sizeof(sentence.text) - (size_t)used - size, "%s",
+    (void)snprintf(sentence.text, sizeof(sentence.text), "answered: %.320s%s", printable(error, "").text,
                    trouble_advice(error));
     return sentence;
 }

@@ -13,6 +13,9 @@ struct trouble_sentence {
     char text[TROUBLE_SENTENCE_SIZE];
 };
 
+/* Untrusted bytes, with a ? for each that is not printable ASCII or is among `banned`. */
+struct trouble_sentence printable(struct view bytes, const char *banned);
+
 /* Of a name that a node gave (wire/troubles.h), which may be of a later version. */
 struct trouble_sentence trouble_sentence(const char *name);
 

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 
 enum { ASK_MS = 2000, PAUSE_MS = 100, WHY_SIZE = 640 };
@@ -98,33 +99,28 @@ static void note_unshipped(struct waiting *waiting, const char *node, const char
 static void ask_member(struct waiting *waiting, const char *node) {
     const int64_t asked_ms = clock_now_ms();
     struct address address;
-    struct client client;
-    struct buffer text;
-    client_init(&client);
-    buffer_init(&text);
     if (!address_parse(node, &address)) {
         waits(waiting, node, "is not a valid address");
-    } else if (!login_connect(&client, &address, ASK_MS) || !information_ask(&client, "health", ASK_MS, &text)) {
-        waits(waiting, node, "cannot be queried: %s", client.error);
-    } else {
-        judge(waiting, node, (const char *)(text.data + text.begin));
-        note_unshipped(waiting, node, (const char *)(text.data + text.begin), asked_ms);
+        return;
     }
-    buffer_release(&text);
-    client_release(&client);
+    const struct information info = information_fetch(&address, "health", ASK_MS);
+    if (info.text == NULL) {
+        waits(waiting, node, "cannot be queried: %s", info.error);
+    } else {
+        judge(waiting, node, info.text);
+        note_unshipped(waiting, node, info.text, asked_ms);
+    }
+    free(info.text);
 }
 
 static struct waiting ask_all(const struct address *address, enum member_scope scope) {
     struct waiting waiting = {.scope = scope, .is_healthy = true, .unshipped_since_ms = INT64_MAX};
-    struct client client;
-    struct buffer text;
-    client_init(&client);
-    buffer_init(&text);
-    if (!login_connect(&client, address, ASK_MS) || !information_ask(&client, "members", ASK_MS, &text)) {
-        waits(&waiting, address->text, "cannot be queried: %s", client.error);
+    const struct information info = information_fetch(address, "members", ASK_MS);
+    if (info.text == NULL) {
+        waits(&waiting, address->text, "cannot be queried: %s", info.error);
     } else {
         waiting.is_reached = true;
-        char *at = (char *)(text.data + text.begin);
+        char *at = info.text;
         const char *line;
         while ((line = information_next_member_in(&at, scope)) != NULL) {
             waiting.members++;
@@ -134,8 +130,7 @@ static struct waiting ask_all(const struct address *address, enum member_scope s
             waits(&waiting, address->text, "reports no members: check that it is a Gramme node");
         }
     }
-    buffer_release(&text);
-    client_release(&client);
+    free(info.text);
     return waiting;
 }
 

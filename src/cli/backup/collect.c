@@ -56,23 +56,23 @@ static bool find_members(struct collector *collector) {
     const struct address *address = &collector->options->address;
     struct job *job = collector->job;
     const struct resp_reply *ids;
-    struct buffer members = {0};
     struct client client;
     client_init(&client);
-    if (!login_connect(&client, address, REMOTE_CONNECT_MS) ||
-        !information_ask(&client, "members", REMOTE_REPLY_MS, &members) ||
-        !client_ask(&client, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("*-id")), REMOTE_REPLY_MS, &ids)) {
+    const char *text = login_connect(&client, address, REMOTE_CONNECT_MS)
+                           ? information_ask(&client, "members", REMOTE_REPLY_MS)
+                           : NULL;
+    const struct view members = arena_copy(&collector->arena, view_of(text, text != NULL ? strlen(text) + 1 : 0));
+    if (text == NULL || !client_ask(&client, WORDS(VIEW("CONFIG"), VIEW("GET"), VIEW("*-id")), REMOTE_REPLY_MS, &ids)) {
         job_fail(job, "%s", client.error);
         job->exit_code = EXIT_CODE_UNREACHABLE;
     } else if (reply_is_error(ids)) {
         job_fail(job, "%s %s", address->text, trouble_of_error(ids->text).text);
     } else {
         collector->cluster_id = arena_copy(&collector->arena, reply_field(ids, "cluster-id")->text);
-        add_members(collector, buffer_view(&members), collector->scope, reply_field(ids, "node-id")->text);
+        add_members(collector, members, collector->scope, reply_field(ids, "node-id")->text);
         collector->count = collector->member_count;
-        add_members(collector, buffer_view(&members), MEMBERS_ALL, reply_field(ids, "node-id")->text);
+        add_members(collector, members, MEMBERS_ALL, reply_field(ids, "node-id")->text);
     }
-    buffer_release(&members);
     client_release(&client);
     return collector->count > 0 ||
            job_fail(job, "%s reports no members; check that it is a Gramme node", address->text);
@@ -199,7 +199,6 @@ static enum backup_state judge(struct collector *collector, const struct stored_
 static void remove_old_backups(struct collector *collector) {
     struct repository *repository = &collector->repository;
     struct manifest_values history = {0};
-    json_t *unrelated = NULL;
     uint32_t kept = 0;
     if (collector->has_lost_data) {
         (void)restore_report_add(
@@ -215,11 +214,9 @@ static void remove_old_backups(struct collector *collector) {
             continue;
         }
         if (!history_extend(&history, stores, &collector->arena)) {
-            unrelated = unrelated != NULL ? unrelated
-                                          : restore_report_add(&collector->report, FINDING_NOTE, "cluster-rebuilt",
-                                                               "--keep leaves these backups for you to delete, because "
-                                                               "every node has got a new data folder since");
-            finding_add_item(unrelated, report_string(path));
+            restore_report_item(&collector->report, FINDING_NOTE, "cluster-rebuilt", report_string(path),
+                                "--keep leaves these backups for you to delete, because "
+                                "every node has got a new data folder since");
         } else if (kept < collector->options->keep) {
             kept += backup->state == BACKUP_COMPLETE ? 1 : 0;
         } else if (backup->state != BACKUP_PARTIAL && repository_remove(repository, backup, collector->job)) {

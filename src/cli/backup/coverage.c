@@ -23,8 +23,6 @@ struct backup_coverage {
     bool is_quorum_assumed;
     bool needs_all_regions;
     bool has_several_regions; /* that are serving */
-    json_t *lost_keys;        /* findings, made when they get their first item */
-    json_t *outdated_keys;
 };
 
 /* How many replicas of one partition are in each state. */
@@ -330,17 +328,10 @@ void backup_coverage_check_key(struct backup_coverage *coverage, const struct ba
         return;
     }
     if (key->intact_copies == 0) {
-        if (coverage->lost_keys == NULL) {
-            coverage->lost_keys = restore_report_add(coverage->report, FINDING_MISSING, "keys-without-copy",
-                                                     "these keys, or pages of them, are damaged in every backup");
-        }
-        finding_add_item(coverage->lost_keys, finding_key(key->name));
+        restore_report_item(coverage->report, FINDING_MISSING, "keys-without-copy", finding_key(key->name),
+                            "these keys, or pages of them, are damaged in every backup");
     } else if (may_be_outdated(coverage, key)) {
-        if (coverage->outdated_keys == NULL) {
-            coverage->outdated_keys =
-                restore_report_add(coverage->report, FINDING_MISSING, "keys-short-of-copies",
-                                   "these keys have so many damaged copies that their newest value may be lost");
-        }
-        finding_add_item(coverage->outdated_keys, finding_key(key->name));
+        restore_report_item(coverage->report, FINDING_MISSING, "keys-short-of-copies", finding_key(key->name),
+                            "these keys have so many damaged copies that their newest value may be lost");
     }
 }

@@ -80,17 +80,14 @@ static void open_snapshots(const struct cut_plan *plan) {
 
 /* A node that answers INFO with an error stays in the backup. Only a lost connection leaves it out. */
 static bool may_have_evicted_keys(const struct cut_plan *plan, struct cut_node *node) {
-    struct buffer info = {0};
-    if (!information_ask(node->client, "everything", timeout_ms(plan), &info)) {
+    const char *text = information_ask(node->client, "everything", timeout_ms(plan));
+    if (text == NULL) {
         node->state = node->client->descriptor < 0 ? CUT_NODE_DISCONNECTED : node->state;
         return false;
     }
-    const char *text = (const char *)buffer_view(&info).data;
-    const bool may_have = information_number(text, "gramme_cache_budget_bytes", 0) > 0 &&
-                          information_number(text, "gramme_health_partitions_met", 0) <
-                              information_number(text, "gramme_health_partitions_owned", 0);
-    buffer_release(&info);
-    return may_have;
+    return information_number(text, "gramme_cache_budget_bytes", 0) > 0 &&
+           information_number(text, "gramme_health_partitions_met", 0) <
+               information_number(text, "gramme_health_partitions_owned", 0);
 }
 
 /* A node that has just returned may have old copies of keys that the others have evicted. A restore would bring them

@@ -31,7 +31,7 @@ struct copy {
     struct cut_node cut;
     bool is_asked;
     bool is_made;
-    char why[CLIENT_ERROR_SIZE];
+    char why[2 * TROUBLE_SENTENCE_SIZE];
     char records[FIELD_SIZE];
     char node[FIELD_SIZE];
 };
@@ -67,13 +67,7 @@ static bool blames_read_only_disk(struct view error) {
 }
 
 static void take_refusal(struct copy *copy, struct view error) {
-    int size = error.size < sizeof(copy->why) ? (int)error.size : (int)sizeof(copy->why) - 1;
-    snprintf(copy->why, sizeof(copy->why), "%.*s", size, (const char *)error.data);
-    for (char *at = copy->why; *at != '\0'; at++) {
-        *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
-    }
-    size = (int)strlen(copy->why);
-    (void)snprintf(copy->why + size, sizeof(copy->why) - (size_t)size, "%s",
+    (void)snprintf(copy->why, sizeof(copy->why), "%s%s", printable(error, "\"\\").text,
                    blames_read_only_disk(error) ? READ_ONLY_ADVICE : trouble_advice(error));
 }
 
@@ -154,17 +148,14 @@ static bool make_copies(struct job *job, struct copies *copies, enum member_scop
 /* Each member, and a folder of its own in `folder`. False, and said so, when the node does not tell of them. */
 static bool find_members(const struct command *command, const struct address *address, const char *folder,
                          enum member_scope scope, struct copies *copies) {
-    struct client client;
-    struct buffer text;
-    client_init(&client);
-    buffer_init(&text);
-    bool is_told = login_connect(&client, address, ASK_MS) && information_ask(&client, "members", ASK_MS, &text);
-    if (!is_told) {
-        command_complain(command, "%s", client.error);
+    const struct information info = information_fetch(address, "members", ASK_MS);
+    if (info.text == NULL) {
+        command_complain(command, "%s", info.error);
+        return false;
     }
-    char *at = is_told ? (char *)(text.data + text.begin) : NULL;
+    char *at = info.text;
     const char *line;
-    while (at != NULL && (line = information_next_member_in(&at, scope)) != NULL) {
+    while ((line = information_next_member_in(&at, scope)) != NULL) {
         struct address member;
         if (address_parse(information_field(line, "address").text, &member)) {
             struct copy *copy = copies_add(copies, &member);
@@ -172,9 +163,8 @@ static bool find_members(const struct command *command, const struct address *ad
             snprintf(copy->path, sizeof(copy->path), "%s/%s", folder, information_field(line, "id").text);
         }
     }
-    buffer_release(&text);
-    client_release(&client);
-    return is_told;
+    free(info.text);
+    return true;
 }
 
 static int print_copies(const struct command *command, const struct copies *copies, bool json) {

@@ -38,7 +38,6 @@ struct backup {
     struct rocksdb_leaf *leaf;
     struct leaf_port *port;
     struct stream streams[2];
-    json_t *damaged_collections; /* the finding; NULL until there is one */
 };
 
 struct backup_reader {
@@ -418,14 +417,10 @@ bool backup_reader_node(struct backup_reader *reader, struct backup_node node, s
 
 void backup_reader_report_collection(struct backup_reader *reader, size_t folder, struct view key) {
     struct backup *backup = &reader->backups[folder];
-    if (backup->damaged_collections == NULL) {
-        backup->damaged_collections =
-            restore_report_add(reader->report, FINDING_MISSING, "damaged-collections",
-                               "%.500s has damaged or missing tree nodes of these keys, so some of their elements can "
-                               "only come from the other backups",
-                               backup->folder.path);
-    }
-    finding_add_item(backup->damaged_collections, finding_key(key));
+    restore_report_item(reader->report, FINDING_MISSING, "damaged-collections", finding_key(key),
+                        "%.500s has damaged or missing tree nodes of these keys, so some of their elements can "
+                        "only come from the other backups",
+                        backup->folder.path);
     reader->figures.damaged++;
 }
 

@@ -35,7 +35,6 @@ struct merger {
     struct sampled sample[SAMPLE];
     struct arena arena;         /* of the key at hand */
     bool has_part;              /* the cluster has been sent a collection part for that key */
-    json_t *orphans;            /* the finding; NULL until there is one */
     struct partition partition; /* of the key at hand */
     bool is_checked;            /* likewise */
     struct buffer encoded;
@@ -231,12 +230,9 @@ static bool send_if_orphan(struct merger *merger, const struct backup_key *page,
             backup_reader_find(merger->run->reader, page->partition, page_root(page->name, &place), &arena);
         struct restore_collection *collection = restore_collection_open_pages(merger->run->reader, &root, place, now);
         if (restore_collection_count(collection) > 0) {
-            if (merger->orphans == NULL) {
-                merger->orphans = restore_report_add(&merger->run->report, FINDING_NOTE, "orphaned-pages",
-                                                     "these keys have pages from release 0.2.0 that nothing refers to; "
-                                                     "their elements are restored, but not counted");
-            }
-            finding_add_item(merger->orphans, finding_key(root.name));
+            restore_report_item(&merger->run->report, FINDING_NOTE, "orphaned-pages", finding_key(root.name),
+                                "these keys have pages from release 0.2.0 that nothing refers to; "
+                                "their elements are restored, but not counted");
             is_sent = send_steps(merger, root.name, collection);
         }
         restore_collection_close(collection);
@@ -342,7 +338,6 @@ static bool is_among(const struct declined_keys *keys, const struct sampled *sam
 static void verify(struct merger *merger) {
     const struct restore *sender = &merger->run->sender;
     const int64_t deadline_ms = clock_now_ms() + (int64_t)merger->run->job.timeout_s * 1000;
-    json_t *finding = NULL;
     for (uint64_t i = 0; i < merger->sampled && i < SAMPLE; i++) {
         const struct resp_reply *reply;
         if (is_among(&sender->kept, &merger->sample[i]) || is_among(&sender->deleted, &merger->sample[i])) {
@@ -359,12 +354,10 @@ static void verify(struct merger *merger) {
             merger->run->verified++;
             continue;
         }
-        if (finding == NULL) {
-            finding = restore_report_add(&merger->run->report, FINDING_MISSING, "unverified-keys",
-                                         "these sampled keys differ from the backups when read back; a client may have "
-                                         "written them during the restore");
-        }
-        finding_add_item(finding, finding_key(buffer_view(&merger->sample[i].key)));
+        restore_report_item(&merger->run->report, FINDING_MISSING, "unverified-keys",
+                            finding_key(buffer_view(&merger->sample[i].key)),
+                            "these sampled keys differ from the backups when read back; a client may have "
+                            "written them during the restore");
     }
 }
 

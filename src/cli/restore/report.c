@@ -89,6 +89,23 @@ void finding_add_item(json_t *finding, json_t *item) {
     json_decref(item);
 }
 
+void restore_report_item(struct restore_report *report, enum finding_weight weight, const char *kind, json_t *item,
+                         const char *format, ...) {
+    const json_t *findings = weight == FINDING_MISSING ? report->missing : report->notes;
+    char message[MESSAGE_SIZE];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(message, sizeof(message), format, arguments);
+    va_end(arguments);
+    json_t *text = report_string(message);
+    json_t *finding = json_array_get(findings, 0);
+    for (size_t i = 1; finding != NULL && !json_equal(json_object_get(finding, "message"), text); i++) {
+        finding = json_array_get(findings, i);
+    }
+    json_decref(text);
+    finding_add_item(finding != NULL ? finding : restore_report_add(report, weight, kind, "%s", message), item);
+}
+
 bool restore_report_is_complete(const struct restore_report *report) {
     return json_array_size(report->missing) == 0;
 }

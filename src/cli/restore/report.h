@@ -28,6 +28,10 @@ __attribute__((format(printf, 4, 5))) json_t *restore_report_add(struct restore_
 /* Names one more thing that the finding is about, and takes the item. All items are counted, but only the first 16,384
  * are kept, which is the greatest number of partitions. */
 void finding_add_item(json_t *finding, json_t *item);
+/* Adds the item to the finding that has this message, and adds that finding first if there is none. */
+__attribute__((format(printf, 5, 6))) void restore_report_item(struct restore_report *report,
+                                                               enum finding_weight weight, const char *kind,
+                                                               json_t *item, const char *format, ...);
 /* An item for arbitrary bytes. Those that are not printable ASCII appear as \xNN. */
 json_t *finding_text(struct view bytes);
 /* An item for a stored key: its name, preceded by its database unless that is 0. */

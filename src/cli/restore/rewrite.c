@@ -36,7 +36,6 @@ struct rewriter {
     uint64_t actor;
     struct arena arena; /* of one key */
     struct buffer payload;
-    json_t *unconverted; /* the finding; NULL until there is one */
 };
 
 /* ---- batches ---- */
@@ -248,12 +247,9 @@ static void write_key(struct rewriter *rewriter, const struct backup_key *key) {
     arena_reset(&rewriter->arena);
     struct shown_key shown = shown_key_open(run->reader, key, now, &rewriter->arena);
     if (has_unconverted_elements(rewriter, key, &shown)) {
-        if (rewriter->unconverted == NULL) {
-            rewriter->unconverted = restore_report_add(&run->report, FINDING_MISSING, "unconverted-keys",
-                                                       "these keys have stray pages or counters from release 0.2.0, "
-                                                       "which only a restore into a new cluster brings back");
-        }
-        finding_add_item(rewriter->unconverted, finding_key(key->name));
+        restore_report_item(&run->report, FINDING_MISSING, "unconverted-keys", finding_key(key->name),
+                            "these keys have stray pages or counters from release 0.2.0, "
+                            "which only a restore into a new cluster brings back");
     }
     if (shown.collection != NULL) {
         write_collection(rewriter, key->name, shown.collection);

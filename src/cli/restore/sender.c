@@ -4,9 +4,11 @@
 #include "cli/information.h"
 #include "cli/login.h"
 #include "cli/remote/reply.h"
+#include "cli/troubles.h"
 #include "server/clock.h"
 #include "wire/resp_writer.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,9 +26,6 @@ void restore_init(struct restore *restore, const struct address *address, struct
     restore->report = report;
     restore->patience_ms = (int64_t)timeout_s * 1000;
     client_init(&restore->client);
-    buffer_init(&restore->batch);
-    buffer_init(&restore->left);
-    buffer_init(&restore->requests);
     restore->nodes = calloc(LIMIT_MEMBERS + 1, sizeof(*restore->nodes));
     if (restore->nodes == NULL) {
         abort();
@@ -77,18 +76,14 @@ uint64_t restore_ask_info(struct restore *restore, const char *name) {
 }
 
 static bool learn_members(struct restore *restore) {
-    struct buffer text;
-    buffer_init(&text);
-    bool is_told = information_ask(&restore->client, "members", ASK_MS, &text);
-    char *at = is_told ? (char *)(text.data + text.begin) : NULL;
+    char *at = information_ask(&restore->client, "members", ASK_MS);
     const char *line;
     while (at != NULL && restore->node_count <= LIMIT_MEMBERS &&
            (line = information_next_member_in(&at, MEMBERS_LOCAL)) != NULL) {
         restore->node_count +=
             address_parse(information_field(line, "address").text, &restore->nodes[restore->node_count]) ? 1 : 0;
     }
-    buffer_release(&text);
-    return is_told;
+    return at != NULL;
 }
 
 bool restore_begin(struct restore *restore, char ret_cluster[64]) {
@@ -108,29 +103,12 @@ bool restore_begin(struct restore *restore, char ret_cluster[64]) {
 
 /* ---- batches ---- */
 
-static bool starts_with(struct view text, const char *start) {
-    size_t size = strlen(start);
-    return text.size >= size && memcmp(text.data, start, size) == 0;
-}
-
-/* Nothing was done, or it may have been: both are good reasons to say it again. */
-static bool may_be_sent_again(struct view error) {
-    return starts_with(error, "BUSY") || starts_with(error, "NOREPLICAS") || starts_with(error, "INDOUBT") ||
-           starts_with(error, "NOQUORUM");
-}
-
 void restore_fail_key(struct restore *restore, struct view key, struct view why) {
-    restore->failed++;
-    if (restore->refused == NULL) {
-        int size = why.size < RESTORE_WHY_SIZE ? (int)why.size : RESTORE_WHY_SIZE - 1;
-        snprintf(restore->why, sizeof(restore->why), "%.*s", size, (const char *)why.data);
-        for (char *at = restore->why; *at != '\0'; at++) {
-            *at = (char)(*at >= ' ' && *at < 0x7f && *at != '"' && *at != '\\' ? *at : '?');
-        }
-        restore->refused = restore_report_add(restore->report, FINDING_MISSING, "refused-keys",
-                                              "the cluster refused these keys (first error: '%s')", restore->why);
+    if (restore->failed++ == 0) {
+        memcpy(restore->why, printable(why, "\"\\").text, sizeof(restore->why) - 1);
     }
-    finding_add_item(restore->refused, finding_key(key));
+    restore_report_item(restore->report, FINDING_MISSING, "refused-keys", finding_key(key),
+                        "the cluster refused these keys (first error: '%s')", restore->why);
 }
 
 static void write_request(struct buffer *requests, const struct restore_request *request) {
@@ -179,8 +157,7 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
     for (struct restore_request request; restore_request_read(&reader, &request);) {
         const struct resp_reply *reply = NULL;
         is_sent = is_sent && client_receive(&restore->client, ASK_MS, &reply);
-        bool is_error = reply != NULL && is_sent && reply->kind == RESP_REPLY_ERROR;
-        if (!is_sent || (is_error && may_be_sent_again(reply->text))) {
+        if (!is_sent || reply_has_code(reply, "BUSY NOREPLICAS INDOUBT NOQUORUM")) {
             write_request(&restore->left, &request);
             restore->again++;
             left++;
@@ -189,7 +166,7 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
         is_any = true;
         if (reply_has_code(reply, "DELETED")) {
             decline(&restore->deleted, &request);
-        } else if (is_error) {
+        } else if (reply_is_error(reply)) {
             restore_fail_key(restore, request.key, reply->text);
         } else if (!view_equal(reply->text, VIEW("OK"))) {
             decline(&restore->kept, &request);
@@ -201,11 +178,6 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
     buffer_swap(&restore->batch, &restore->left);
     restore->count = left;
     return is_any;
-}
-
-static void pause_ms(int64_t ms) {
-    struct timespec time = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
-    (void)nanosleep(&time, NULL);
 }
 
 bool restore_flush(struct restore *restore) {
@@ -220,7 +192,7 @@ bool restore_flush(struct restore *restore) {
             return false;
         }
         if (restore->count > 0) {
-            pause_ms(wait_ms);
+            (void)poll(NULL, 0, (int)wait_ms);
             wait_ms = wait_ms * 2 > PAUSE_MOST_MS ? PAUSE_MOST_MS : wait_ms * 2;
         }
     }

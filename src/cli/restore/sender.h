@@ -45,7 +45,6 @@ struct restore {
     uint64_t failed;
     char why[RESTORE_WHY_SIZE]; /* of the first failure */
     struct restore_report *report;
-    json_t *refused; /* the finding that names the failed keys; NULL until there is one */
 };
 
 void restore_init(struct restore *restore, const struct address *address, struct restore_report *report,

@@ -14,7 +14,6 @@ struct table_restore {
     struct restore_run *run;
     struct remote remote;
     struct restore_report outcomes; /* apart from the run's report, which says whether the backup is complete */
-    json_t *existing;               /* the finding; NULL until there is one */
 
     const struct table *table;
     struct arena arena;
@@ -146,12 +145,9 @@ static bool write_items(struct table_restore *restore, bool was_checked) {
 static bool delete_existing(struct table_restore *restore) {
     const struct restore_run *run = restore->run;
     if (!run->options.replaces) {
-        if (restore->existing == NULL) {
-            restore->existing = restore_report_add(&restore->outcomes, FINDING_MISSING, "existing-tables",
-                                                   "these tables exist in the cluster and stayed unchanged; --table "
-                                                   "NAME --replace deletes one and restores it from the backup");
-        }
-        finding_add_item(restore->existing, finding_text(restore->table->name));
+        restore_report_item(&restore->outcomes, FINDING_MISSING, "existing-tables", finding_text(restore->table->name),
+                            "these tables exist in the cluster and stayed unchanged; --table "
+                            "NAME --replace deletes one and restores it from the backup");
         return false;
     }
     if (!read_buckets(restore, run->coverage, false)) {
