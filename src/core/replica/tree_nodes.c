@@ -168,9 +168,10 @@ void tree_nodes_beat(struct shard *shard) {
     struct map_node *node;
     while (shard->tree_nodes->owners.size > 0 && (node = map_each(&shard->tree_nodes->owners, &cursor)) != NULL) {
         struct pin_owner *owner = CONTAINER_OF(node, struct pin_owner, node);
-        if (owner->reading == 0 && !owner->is_kept && !is_held(shard, owner) &&
-            shard_now(shard).ns > instant_after_ms(owner->woken, PIN_IDLE_MS).ns) {
-            drop_unused(shard, owner, true);
+        const bool is_idle = owner->reading == 0 && !is_held(shard, owner) &&
+                             shard_now(shard).ns > instant_after_ms(owner->woken, PIN_IDLE_MS).ns;
+        if (!owner->is_kept) {
+            drop_unused(shard, owner, is_idle);
         }
     }
 }
@@ -335,6 +336,23 @@ void tree_nodes_on_read(struct shard *shard, struct view key) {
     }
 }
 
+/* Work that needs many nodes would never have them all, if each write to the key made it load some of them again. */
+static void replace_pin(struct shard *shard, struct pin *old, struct view node) {
+    struct tree_nodes *nodes = shard->tree_nodes;
+    old->is_outdated = true;
+    map_remove(&nodes->pins, &old->node);
+    if (node.size > 0 && !old->owner->is_kept) {
+        struct pin *pin = pool_take(&nodes->pin_pool);
+        *pin = (struct pin){.owner = old->owner,
+                            .id = old->id,
+                            .status = FOREST_COMPLETE,
+                            .used_round = old->used_round,
+                            .bytes = blob_copy(&shard->blobs, node)};
+        map_insert(&nodes->pins, &pin->node, pin_hash(old->owner->node.hash, old->id));
+        list_push_back(&old->owner->pins, &pin->link);
+    }
+}
+
 void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct forest_change *changes, uint32_t count,
                       enum durability durability) {
     struct storage *storage = &shard->options.storage;
@@ -345,8 +363,7 @@ void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct
         struct view key = tree_nodes_record_key(owner.generation, changes[i].id, room);
         struct pin *pin = find_pin(nodes, owner.generation, changes[i].id);
         if (pin != NULL && pin->status != FOREST_WAITING) {
-            pin->is_outdated = true;
-            map_remove(&nodes->pins, &pin->node);
+            replace_pin(shard, pin, changes[i].node);
         }
         if (changes[i].node.size > 0) {
             (void)storage->write(storage->self, STORAGE_OBJECTS, partition, key, changes[i].node, durability, 0);
