@@ -28,6 +28,10 @@ struct sim_backup {
     uint32_t next_node;
 };
 
+static inline bool sim_backup_is_whole(const struct sim_backup *backup) {
+    return backup->cut.verdict == CUT_CONSISTENT && backup->missing_nodes == 0 && !backup->contents.is_damaged;
+}
+
 void sim_backup_start(struct sim_backup *backup, struct sim_backup_plan plan);
 /* Does not end a pause, like a program that is killed. The backup can be started again. */
 void sim_backup_release(struct sim_backup *backup);

@@ -7,7 +7,6 @@
 #include "shared/shard_state.h"
 #include "sim/final.h"
 #include "sim/parts.h"
-#include "types/collection.h"
 #include "types/orset_source.h"
 #include "version/object_codec.h"
 #include "version/shown.h"
@@ -95,8 +94,8 @@ static int64_t sum_values(const struct object *object, struct arena *arena) {
     return shown != NULL ? number_in(VALUE_STRING, shown->bytes) : 0;
 }
 
-/* Returns 0 unless the key's first copy ends at `first_end`, so that each key counts once. */
-static int64_t sum_key(const struct backup_contents *contents, struct view key, size_t first_end, struct arena *arena) {
+/* Returns the elements, or NULL if a copy of the key ends before `first_end`, so that a caller can take each key once. */
+static struct orset *merge_copies(const struct backup_contents *contents, struct view key, size_t first_end, struct arena *arena, struct object *ret_values) {
     struct part_env env = {.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES},
                            .floor = floors_of_key(&contents->flushes, key),
                            .step_bytes = SIZE_MAX / 2};
@@ -111,7 +110,7 @@ static int64_t sum_key(const struct backup_contents *contents, struct view key, 
             continue;
         }
         if (reader.position < first_end) {
-            return 0;
+            return NULL;
         }
         const bool is_valid = object_decode(bytes, arena, &copy) && part_as_update(&copy, arena, &update);
         ENSURE(is_valid);
@@ -119,8 +118,24 @@ static int64_t sum_key(const struct backup_contents *contents, struct view key, 
         copy.collection = NULL;
         values = object_merge(&values, &copy, CONFLICT_SIBLINGS, arena);
     }
-    values = object_above(&values, env.floor, arena);
-    return sum_values(&values, arena) + sum_elements(elements, arena);
+    *ret_values = object_above(&values, env.floor, arena);
+    return elements;
+}
+
+static int64_t sum_key(const struct backup_contents *contents, struct view key, size_t first_end, struct arena *arena) {
+    struct object values;
+    struct orset *elements = merge_copies(contents, key, first_end, arena, &values);
+    return elements != NULL ? sum_values(&values, arena) + sum_elements(elements, arena) : 0;
+}
+
+struct item_list backup_contents_rows(const struct backup_contents *contents, struct view key, struct arena *arena) {
+    struct object values;
+    struct orset *rows = merge_copies(contents, key, 0, arena, &values);
+    (void)orset_prepare(rows, before_any_expiry);
+    if (orset_header_count(&rows->header) == 0) {
+        return (struct item_list){0};
+    }
+    return collection_list(collection_open(orset_source_of(rows), before_any_expiry, arena));
 }
 
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena) {

@@ -3,6 +3,7 @@
 #define GRAMME_SIM_BACKUP_CONTENTS_H
 
 #include "sim/cluster.h"
+#include "types/collection.h"
 
 /* Starts as zero. */
 struct backup_contents {
@@ -16,5 +17,6 @@ void backup_contents_clear(struct backup_contents *contents);
 void backup_contents_add_node(struct backup_contents *contents, struct node *node, struct view prefix);
 /* The sum of all numbers, hash values and scores in the keys with that prefix. */
 int64_t backup_contents_sum(const struct backup_contents *contents, struct view prefix, struct arena *arena);
+struct item_list backup_contents_rows(const struct backup_contents *contents, struct view key, struct arena *arena);
 
 #endif

@@ -19,7 +19,7 @@ static bool excuse_lost_region(struct history *history, struct view prefix) {
 
 static void judge(struct run *run) {
     const struct sim_backup *backup = &run->backups.backup;
-    if (backup->cut.verdict != CUT_CONSISTENT || backup->missing_nodes > 0 || backup->contents.is_damaged) {
+    if (!sim_backup_is_whole(backup)) {
         return;
     }
     run->backups.checks_left--;

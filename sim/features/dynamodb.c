@@ -7,8 +7,9 @@
  * the table and each of its indexes must equal the replayed stream.
  *
  * In most runs the table grows, with buckets of a few items. A pager scans it and its indexes, and must find each of
- * the items that nobody changes exactly once. */
+ * the items that nobody changes exactly once. Half of the runs also take backups (table_backups.h). */
 #include "sim/ambush.h"
+#include "sim/features/table_backups.h"
 #include "sim/features/table_model.h"
 #include "sim/line_client.h"
 
@@ -67,6 +68,7 @@ struct shop {
     struct feature_run *run;
     struct ambush ambush;
     struct table_model model;
+    struct table_backups backups;
     uint32_t bucket_count;
     int64_t last_expiry_s; /* no short-lived note has a later time */
     bool is_stopping;
@@ -755,6 +757,10 @@ static void start(struct feature_run *run, void *state) {
         feature_run_describe(run, " flushes");
         line_client_start(&shop->flusher);
     }
+    if (draw_below(shop, 2) == 0) {
+        feature_run_describe(run, " backups");
+        table_backups_start(&shop->backups, run, VIEW("shop"));
+    }
 }
 
 /* One wrong clock must not end a token. */
@@ -800,6 +806,7 @@ static void stop_clients(struct feature_run *run, void *state) {
     struct shop *shop = state;
     (void)run;
     await(shop, is_idle, "liveness: a DynamoDB client cannot finish after healing");
+    table_backups_stop(&shop->backups);
     for (uint32_t i = 0; i < WRITERS; i++) {
         api_client_stop(&shop->writers[i].client);
     }

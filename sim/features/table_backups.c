@@ -1,0 +1,85 @@
+#include "sim/features/table_backups.h"
+
+#include "items/number.h"
+#include "ring/database.h"
+#include "sim/features/table_model.h"
+#include "tables/bucket.h"
+
+enum { PERIOD_MS_MAX = 1500, GAP_MS_MAX = 30 };
+
+static struct view find_row(struct item_list rows, struct view name) {
+    for (uint32_t i = 0; i < rows.count; i++) {
+        if (view_equal(rows.items[i]->name, name)) {
+            return rows.items[i]->bytes;
+        }
+    }
+    return VIEW("");
+}
+
+static int64_t integer_of(struct view item, struct view name) {
+    const struct attribute number = attribute_get(item_of_row(item), name);
+    uint8_t digits[NUMBER_TEXT_BYTES_MAX];
+    int64_t integer = 0;
+    return attribute_exists(number) && view_to_int64(number_text(number.bytes, digits), &integer) ? integer : 0;
+}
+
+/* Returns a violation, or NULL. */
+static const char *check_table(const struct backup_contents *contents, struct view name, struct arena *arena) {
+    const struct table *table =
+        table_decode(find_row(backup_contents_rows(contents, catalogue_key(arena), arena), name), arena);
+    uint32_t constants = 0;
+    int64_t total = 0;
+    for (uint32_t bucket = 0; table != NULL && bucket < table_buckets(table); bucket++) {
+        const uint64_t end = directory_range(table, table_primary(table), bucket).end;
+        const struct item_list rows =
+            backup_contents_rows(contents, bucket_key(table, table_primary(table), bucket, arena), arena);
+        const struct bucket_state state = bucket_state_decode(find_row(rows, STATE_ROW));
+        if (hash_has_moved(&state, end - 1)) {
+            return "dynamodb: a backup has only a part of a hand-over";
+        }
+        for (uint32_t i = 0; i < rows.count; i++) {
+            const struct item *row = rows.items[i];
+            if (row->name.data[0] == ROW_ITEM && row_hash(row->name) < end) {
+                const int64_t item = integer_of(row->bytes, VIEW("sk"));
+                constants += item >= TABLE_FIRST_CONSTANT ? 1 : 0;
+                total += item < TABLE_ACCOUNTS ? integer_of(row->bytes, VIEW("n")) : 0;
+            }
+        }
+    }
+    if (constants != TABLE_ITEMS - TABLE_FIRST_CONSTANT) {
+        return "dynamodb: a backup does not have each unchanged item once";
+    }
+    return total != 0 ? "dynamodb: the accounts have lost their total in a backup" : NULL;
+}
+
+static void on_next(struct world *world, struct world_event *event) {
+    struct table_backups *backups = CONTAINER_OF(event, struct table_backups, next);
+    struct feature_run *run = backups->run;
+    struct sim_backup *backup = &backups->backup;
+    struct node *asked = &run->cluster.nodes[rng_below(&run->rng, run->cluster.node_count)];
+    if (backup->cut.state == CUT_DONE) {
+        if (sim_backup_is_whole(backup)) {
+            world_trace(world, "a backup is checked after %u pauses", backup->cut.attempt);
+            feature_run_fail(run, check_table(&backup->contents, backups->table_name, &world->scratch));
+        }
+        sim_backup_release(backup);
+    }
+    if (backup->plan.asked == NULL && node_takes_part(asked)) {
+        const uint32_t gap_ms = (uint32_t)rng_below(&run->rng, GAP_MS_MAX);
+        const bool copies_all_regions = !run->options->has_regions || rng_below(&run->rng, 2) == 0;
+        sim_backup_start(backup, (struct sim_backup_plan){asked, internal_key_mark(), gap_ms, copies_all_regions});
+    }
+    world_schedule(world, event, 1 + rng_below(&run->rng, PERIOD_MS_MAX * NS_PER_MS));
+}
+
+void table_backups_start(struct table_backups *backups, struct feature_run *run, struct view table_name) {
+    *backups = (struct table_backups){.run = run, .table_name = table_name, .next.happen = on_next};
+    world_schedule(&run->world, &backups->next, NS_PER_S);
+}
+
+void table_backups_stop(struct table_backups *backups) {
+    if (backups->run != NULL) {
+        world_cancel(&backups->run->world, &backups->next);
+        sim_backup_release(&backups->backup);
+    }
+}

@@ -1,0 +1,21 @@
+/* Takes backups while the table of table_model.h is written and splits. If a backup has all members of its regions, and
+ * its cut is called consistent, then its buckets must match its directory, have each constant item once, and have
+ * accounts that add up to zero. */
+#ifndef GRAMME_SIM_FEATURES_TABLE_BACKUPS_H
+#define GRAMME_SIM_FEATURES_TABLE_BACKUPS_H
+
+#include "sim/backup.h"
+#include "sim/features/feature_run.h"
+
+/* Starts as zero. */
+struct table_backups {
+    struct feature_run *run;
+    struct view table_name;
+    struct sim_backup backup;
+    struct world_event next;
+};
+
+void table_backups_start(struct table_backups *backups, struct feature_run *run, struct view table_name);
+void table_backups_stop(struct table_backups *backups);
+
+#endif
