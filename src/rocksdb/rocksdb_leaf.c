@@ -153,6 +153,9 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
     rocksdb_options_set_max_write_buffer_number(options, 3);
     rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
     rocksdb_options_set_level0_file_num_compaction_trigger(options, YOUNG_TABLES_MERGED);
+    /* With RocksDB's fixed sizes, a few small flushes would rewrite up to 256 MiB of older tables. */
+    rocksdb_options_set_max_bytes_for_level_base(options, YOUNG_TABLES_MERGED * leaf->options.write_buffer_bytes / 2);
+    rocksdb_options_set_target_file_size_base(options, leaf->options.write_buffer_bytes);
     /* A new key is looked for before it is written; this spares the search of the memtable. Every start
      * clears the filter, so it is small: 16 bits for a record of 100 bytes. */
     rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.02);
