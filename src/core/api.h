@@ -117,6 +117,7 @@ struct program_call {
     const struct operation *operation;
     const struct script_message *message;
     struct wall_time wall;           /* the time of all its operations */
+    struct wall_time machine_wall;   /* without the correction by the peers' clocks */
     struct wall_time plausible_wall; /* as core_plausible_wall() */
     struct rng *rng;
     struct arena *memory; /* lasts until the transaction ends */

@@ -204,15 +204,18 @@ static enum bucket_status check_token(const struct run *run) {
     return digest_equal(read_digest(&reader), run->digest) ? BUCKET_REPEATED : BUCKET_TOKEN_MISMATCH;
 }
 
+/* When all clocks jump forward, a node takes its own for wrong until it hears of the others. A token that counted from
+ * the corrected time would expire a moment later, and a retry would be applied twice. */
 static void store_token(const struct run *run) {
     const struct program_call *call = run->call;
+    const uint64_t now_ms = call->machine_wall.ms > call->wall.ms ? call->machine_wall.ms : call->wall.ms;
     struct buffer digest = {0};
     write_digest(&digest, run->digest);
     const struct operation put = {.kind = OPERATION_PUT,
                                   .flags = OPERATION_PLAIN,
                                   .key = token_key(run->token, call->memory),
                                   .value = arena_adopt(call->memory, &digest),
-                                  .expires_at_ms = call->wall.ms + TOKEN_LIFE_MS};
+                                  .expires_at_ms = now_ms + TOKEN_LIFE_MS};
     const struct result result = execution_apply(call->execution, &put);
     if (result.outcome != OUTCOME_DONE) {
         (void)execution_refuse(call->execution, result.reason, result.detail);

@@ -470,6 +470,7 @@ void execution_call_program(struct execution *execution, const struct operation 
                                                     .operation = operation,
                                                     .message = message,
                                                     .wall = run->job.wall,
+                                                    .machine_wall = execution->shard->machine_wall,
                                                     .plausible_wall = expiry_time_plausible_clock(execution->shard),
                                                     .rng = &run->rng,
                                                     .memory = &execution->memory,
