@@ -106,6 +106,9 @@
     X(SPLIT_MISSES_CHANGES, "split-misses-changes", "a row that changes during a split is not copied again")           \
     X(SPLIT_SKIPS_REPLICAS, "split-skips-replicas", "a split does not wait for the replicas of its child")             \
     X(SPLIT_IGNORES_CHANGE, "split-ignores-change", "a change of a table does not cancel its split")                   \
+    X(SPLIT_FALLS_BEHIND, "split-falls-behind", "the steps of a split do not grow with the bucket's writes")           \
+    X(PRUNE_OMITS_RANGE, "prune-omits-range", "the removal of moved rows does not write the range again")              \
+    X(REFUSAL_LACKS_CHILD, "refusal-lacks-child", "a read does not follow a bucket to its child")                      \
     X(MOVED_ITEM_READ, "moved-item-read", "a bucket serves reads of a range that has moved")                           \
     X(MOVED_ITEM_WRITTEN, "moved-item-written", "a bucket takes writes of a range that has moved")                     \
     X(MOVED_ITEM_EXPIRES, "moved-item-expires", "a bucket expires its old copy of a moved item")                       \

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "items/text.h"
+#include "tables/growth.h"
 
 #define OF_DYNAMODB "com.amazonaws.dynamodb.v20120810#"
 
@@ -214,6 +215,10 @@ struct table *call_table_for(struct api_call *call, struct dynamodb_right right)
         }
     }
     struct table *table = call->distrusts_cache ? NULL : catalogue_cached(&call->tables->catalogue, &call->task, name);
+    if (call->split_table != NULL && view_equal(call->split_table->name, name) && right.category == DYNAMODB_READ &&
+        !call->distrusts_cache) {
+        table = call->split_table;
+    }
     attempt->has_used_cache = attempt->has_used_cache || table != NULL;
     if (table == NULL) {
         /* The region's own copy is no better than a cache, so an error leads to a second attempt without it. */
@@ -267,18 +272,36 @@ struct table *call_latest_table(struct api_call *call, struct view name) {
     return table;
 }
 
+/* The catalogue may be unreachable, and this region's copy may lack the split, so the bucket's word counts too. */
+static void follow_split(struct api_call *call, struct view name, uint64_t index_id, struct split neighbour) {
+    struct table *table = call->split_table;
+    if (table == NULL || !view_equal(table->name, name)) {
+        table = NULL;
+        (void)catalogue_read_or_copy(&call->tables->catalogue, &call->task, name, &table);
+    }
+    for (uint32_t i = 0; table != NULL && i < table->index_count; i++) {
+        if (table->indexes[i].id == index_id && !MUTANT(REFUSAL_LACKS_CHILD)) {
+            (void)directory_add(table, &table->indexes[i], neighbour, call->arena);
+        }
+    }
+    call->split_table = table;
+    call->attempt.has_missed_split = true;
+}
+
 struct result call_take_rows(struct api_call *call, const struct table *table, uint64_t last_hash,
-                             const struct result *read, struct row_page *ret_pages, size_t count) {
-    const struct result result = rows_take_result(read, call->arena, ret_pages, count);
+                             const struct submission *read, struct row_page *ret_pages, size_t count) {
+    const struct result result = rows_take_result(&read->result, call->arena, ret_pages, count);
     if (result.outcome != OUTCOME_DONE) {
         return result;
     }
     const struct bucket_state state = bucket_state_decode(row_page_value(ret_pages[count - 1]));
+    uint64_t index_id = 0;
+    growth_count_read(call->tables, read->operation.key);
     if (!hash_has_moved(&state, last_hash) || MUTANT(MOVED_ITEM_READ)) {
         return result;
     }
-    catalogue_forget(&call->tables->catalogue, table->name);
-    call->attempt.has_missed_split = true;
+    (void)bucket_key_id(read->operation.key, &index_id);
+    follow_split(call, table->name, index_id, state.neighbour);
     return result_refused(REASON_NONE, VIEW("A bucket of the table has just split; nothing was done"));
 }
 

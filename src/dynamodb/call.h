@@ -90,6 +90,8 @@ struct api_call {
     const struct json_value *input;
     struct json output; /* within the braces of the reply */
     struct buffer reply;
+    /* With the splits that earlier attempts have met. Its bucket numbers may be wrong, so it serves only reads. */
+    struct table *split_table;
     bool distrusts_cache;
     bool *has_replied; /* while service_call() runs */
     struct call_attempt attempt;
@@ -131,7 +133,7 @@ struct table *call_latest_table(struct api_call *call, struct view name);
 /* Like rows_take_result(), for a read whose last range is the state row. If the hash has moved to another bucket, the
  * result is a failure, and the operation will run again with a new directory. */
 struct result call_take_rows(struct api_call *call, const struct table *table, uint64_t last_hash,
-                             const struct result *read, struct row_page *ret_pages, size_t count);
+                             const struct submission *read, struct row_page *ret_pages, size_t count);
 
 /* Whether a swap of definitions has succeeded. If not, the caller starts again while the call is valid. */
 bool call_check_swap(struct api_call *call, const struct result *result);

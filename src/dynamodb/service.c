@@ -112,7 +112,7 @@ static void run_attempt(struct api_call *call) {
 }
 
 static void run_operation(struct api_call *call) {
-    enum { ATTEMPTS = 3 };
+    enum { ATTEMPTS = 8 };
     run_attempt(call);
     for (int i = 1; i < ATTEMPTS && call->attempt.has_missed_split && !call->attempt.may_have_written; i++) {
         run_attempt(call);
@@ -271,6 +271,10 @@ void service_let_new_tables_grow(struct service *service, bool grow) {
 void service_observe(struct service *service, call_observer *observe, void *self) {
     service->observe = observe;
     service->observer = self;
+}
+
+struct view service_bucket_reports(const struct service *service) {
+    return buffer_view(&service->tables.bucket_reports);
 }
 
 void service_list_metrics(const struct service *service, const struct figure_list *list) {

@@ -91,5 +91,7 @@ void service_write_error(struct buffer *json, struct view type, struct view mess
 /* The observer gets a borrowed report of each call, just before the reply. */
 void service_observe(struct service *service, call_observer *observe, void *self);
 void service_list_metrics(const struct service *service, const struct figure_list *list);
+/* For bucket_report_read() (tables/sweep.h). */
+struct view service_bucket_reports(const struct service *service);
 
 #endif

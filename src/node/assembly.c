@@ -139,6 +139,7 @@ void assembly_write_snapshot(struct assembly *assembly, struct buffer *text) {
     struct buffer slow = {0};
     figures_tell(assembly->redis.front, &figures);
     latency_tell_slow(assembly->redis.front, &slow);
+    write_sized(text, service_bucket_reports(assembly->dynamodb));
     shard_tell_snapshot(assembly->core, buffer_view(&figures), buffer_view(&slow), text);
     buffer_release(&figures);
     buffer_release(&slow);

@@ -56,10 +56,10 @@ struct row_page bucket_read_page(const struct bucket *bucket, struct row_range r
 }
 
 size_t bucket_read_some(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
-                        size_t count) {
-    enum { ITEMS_PER_READ = 4, STEP_BYTES = 1024 * 1024 };
+                        size_t count, size_t bytes_max) {
+    enum { ITEMS_PER_READ = 4 };
     size_t done = 0;
-    for (size_t bytes = 0; done < count && bytes < STEP_BYTES;) {
+    for (size_t bytes = 0; done < count && bytes < bytes_max;) {
         const size_t end = count - done < ITEMS_PER_READ ? count : done + ITEMS_PER_READ;
         if (program_read_rows(bucket->call, bucket->key, names + done, ret_items + done, end - done) != BUCKET_DONE) {
             return 0;
@@ -85,9 +85,10 @@ struct bucket_state bucket_state_decode(struct view bytes) {
     state.outbox_tail.sequence = read_varint(&reader);
     state.outbox_tail.offset = read_varint(&reader);
     if (reader_left(&reader) > 0) {
-        state.moved_from = read_u32(&reader);
+        state.neighbour = split_read(&reader);
         state.split = split_read(&reader);
         state.copied_until = read_sized(&reader);
+        state.written_bytes = read_varint(&reader);
         state.held_until = read_varint(&reader);
         state.shard_closes_ms = read_varint(&reader);
     }
@@ -111,11 +112,12 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
     write_varint(&bytes, state->outbox_tail.sequence);
     write_varint(&bytes, state->outbox_tail.offset);
     const bool has_history = state->history.epoch != 0 || state->history.bytes != 0;
-    if (has_history || state->moved_from != 0 || state->split.id != 0 || state->held_until != 0 ||
+    if (has_history || state->neighbour.pivot != 0 || state->split.id != 0 || state->held_until != 0 ||
         state->shard_closes_ms != 0) {
-        write_u32(&bytes, state->moved_from);
+        split_write(&bytes, state->neighbour);
         split_write(&bytes, state->split);
         write_sized(&bytes, state->copied_until);
+        write_varint(&bytes, state->written_bytes);
         write_varint(&bytes, state->held_until);
         write_varint(&bytes, state->shard_closes_ms);
     }
@@ -178,7 +180,10 @@ static void mark_dirty_rows(struct bucket *bucket) {
     struct buffer marks = {0};
     for (struct reader changes = reader_of(buffer_view(&bucket->changes)); reader_left(&changes) > 0;) {
         const struct view name = read_sized(&changes);
-        (void)read_sized(&changes);
+        const size_t bytes = read_sized(&changes).size;
+        if (row_hash(name) != 0) {
+            bucket->state.written_bytes += bytes > SPLIT_ROW_BYTES ? bytes : SPLIT_ROW_BYTES;
+        }
         if (row_hash(name) >= bucket->state.split.pivot && view_compare(name, bucket->state.copied_until) < 0) {
             rows_add_change(&marks, FORMAT(bucket->call->memory, "%%", view_of(&kind, 1), name), ROW_PRESENT);
         }
@@ -188,14 +193,14 @@ static void mark_dirty_rows(struct bucket *bucket) {
 }
 
 void bucket_close(struct bucket *bucket, bool writes) {
+    if (bucket->state.split.id != 0 && !MUTANT(SPLIT_MISSES_CHANGES)) {
+        mark_dirty_rows(bucket);
+    }
     const struct view state = bucket_state_encode(&bucket->state, bucket->call->memory);
     if (!writes) {
         buffer_clear(&bucket->changes);
     } else if (!view_equal(state, bucket->stored_state)) {
         rows_add_change(&bucket->changes, STATE_ROW, state);
-    }
-    if (bucket->state.split.id != 0 && !MUTANT(SPLIT_MISSES_CHANGES)) {
-        mark_dirty_rows(bucket);
     }
     program_write_rows(bucket->call, bucket->key, &bucket->changes);
 }

@@ -20,6 +20,8 @@ enum bucket_status {
     BUCKET_BROKEN, /* the program has been refused, and this status is never sent */
 };
 
+enum { SPLIT_ROW_BYTES = 512 };
+
 /* A place in an outbox. */
 struct outbox_mark {
     uint64_t sequence;
@@ -43,16 +45,17 @@ struct bucket_state {
     struct outbox_mark outbox_head;
     struct outbox_mark outbox_tail;
     /* The rest is stored only if it is used, which takes a table that grows or has history. */
-    uint32_t moved_from;      /* the hashes from this one on have moved to other buckets; 0: none have */
+    struct split neighbour;   /* the bucket with the next range, if a split has made that boundary */
     struct split split;       /* for which its rows are being copied */
     struct view copied_until; /* the name of the next row to copy */
+    uint64_t written_bytes;   /* since the last step of that copy; a small row counts as SPLIT_ROW_BYTES */
     uint64_t held_until;      /* it delivers nothing until its parent's outbox has come that far; 0: it delivers */
     uint64_t shard_closes_ms; /* 0: its open stream shard has no record */
     struct bucket_history history;
 };
 
 static inline bool hash_has_moved(const struct bucket_state *state, uint64_t hash) {
-    return state->moved_from != 0 && hash >= state->moved_from;
+    return state->neighbour.pivot != 0 && hash >= state->neighbour.pivot;
 }
 
 struct view bucket_state_encode(const struct bucket_state *state, struct arena *arena);
@@ -83,9 +86,9 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
 void bucket_close(struct bucket *bucket, bool writes);
 /* After a failure the program has been refused, and the page is empty. */
 struct row_page bucket_read_page(const struct bucket *bucket, struct row_range range);
-/* Stops early if the rows are large. Returns how many it has read, or 0 after a failure. */
+/* Stops early after about `bytes_max`. Returns how many it has read, or 0 after a failure. */
 size_t bucket_read_some(const struct bucket *bucket, const struct row_range *names, struct row_page *ret_items,
-                        size_t count);
+                        size_t count, size_t bytes_max);
 
 static inline bool bucket_has_outbox(const struct bucket *bucket) {
     return bucket->state.outbox_head.sequence < bucket->state.outbox_tail.sequence;

@@ -5,7 +5,7 @@
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
 enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
-enum { BUSY_RUNS_PER_S = 500, BUSY_PER_SHARD = 16 };
+enum { BUSY_RUNS = 500 * SWEEP_MS / 1000, BUSY_PER_SHARD = 16 };
 /* A node that leads too much of an index, as after a join, splits narrower ranges too, and so gives some away. */
 enum { OVERLOADED_PERCENT = 115, OVERLOADED_FACTOR = 4 };
 
@@ -47,7 +47,8 @@ static void take_sample(void *self, const struct submission *read, const struct 
         return;
     }
     const struct bucket_state state = bucket_state_decode(row_page_value(pages[2]));
-    size->copied_percent = copied_percent(measurement->table, size->range, state);
+    const bool may_copy = measurement->index->kind == INDEX_PRIMARY || state.split.id != 0;
+    size->copied_percent = may_copy ? copied_percent(measurement->table, size->range, state) : 100;
     size->history_bytes = measurement->index->kind == INDEX_PRIMARY ? state.history.bytes : 0;
     for (uint32_t i = 0; i < pages[0].count; i++) {
         const struct attribute item = item_of_row(pages[0].rows[i].value);
@@ -63,7 +64,7 @@ static void take_sample(void *self, const struct submission *read, const struct 
 }
 
 struct bucket_size *buckets_measure(struct task *task, const struct table *table, const struct table_index *index,
-                                    bool only_own) {
+                                    const uint32_t *runs) {
     const uint32_t bucket_count = directory_count(table, index);
     struct bucket_size *sizes = ARENA_ARRAY(task->arena, struct bucket_size, bucket_count);
     struct submission *reads = ARENA_ARRAY(task->arena, struct submission, bucket_count);
@@ -74,7 +75,8 @@ struct bucket_size *buckets_measure(struct task *task, const struct table *table
     for (uint32_t bucket = 0; bucket < bucket_count; bucket++) {
         struct bucket_size *size = &sizes[bucket];
         *size = (struct bucket_size){.key = bucket_key(table, index, bucket, task->arena)};
-        if (only_own && !sweep_covers(task->scheduler->core, size->key)) {
+        if (runs != NULL && runs[load_slot(size->key)] <= BUSY_RUNS &&
+            !sweep_covers(task->scheduler->core, size->key)) {
             continue;
         }
         size->range = directory_range(table, index, bucket);
@@ -139,16 +141,21 @@ static bool should_split(const struct shard *core, const struct table *table, co
     if (view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged)) {
         bytes_max = tagged;
     }
-    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS_PER_S * SWEEP_MS / 1000);
+    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS);
 }
 
-void growth_consider(struct task *task, const struct table *table, uint32_t index, const uint32_t *runs,
-                     struct split_candidate *best) {
+void growth_count_read(struct tables *tables, struct view key) {
+    if (++tables->notes.runs[load_slot(key)] > BUSY_RUNS) {
+        sweep_note_change(&tables->schedule, key);
+    }
+}
+
+void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
+                     const uint32_t *runs, struct split_candidate *best) {
     const uint32_t count = directory_count(table, &table->indexes[index]);
     if (count == BUCKETS_MAX || !may_split(table)) {
         return;
     }
-    const struct bucket_size *sizes = buckets_measure(task, table, &table->indexes[index], true);
     const uint64_t *led =
         hashes_led(core_cluster(task->scheduler->core).ring, table, &table->indexes[index], task->arena);
     for (const struct bucket_size *size = sizes; size < sizes + count; size++) {
@@ -160,6 +167,17 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
 }
 
 /* ---- where ---- */
+
+/* A split waits for all replicas of its child, and the table's other splits wait for that one. */
+static bool reaches_replicas(const struct shard *core, struct view key) {
+    const struct ring *ring = core_cluster(core).ring;
+    const struct member_index *replicas = ring_preference(ring, ring_partition_of_key(ring, key));
+    uint32_t count = 0;
+    while (count < ring_replica_count(ring) && core_member(core, replicas[count]).is_reachable) {
+        count++;
+    }
+    return count == ring_replica_count(ring);
+}
 
 /* The id decides the child's slot. Of some random ones, this takes the one whose node leads least for its share. */
 static struct split place_child(struct task *task, const struct table *table, const struct split_candidate *candidate) {
@@ -173,7 +191,9 @@ static struct split place_child(struct task *task, const struct table *table, co
     uint64_t lowest = UINT64_MAX;
     for (size_t draw = 0; draw < DRAWS_PER_MEMBER * members; draw++) {
         const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), candidate->size.pivot};
-        const uint64_t percent = percent_of_share(ring, led, child_key(index, split, task->arena));
+        const struct view key = child_key(index, split, task->arena);
+        const uint64_t percent =
+            reaches_replicas(task->scheduler->core, key) ? percent_of_share(ring, led, key) : UINT32_MAX;
         if (percent < lowest) {
             best = split;
             lowest = percent;

@@ -17,10 +17,10 @@ struct bucket_size {
     uint32_t copied_percent; /* of the items that a split or a backfill is copying from it */
 };
 
-/* Reads one replica of each bucket, or only of those that this shard coordinates. Any other bucket, and any that fails,
- * counts as empty. */
+/* Reads one replica of each bucket. With `runs`, the load of one sweep period, it reads only those that this shard
+ * coordinates or keeps busy. Any other bucket, and any that fails, counts as empty. */
 struct bucket_size *buckets_measure(struct task *task, const struct table *table, const struct table_index *index,
-                                    bool only_own);
+                                    const uint32_t *runs);
 
 /* Whether a change of the tags can make buckets split. */
 bool growth_has_new_rules(const struct table *old, const struct table *new);
@@ -30,9 +30,11 @@ struct split_candidate {
     struct bucket_size size; /* without a pivot if there is no candidate */
 };
 
-/* Keeps the widest of this shard's buckets that should split. `runs` has the load of one sweep period. */
-void growth_consider(struct task *task, const struct table *table, uint32_t index, const uint32_t *runs,
-                     struct split_candidate *best);
+/* A read runs no program, so it counts at the shard that sends it. */
+void growth_count_read(struct tables *tables, struct view key);
+/* Keeps the widest of the measured buckets that should split. */
+void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
+                     const uint32_t *runs, struct split_candidate *best);
 /* Records the split in the catalogue and starts it, unless it has to wait. */
 void growth_plan(struct tables *tables, struct task *task, const struct table *table,
                  const struct split_candidate *candidate);

@@ -210,10 +210,6 @@ uint64_t row_number(struct view name, size_t which) {
     return __builtin_bswap64(read_u64(&reader));
 }
 
-struct split split_of_child_row(struct view name) {
-    return (struct split){row_number(name, 0), (uint32_t)row_number(name, 1)};
-}
-
 uint32_t row_hash(struct view name) {
     struct reader reader = reader_of(name);
     uint8_t kind = read_u8(&reader);

@@ -12,7 +12,6 @@
  *     delivered          'D', source bucket                                the next sequence that it will take
  *     copy               'C'                                               odd while open, else even (tables/copy.h)
  *     marker             'M', the name of a removed or undone row          1, or the time of the undone change
- *     child              'A', id, pivot                                    1, for each bucket split off this one
  *     dirty              'T', the name of a row to copy again              1 (tables/split.h)
  *     stream shard       'Q', time at which the stream began, opening time tables/shards.h
  *     state              'S'                                               tables/bucket.h
@@ -27,7 +26,6 @@
 #include "types/rows.h"
 
 enum row_kind {
-    ROW_CHILD = 'A',
     ROW_DELIVERED = 'D',
     ROW_EXPIRY = 'E',
     ROW_ITEM = 'I',
@@ -84,7 +82,6 @@ struct view row_numbered(enum row_kind kind, uint64_t number, struct view rest, 
 struct view row_of_pair(enum row_kind kind, uint64_t first, uint64_t second, struct arena *arena);
 /* The first or the second number in such a name. */
 uint64_t row_number(struct view name, size_t which);
-struct split split_of_child_row(struct view name);
 /* The hash in the name of an item, an index row or an expiry row. Other rows give 0, which no split moves. */
 uint32_t row_hash(struct view name);
 /* All rows of a kind, from the first. */

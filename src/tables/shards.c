@@ -50,13 +50,21 @@ static struct stream_shard close_shard(struct bucket *bucket) {
                                  .parent_bucket = SAME_BUCKET};
 }
 
-void shards_before_record(struct bucket *bucket) {
-    const uint64_t now_ms = bucket->call->wall.ms;
-    if (bucket->state.shard_closes_ms != 0 && bucket->state.shard_closes_ms <= now_ms) {
+void shards_close_if_due(struct bucket *bucket) {
+    const struct table_stream *stream = &bucket->table->stream;
+    if (!stream->is_enabled || bucket->state.shard_closes_ms < stream->began_ms + SHARD_OPEN_MS) {
+        bucket->state.shard_closes_ms = 0; /* it may be left from an earlier stream */
+    } else if (bucket->state.shard_closes_ms <= bucket->call->wall.ms) {
         open_shard(bucket, close_shard(bucket));
     }
+}
+
+void shards_before_record(struct bucket *bucket) {
+    const uint64_t now_ms = bucket->call->wall.ms;
+    const uint64_t began_ms = bucket->table->stream.began_ms;
+    shards_close_if_due(bucket);
     if (bucket->state.shard_closes_ms == 0) {
-        bucket->state.shard_closes_ms = now_ms + SHARD_OPEN_MS;
+        bucket->state.shard_closes_ms = (now_ms > began_ms ? now_ms : began_ms) + SHARD_OPEN_MS;
     }
 }
 

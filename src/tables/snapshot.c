@@ -118,7 +118,7 @@ static struct result fix_time(struct task *task, struct table *table, const stru
 }
 
 static void measure_backup(struct task *task, struct table *table) {
-    const struct bucket_size *sizes = buckets_measure(task, table, table_primary(table), false);
+    const struct bucket_size *sizes = buckets_measure(task, table, table_primary(table), NULL);
     for (uint32_t i = 0; i < table_buckets(table); i++) {
         table->backup.bytes += sizes[i].bytes;
     }

@@ -4,8 +4,7 @@
 #include "items/text.h"
 #include "tables/shards.h"
 
-/* Clients wait for a step, so it is small. It must still take more dirty rows than they write between two steps. */
-enum { STEP_ROWS = 256, STEP_BYTES = 128 * 1024, STEP_DIRTY_ROWS = 2048 };
+enum { STEP_BYTES_MIN = 128 * 1024, STEP_BYTES_MAX = 4 * 1024 * 1024, STEP_ROWS_MAX = 2048, DIRTY_FACTOR = 2 };
 
 /* The rows between these two names are those that have a hash. */
 #define FIRST_HASHED VIEW("E")
@@ -26,6 +25,17 @@ struct operation split_operation(const struct split_step *step, struct arena *ar
 
 /* ---- rows ---- */
 
+/* Clients wait for a step, so it is small. It must still take more than they write between two steps. */
+static uint32_t step_bytes(const struct bucket *parent) {
+    const uint64_t bytes = STEP_BYTES_MIN + (MUTANT(SPLIT_FALLS_BEHIND) ? 0 : parent->state.written_bytes);
+    return bytes < STEP_BYTES_MAX ? (uint32_t)bytes : STEP_BYTES_MAX;
+}
+
+static uint32_t step_rows(const struct bucket *parent) {
+    const uint32_t rows = step_bytes(parent) / SPLIT_ROW_BYTES;
+    return rows < STEP_ROWS_MAX ? rows : STEP_ROWS_MAX;
+}
+
 /* Expiry rows are in the order of their times. Among the others, a scan can skip to the pivot. */
 static struct view next_candidate(struct view name, uint32_t pivot, struct arena *arena) {
     if (name.size < 2 || (name.data[0] != ROW_ITEM && name.data[0] != ROW_LOCAL) || row_hash(name) >= pivot) {
@@ -38,13 +48,12 @@ static struct view next_candidate(struct view name, uint32_t pivot, struct arena
 
 /* Copies a page of the moving rows, or removes them if the child is NULL. Returns where the next page begins. */
 static struct view move_page(struct bucket *parent, struct bucket *child, uint32_t pivot, struct view first) {
-    const struct row_range range = {.first = first.size > 0 ? first : FIRST_HASHED,
-                                    .end = HASHED_END,
-                                    .count_max = STEP_ROWS,
-                                    .bytes_max = STEP_BYTES};
+    const struct row_range range = {
+        .first = first, .end = HASHED_END, .count_max = step_rows(parent), .bytes_max = step_bytes(parent)};
     const struct row_page page = bucket_read_page(parent, range);
     for (uint32_t i = 0; i < page.count; i++) {
-        if (row_hash(page.rows[i].name) >= pivot) {
+        const uint32_t hash = row_hash(page.rows[i].name);
+        if (hash >= pivot && (child == NULL || !hash_has_moved(&parent->state, hash))) {
             rows_add_change(child != NULL ? &child->changes : &parent->changes, page.rows[i].name,
                             child != NULL ? page.rows[i].value : VIEW(""));
         }
@@ -56,13 +65,15 @@ static struct view move_page(struct bucket *parent, struct bucket *child, uint32
 /* Only removes the marks if the child is NULL. Returns whether none are left. */
 static bool take_dirty_rows(struct bucket *parent, struct bucket *child) {
     struct arena *arena = parent->call->memory;
-    const struct row_page marks = bucket_read_page(parent, rows_of_kind(ROW_DIRTY, STEP_DIRTY_ROWS, arena));
+    const uint32_t bytes_max = DIRTY_FACTOR * step_bytes(parent);
+    const struct row_page marks =
+        bucket_read_page(parent, rows_of_kind(ROW_DIRTY, DIRTY_FACTOR * step_rows(parent), arena));
     struct row_range *names = ARENA_ARRAY(arena, struct row_range, marks.count);
     struct row_page *rows = ARENA_ARRAY(arena, struct row_page, marks.count);
     for (uint32_t i = 0; i < marks.count; i++) {
         names[i] = row_named(view_slice(marks.rows[i].name, 1, marks.rows[i].name.size - 1));
     }
-    const size_t count = child != NULL ? bucket_read_some(parent, names, rows, marks.count) : marks.count;
+    const size_t count = child != NULL ? bucket_read_some(parent, names, rows, marks.count, bytes_max) : marks.count;
     for (size_t i = 0; i < count; i++) {
         rows_add_change(&parent->changes, marks.rows[i].name, VIEW(""));
         if (child != NULL) {
@@ -84,10 +95,12 @@ static bool copy_rows(struct bucket *parent, struct bucket *child, struct split 
         }
         state->split = split;
         state->copied_until = FIRST_HASHED;
+        child->state.neighbour = state->neighbour;
     } else if (!take_dirty_rows(parent, child)) {
         return false;
     }
     state->copied_until = move_page(parent, child, split.pivot, state->copied_until);
+    state->written_bytes = 0;
     return view_equal(state->copied_until, HASHED_END);
 }
 
@@ -121,9 +134,8 @@ static enum bucket_status hand_over(struct bucket *parent, struct bucket *child,
         parent->table = child->table = table;
         shards_split(parent, directory_find(table, table_primary(table), split.pivot - 1).bucket, child);
     }
-    parent->state.moved_from = split.pivot;
+    parent->state.neighbour = split;
     parent->state.split = (struct split){0};
-    rows_add_change(&parent->changes, row_of_pair(ROW_CHILD, split.id, split.pivot, arena), ROW_PRESENT);
     return program_swap_rows(parent->call, catalogue_key(arena),
                              &(struct row_swap){table->name, definition, table_encode(table, arena)}, 1);
 }
@@ -136,20 +148,23 @@ static bool release(const struct bucket *parent, struct bucket *child) {
     return child->state.held_until == 0;
 }
 
-/* Returns where to go on. Every removal comes with the state, because a replica may have missed the hand-over. */
+/* Returns where to go on. Every removal comes with the state, because a replica may have missed the hand-over.
+ * Moved expiry rows stay until they are due, because finding them would take a scan of all. */
 static struct view prune(struct bucket *parent, struct split split, struct view first) {
     struct bucket_state *state = &parent->state;
+    first = first.size > 0 ? first : rows_of_kind(ROW_ITEM, 0, parent->call->memory).first;
     if (state->split.id == split.id) {
         state->split = (struct split){0};
+        state->written_bytes = 0;
     }
     if (state->split.id == 0 && !take_dirty_rows(parent, NULL)) {
-        return FIRST_HASHED;
+        return first;
     }
     if (split.pivot == 0) {
         return HASHED_END;
     }
-    state->moved_from = hash_has_moved(state, split.pivot) ? state->moved_from : split.pivot;
-    parent->stored_state = VIEW("");
+    state->neighbour = hash_has_moved(state, split.pivot) ? state->neighbour : split;
+    parent->stored_state = MUTANT(PRUNE_OMITS_RANGE) ? parent->stored_state : VIEW("");
     return move_page(parent, NULL, split.pivot, first);
 }
 

@@ -7,7 +7,10 @@
  *
  * Invariant: until the hand-over, each moving row before the parent's `copied_until` is equal in the child, or is
  * marked as dirty in the parent. No request knows of the child until then. Afterwards the parent refuses the moved
- * hashes. */
+ * hashes.
+ *
+ * As in a B-link tree, the parent then names the child as its `neighbour`, and the child names the parent's former one.
+ * A reader with an old directory can therefore find every range from the buckets alone. */
 #ifndef GRAMME_TABLES_SPLIT_H
 #define GRAMME_TABLES_SPLIT_H
 

@@ -39,12 +39,15 @@ static struct result run_steps(struct task *task, struct split_step step, uint32
     return (struct result){.outcome = outcome};
 }
 
-static struct result read_children(struct task *task, struct view key, struct row_page *ret_page) {
-    const struct row_range range = rows_of_kind(ROW_CHILD, BUCKETS_MAX, task->arena);
+static struct result read_state(struct task *task, struct view key, struct bucket_state *ret_state) {
+    const struct row_range range = row_named(STATE_ROW);
     struct submission read = {.operation = rows_read_operation(key, rows_query(&range, 1, task->arena), true)};
+    struct row_page page = {0};
     task_renew(task);
     task_submit(task, &read, 1);
-    return rows_take_result(&read.result, task->arena, ret_page, 1);
+    const struct result result = rows_take_result(&read.result, task->arena, &page, 1);
+    *ret_state = bucket_state_decode(result.outcome == OUTCOME_DONE ? row_page_value(page) : VIEW(""));
+    return result;
 }
 
 static bool replicas_are_equal(struct task *task, struct view key) {
@@ -72,8 +75,8 @@ static bool replicas_are_equal(struct task *task, struct view key) {
 /* A replica without the copy would lack old items, for eventually consistent reads and after the loss of a region. The
  * consistent read waits until the child's leader has stored the last step. */
 static bool await_replicas(struct task *task, struct view key) {
-    struct row_page unused;
-    bool goes_on = read_children(task, key, &unused).outcome == OUTCOME_DONE;
+    struct bucket_state unused;
+    bool goes_on = read_state(task, key, &unused).outcome == OUTCOME_DONE;
     while (goes_on && !MUTANT(SPLIT_SKIPS_REPLICAS) && !replicas_are_equal(task, key)) {
         goes_on = task_sleep(task);
     }
@@ -148,27 +151,29 @@ struct result split_finish(struct tables *tables, struct task *task, struct tabl
     return catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
 }
 
+/* The swap proves that the table was changing during the reads, so no copy that they have found can still finish. */
 struct result splits_recover(struct tables *tables, struct task *task, struct table *table) {
     const struct view before = table_encode(table, task->arena);
+    uint64_t *copies = ARENA_ARRAY(task->arena, uint64_t, BUCKETS_MAX);
     struct result result = done;
     for (uint32_t bucket = 0; bucket < table_buckets(table) && result.outcome == OUTCOME_DONE; bucket++) {
-        struct row_page children;
-        result = read_children(task, bucket_key(table, table->indexes, bucket, task->arena), &children);
-        for (uint32_t i = 0; result.outcome == OUTCOME_DONE && i < children.count; i++) {
-            table->grows |=
-                directory_add(table, table->indexes, split_of_child_row(children.rows[i].name), task->arena);
-        }
+        struct bucket_state state;
+        result = read_state(task, bucket_key(table, table->indexes, bucket, task->arena), &state);
+        copies[bucket] = state.split.id;
+        table->grows |= directory_add(table, table->indexes, state.neighbour, task->arena) || state.split.id != 0;
     }
     if (result.outcome != OUTCOME_DONE || !table->grows) {
         return result;
     }
     result = catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
     for (uint32_t bucket = 0; bucket < table_buckets(table) && result.outcome == OUTCOME_DONE; bucket++) {
-        const struct split_step step = {.command = SPLIT_PRUNE,
-                                        .split.pivot =
-                                            (uint32_t)(directory_range(table, table->indexes, bucket).end % HASHES),
-                                        .parent_key = bucket_key(table, table->indexes, bucket, task->arena)};
-        result = run_steps(task, step, UINT32_MAX);
+        const uint64_t end = directory_range(table, table->indexes, bucket).end % HASHES;
+        struct split_step step = {.command = SPLIT_PRUNE,
+                                  .split.id = copies[bucket],
+                                  .parent_key = bucket_key(table, table->indexes, bucket, task->arena)};
+        result = step.split.id != 0 ? run_steps(task, step, UINT32_MAX) : done;
+        step.split = directory_origin(table, table->indexes, directory_find(table, table->indexes, end).bucket);
+        result = result.outcome == OUTCOME_DONE ? run_steps(task, step, UINT32_MAX) : result;
     }
     return result;
 }

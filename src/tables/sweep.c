@@ -5,7 +5,7 @@
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
 
-enum { TABLES_PER_PAGE = 64, CATALOGUE_ID = 0 };
+enum { TABLES_PER_PAGE = 64, CATALOGUE_ID = 0, REPORTS_BYTES_MAX = 32 * 1024 };
 
 struct sweep {
     struct tables *tables;
@@ -14,6 +14,8 @@ struct sweep {
     bool may_miss_tables; /* a consistent read of the catalogue has failed */
     uint64_t backlog;
     uint32_t runs[LOAD_SLOTS];
+    struct reader old_reports;
+    struct buffer reports;
 };
 
 /* ---- the schedule ---- */
@@ -41,13 +43,13 @@ bool sweep_covers(const struct shard *core, struct view key) {
     return coordinates(core, partition_of(core, key));
 }
 
-/* Returns whether any table can have new work for this shard without a write. */
+/* Returns whether any table can have other work for this shard without a write. */
 static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *core) {
     bool has_changed = schedule->rebuild_version != table_rebuild_version(core);
     schedule->rebuild_version = table_rebuild_version(core);
     for (uint32_t i = 0; i < ring_partition_count(core_cluster(core).ring); i++) {
         const bool is_coordinator = coordinates(core, (struct partition){(uint16_t)i});
-        has_changed = has_changed || (is_coordinator && !schedule->is_coordinator[i]);
+        has_changed = has_changed || is_coordinator != schedule->is_coordinator[i];
         schedule->is_coordinator[i] = is_coordinator;
     }
     return has_changed;
@@ -66,6 +68,41 @@ static bool take_due_slots(struct sweep *sweep) {
         }
     }
     return has_taken;
+}
+
+/* ---- reports ---- */
+
+static void add_report(struct sweep *sweep, struct bucket_report report) {
+    if (report.items > 0 && buffer_size(&sweep->reports) < REPORTS_BYTES_MAX) {
+        write_sized(&sweep->reports, report.table);
+        write_sized(&sweep->reports, report.index);
+        write_varint(&sweep->reports, report.bucket);
+        write_varint(&sweep->reports, report.items);
+        write_varint(&sweep->reports, report.bytes);
+        write_varint(&sweep->reports, report.copied_percent);
+    }
+}
+
+bool bucket_report_read(struct reader *reports, struct bucket_report *ret_report) {
+    ret_report->table = read_sized(reports);
+    ret_report->index = read_sized(reports);
+    ret_report->bucket = read_varint(reports);
+    ret_report->items = read_varint(reports);
+    ret_report->bytes = read_varint(reports);
+    ret_report->copied_percent = read_varint(reports);
+    return !reports->failed;
+}
+
+static void keep_old_reports(struct sweep *sweep, const struct table *table) {
+    struct bucket_report report;
+    for (struct reader next = sweep->old_reports;
+         bucket_report_read(&next, &report) && view_compare(report.table, table->name) <= 0;
+         sweep->old_reports = next) {
+        if (view_equal(report.table, table->name) &&
+            (report.index.size == 0 || table_find_index(table, report.index) != NULL)) {
+            add_report(sweep, report);
+        }
+    }
 }
 
 /* ---- one table ---- */
@@ -122,19 +159,34 @@ static void sweep_buckets(struct sweep *sweep, const struct table *table) {
     }
 }
 
-/* An index stays due while a bucket waits for its split. The next sweep then comes earlier by a random time, or the
+static bool has_due_index(const struct sweep *sweep, const struct table *table) {
+    bool is_due = false;
+    for (const struct table_index *index = table->indexes; index < table->indexes + table->index_count; index++) {
+        is_due = is_due || (index->kind != INDEX_LOCAL && sweep->is_due[index->id % SWEEP_SLOTS]);
+    }
+    return is_due;
+}
+
+/* A table stays due while a bucket waits for its split. The next sweep then comes earlier by a random time, or the
  * same shard would always be the first to plan one. */
-static void sweep_growth(struct sweep *sweep, const struct table *table) {
+static void sweep_sizes(struct sweep *sweep, const struct table *table) {
     struct split_candidate best = {0};
     for (uint32_t i = 0; i < table->index_count; i++) {
         const struct table_index *index = &table->indexes[i];
-        if (index->kind != INDEX_LOCAL &&
-            (sweep->is_due[index->id % SWEEP_SLOTS] || sweep->is_due[table_primary(table)->id % SWEEP_SLOTS])) {
-            growth_consider(sweep->task, table, i, sweep->runs, &best);
-            schedule_by(&sweep->tables->schedule, index->id, best.size.pivot != 0 ? 0 : UINT64_MAX);
+        if (index->kind == INDEX_LOCAL) {
+            continue;
         }
+        const struct bucket_size *sizes = buckets_measure(sweep->task, table, index, sweep->runs);
+        for (const struct bucket_size *size = sizes; size < sizes + directory_count(table, index); size++) {
+            if (sweep_covers(sweep->task->scheduler->core, size->key)) {
+                add_report(sweep, (struct bucket_report){table->name, index->name, size->range.bucket, size->items,
+                                                         size->bytes, size->copied_percent});
+            }
+        }
+        growth_consider(sweep->task, table, i, sizes, sweep->runs, &best);
     }
-    if (best.size.pivot != 0) {
+    schedule_by(&sweep->tables->schedule, table_primary(table)->id, best.size.pivot != 0 ? 0 : UINT64_MAX);
+    if (best.size.pivot != 0 && (table->snapshot_count == 0 || MUTANT(SNAPSHOT_SOURCE_SPLITS))) {
         sweep->tables->next_sweep = instant_after_ms(
             task_moment(sweep->task).now, SWEEP_MS - core_random(sweep->task->scheduler->core) % (SWEEP_MS / 2));
         growth_plan(sweep->tables, sweep->task, table, &best);
@@ -159,9 +211,10 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
             tables_start_change(sweep->tables, table->name);
         }
     }
-    if (table->grows && !table->is_deleting && !table_is_backup(table) &&
-        (table->snapshot_count == 0 || MUTANT(SNAPSHOT_SOURCE_SPLITS))) {
-        sweep_growth(sweep, table);
+    if (!has_due_index(sweep, table)) {
+        keep_old_reports(sweep, table);
+    } else if (!table->is_deleting && !table_is_backup(table)) {
+        sweep_sizes(sweep, table);
     }
     if (sweep->is_due[table_primary(table)->id % SWEEP_SLOTS] && may_have_upkeep(table)) {
         sweep_buckets(sweep, table);
@@ -185,12 +238,14 @@ static struct row_page list_tables(struct sweep *sweep, struct view after) {
 }
 
 void sweep_tables(struct tables *tables, struct task *task) {
-    struct sweep sweep = {.tables = tables, .task = task};
+    struct sweep sweep = {
+        .tables = tables, .task = task, .old_reports = reader_of(buffer_view(&tables->bucket_reports))};
     struct buffer after = {0};
     memcpy(sweep.runs, tables->notes.runs, sizeof(sweep.runs));
     memset(tables->notes.runs, 0, sizeof(sweep.runs));
     task->until = task_moment(task).now; /* a failed read is left to the next sweep */
-    for (bool goes_on = take_due_slots(&sweep) && !catalogue_is_homed_elsewhere(task->scheduler->core); goes_on;
+    const bool has_work = take_due_slots(&sweep);
+    for (bool goes_on = has_work && !catalogue_is_homed_elsewhere(task->scheduler->core); goes_on;
          arena_reset(task->arena)) {
         const struct row_page page = list_tables(&sweep, buffer_view(&after));
         goes_on = page.count > 0 && page.count < page.total;
@@ -203,9 +258,13 @@ void sweep_tables(struct tables *tables, struct task *task) {
             buffer_append_view(&after, page.rows[i].name);
         }
     }
-    for (size_t slot = 0; slot < SWEEP_SLOTS && sweep.may_miss_tables; slot++) {
-        schedule_by(&tables->schedule, slot, sweep.is_due[slot] ? 0 : UINT64_MAX);
+    if (sweep.may_miss_tables) {
+        memset(tables->schedule.due_ms, 0, sizeof(tables->schedule.due_ms));
     }
     tables->counts.backlog = sweep.backlog;
+    if (has_work) {
+        buffer_swap(&tables->bucket_reports, &sweep.reports);
+    }
+    buffer_release(&sweep.reports);
     buffer_release(&after);
 }

@@ -22,6 +22,19 @@ struct sweep_schedule {
     uint64_t rebuild_version; /* the one that tables need after a lost majority, or 0 */
 };
 
+/* What a sweep has measured of a bucket that its shard coordinates. */
+struct bucket_report {
+    struct view table;
+    struct view index; /* empty for the table itself */
+    uint64_t bucket;
+    uint64_t items;
+    uint64_t bytes;
+    uint64_t copied_percent;
+};
+
+/* Returns false after the last one. */
+bool bucket_report_read(struct reader *reports, struct bucket_report *ret_report);
+
 /* This replica has stored a change of a bucket or of the catalogue. */
 void sweep_note_change(struct sweep_schedule *schedule, struct view key);
 /* Whether this shard coordinates the key now. */

@@ -306,5 +306,6 @@ void tables_detach(struct tables *tables) {
     map_release(&tables->jobs);
     delivered_marks_prune(&tables->notes.marks, 0);
     map_release(&tables->notes.marks.by_bucket);
+    buffer_release(&tables->bucket_reports);
     catalogue_release(&tables->catalogue);
 }

@@ -40,6 +40,7 @@ struct tables {
     struct instant next_sweep;
     struct sweep_schedule schedule;
     struct table_counts counts;
+    struct buffer bucket_reports; /* in the order of the tables' names */
     bool new_tables_grow;
 };
 

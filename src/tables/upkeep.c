@@ -10,8 +10,9 @@
 #include "tables/history.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
+#include "tables/shards.h"
 
-enum { STEP_ROWS = 256, STEP_EXPIRIES = 32, EXPIRY_NAME_BYTES = 9 };
+enum { STEP_ROWS = 256, STEP_BYTES = 1024 * 1024, STEP_EXPIRIES = 32, EXPIRY_NAME_BYTES = 9 };
 /* As in DynamoDB, an older time is taken for a mistake, and the item stays. */
 enum { EXPIRY_AGE_MAX_S = 5 * 365 * 24 * 60 * 60 };
 
@@ -75,6 +76,9 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
         outlook.due_ms = expiry_ms < record_ms ? expiry_ms : record_ms;
         outlook.due_ms = history_ms < outlook.due_ms ? history_ms : outlook.due_ms;
     }
+    if (state.shard_closes_ms != 0 && state.shard_closes_ms < outlook.due_ms) {
+        outlook.due_ms = state.shard_closes_ms;
+    }
     return outlook;
 }
 
@@ -122,7 +126,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
         (void)read_bytes(&name, EXPIRY_NAME_BYTES);
         names[count] = row_named(read_bytes(&name, reader_left(&name)));
     }
-    count = bucket_read_some(bucket, names, items, count);
+    count = bucket_read_some(bucket, names, items, count, STEP_BYTES);
     uint32_t expired = 0;
     for (size_t i = 0; i < count; i++) {
         const struct attribute item = item_of_row(row_page_value(items[i]));
@@ -162,12 +166,15 @@ static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) 
 static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row_page expiries,
                                 struct row_page records) {
     const struct wall_time now = bucket->call->wall;
-    const bool has_expiries = expiries.count > 0 && expiry_due_ms(bucket->table, expiries.rows[0]) <= now.ms;
+    /* A held outbox would fill up, and further steps could do nothing. */
+    const bool has_expiries =
+        bucket->state.held_until == 0 && expiries.count > 0 && expiry_due_ms(bucket->table, expiries.rows[0]) <= now.ms;
     const bool has_old_records = records.count > 0 && record_due_ms(records.rows[0]) <= now.ms;
     struct upkeep_reply reply = {.has_more = has_expiries || has_old_records};
     if (has_expiries && room > 0) {
         reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);
     }
+    shards_close_if_due(bucket);
     if (has_old_records) {
         trim_stream(bucket);
     }

@@ -5,6 +5,7 @@
 #include "cli/dynamodb/item_writer.h"
 #include "cli/dynamodb/live_table.h"
 #include "cli/remote/topology.h"
+#include "tables/bucket.h"
 
 #include <inttypes.h>
 
@@ -18,8 +19,7 @@ struct table_restore {
     const struct table *table;
     struct arena arena;
     struct item_writer writer;
-    uint64_t expiring;     /* restored items whose TTL ends within EXPIRY_WARNING_S */
-    bool has_missed_split; /* a bucket in the backup has split, but the definition is from before that */
+    uint64_t expiring; /* restored items whose TTL ends within EXPIRY_WARNING_S */
 };
 
 /* Returns false. */
@@ -70,6 +70,20 @@ static bool await_deletion(struct table_restore *restore) {
 
 /* ---- items ---- */
 
+/* In a backup that is incomplete or not from one instant, a bucket can have split later than the definition says. */
+static void add_missed_splits(struct backup_reader *reader, struct table *table, struct arena *arena) {
+    for (uint32_t bucket = 0; table->grows && bucket < table_buckets(table); bucket++) {
+        struct backup_rows rows;
+        backup_rows_open(&rows, reader, NULL, bucket_key(table, table->indexes, bucket, arena));
+        for (struct row row; backup_rows_next(&rows, &row);) {
+            if (view_equal(row.name, STATE_ROW)) {
+                (void)directory_add(table, table->indexes, bucket_state_decode(row.value).neighbour, arena);
+            }
+        }
+        backup_rows_close(&rows);
+    }
+}
+
 /* Takes the next row of each bucket, and writes those that are items of its range. Returns false if none has one, or
  * after a failure. */
 static bool write_next_items(struct table_restore *restore, struct backup_rows *buckets, const uint64_t *ends,
@@ -81,9 +95,6 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
             continue;
         }
         has_rows = true;
-        if (row.name.size > 0 && row.name.data[0] == ROW_CHILD && split_of_child_row(row.name).pivot < ends[i]) {
-            restore->has_missed_split = true;
-        }
         if (row.name.size > 0 && row.name.data[0] == ROW_ITEM && row_hash(row.name) < ends[i]) {
             restore->expiring += item_expires(restore->table, item_of_row(row.value), EXPIRY_WARNING_S) ? 1 : 0;
             if (!item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
@@ -101,7 +112,6 @@ static bool read_buckets(struct table_restore *restore, struct backup_coverage *
     const struct table *table = restore->table;
     const uint32_t stride = (table_buckets(table) + BUCKETS_AT_ONCE - 1) / BUCKETS_AT_ONCE;
     enum rows_status status = ROWS_READABLE;
-    restore->has_missed_split = false;
     for (uint32_t first = 0; first < stride && status == ROWS_READABLE && item_writer_works(&restore->writer);
          first++) {
         struct backup_rows buckets[BUCKETS_AT_ONCE];
@@ -120,9 +130,6 @@ static bool read_buckets(struct table_restore *restore, struct backup_coverage *
             status = buckets[i].status != ROWS_READABLE ? buckets[i].status : status;
             backup_rows_close(&buckets[i]);
         }
-    }
-    if (restore->has_missed_split) {
-        return fail_table(restore, "the backup has only a part of a bucket's split; use a complete backup");
     }
     if (status == ROWS_DELETED) {
         return fail_table(restore, "it was deleted while the backup was taken; use an earlier backup");
@@ -234,6 +241,7 @@ bool restore_tables(struct restore_run *run) {
             table.ttl_attribute = run->options.omits_ttl ? VIEW("") : table.ttl_attribute;
             /* A restored marker would let a finished import continue, and overwrite what clients have written. */
             table.tags = attribute_map_with(table.tags, VIEW(IMPORT_MARKER_TAG), NO_ATTRIBUTE, &definitions);
+            add_missed_splits(run->reader, &table, &definitions);
             restore.table = &table;
             restore.expiring = 0;
             restore.writer = (struct item_writer){.remote = &restore.remote, .table = restore.table};

@@ -81,7 +81,7 @@ static void write_bucket(struct api_call *call, const struct table *table, const
 static struct index_size measure(struct api_call *call, const struct table *table, const struct table_index *index) {
     struct index_size total = {0};
     call->task.until = task_moment(&call->task).now;
-    const struct bucket_size *sizes = buckets_measure(&call->task, table, index, false);
+    const struct bucket_size *sizes = buckets_measure(&call->task, table, index, NULL);
     const uint32_t count = directory_count(table, index);
     for (uint32_t i = 0; i < count; i++) {
         total.items += sizes[i].items;

@@ -157,8 +157,8 @@ void items_get(struct api_call *call, struct item_request *requests, size_t coun
     task_submit(&call->task, reads, group_count);
     for (size_t i = 0; i < group_count; i++) {
         struct row_page pages[GETS_PER_READ + 1];
-        const struct result outcome = call_take_rows(call, groups[i].actions[0]->table, groups[i].last_hash,
-                                                     &reads[i].result, pages, groups[i].count + 1);
+        const struct result outcome = call_take_rows(call, groups[i].actions[0]->table, groups[i].last_hash, &reads[i],
+                                                     pages, groups[i].count + 1);
         for (size_t place = 0; place < groups[i].count; place++) {
             struct action *action = groups[i].actions[place];
             struct item_request *request = request_of(action);

@@ -143,8 +143,8 @@ static uint32_t count_parts(const struct range_read *read, uint32_t count_max) {
 static struct result take_part(struct api_call *call, const struct range_read *read,
                                const struct submission *submission, struct row_page *ret_rows, size_t count) {
     struct row_page pages[RANGES_PER_READ + 1] = {0};
-    const struct result result = call_take_rows(call, read->table, part_from(read, read->first_hash).end - 1,
-                                                &submission->result, pages, count + 1);
+    const struct result result =
+        call_take_rows(call, read->table, part_from(read, read->first_hash).end - 1, submission, pages, count + 1);
     memcpy(ret_rows, pages, count * sizeof(*pages));
     return result;
 }

@@ -140,7 +140,8 @@ static int compare_shards(const void *a, const void *b) {
 
 /* The shards of some buckets, with parents before their children. A split meanwhile makes the call run again, so a
  * closed shard is never listed with only one of its two children. */
-static struct shard_list list_shards(struct api_call *call, const struct table *table, uint32_t first, uint32_t count) {
+static struct shard_list list_shards(struct api_call *call, const struct table *table, const uint32_t *buckets,
+                                     uint32_t count) {
     const uint64_t began_ms = table->stream.began_ms;
     const struct row_range ranges[] = {shard_rows(began_ms, 0, BUCKET_SHARDS_MAX, call->arena), row_named(STATE_ROW)};
     const struct view query = rows_query(ranges, 2, call->arena);
@@ -149,24 +150,24 @@ static struct shard_list list_shards(struct api_call *call, const struct table *
     struct shard_list list = {0};
     for (uint32_t i = 0; i < read_count; i++) {
         reads[i].operation =
-            rows_read_operation(bucket_key(table, table->indexes, first + i, call->arena), query, true);
+            rows_read_operation(bucket_key(table, table->indexes, buckets[i], call->arena), query, true);
     }
     task_submit(&call->task, reads, read_count);
     for (uint32_t i = 0; i < count; i++) {
         struct row_page pages[2] = {0};
         if (i < read_count) {
-            const uint64_t last_hash = directory_range(table, table->indexes, first + i).end - 1;
-            const struct result result = call_take_rows(call, table, last_hash, &reads[i].result, pages, 2);
+            const uint64_t last_hash = directory_range(table, table->indexes, buckets[i]).end - 1;
+            const struct result result = call_take_rows(call, table, last_hash, &reads[i], pages, 2);
             if (!api_check_result(call, &result)) {
                 return (struct shard_list){0};
             }
         }
         const struct stream_shard oldest = shard_of_row(pages[0].count > 0 ? pages[0].rows[0] : (struct row){0});
         if (pages[0].count == 0 || (oldest.parent_bucket == SAME_BUCKET && oldest.parent_opened_ms == began_ms)) {
-            add_shard(&list, first + i, (struct stream_shard){.opened_ms = began_ms}, call->arena);
+            add_shard(&list, buckets[i], (struct stream_shard){.opened_ms = began_ms}, call->arena);
         }
         for (uint32_t row = 0; row < pages[0].count; row++) {
-            add_shard(&list, first + i, shard_of_row(pages[0].rows[row]), call->arena);
+            add_shard(&list, buckets[i], shard_of_row(pages[0].rows[row]), call->arena);
         }
     }
     list.all = sort_stable(list.all, list.count, sizeof(*list.all), compare_shards, call->arena);
@@ -176,8 +177,9 @@ static struct shard_list list_shards(struct api_call *call, const struct table *
 /* The call fails if there is none. */
 static struct listed_shard find_shard(struct api_call *call, const struct table *table, struct view id) {
     const uint64_t bucket = trailing_number(id, BUCKET_DIGITS);
-    const struct shard_list list =
-        bucket < table_buckets(table) ? list_shards(call, table, (uint32_t)bucket, 1) : (struct shard_list){0};
+    const struct shard_list list = bucket < table_buckets(table)
+                                       ? list_shards(call, table, &(uint32_t){(uint32_t)bucket}, 1)
+                                       : (struct shard_list){0};
     for (size_t i = 0; i < list.count; i++) {
         if (view_equal(list.all[i].id, id)) {
             return list.all[i];
@@ -185,6 +187,24 @@ static struct listed_shard find_shard(struct api_call *call, const struct table 
     }
     (void)api_fail(call, API_NOT_FOUND, VIEW(NOT_FOUND_MESSAGE ": Shard does not exist"));
     return (struct listed_shard){0};
+}
+
+/* The children of a shard are in its own bucket, or in a later one that has taken a part of that bucket's range. An
+ * empty id stands for all shards. */
+static struct shard_list list_possible_children(struct api_call *call, const struct table *table, struct view id) {
+    const uint32_t parent = id.size > 0 ? find_shard(call, table, id).bucket : 0;
+    const uint32_t first = directory_origin(table, table->indexes, parent).pivot;
+    uint32_t *buckets = ARENA_ARRAY(call->arena, uint32_t, table_buckets(table));
+    uint32_t count = 0;
+    uint64_t end = HASHES;
+    for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
+        const uint32_t pivot = directory_origin(table, table->indexes, bucket).pivot;
+        end = pivot > first && pivot < end ? pivot : end;
+        if (id.size == 0 || bucket == parent || (bucket > parent && pivot == end)) {
+            buckets[count++] = bucket;
+        }
+    }
+    return list_shards(call, table, buckets, count);
 }
 
 static bool stream_has_ended(const struct table *table) {
@@ -275,10 +295,7 @@ void api_describe_stream(struct api_call *call) {
     if (table == NULL) {
         return;
     }
-    if (parent.size > 0) {
-        (void)find_shard(call, table, parent);
-    }
-    const struct shard_list list = list_shards(call, table, 0, table_buckets(table));
+    const struct shard_list list = list_possible_children(call, table, parent);
     size_t count = 0;
     for (size_t i = 0; i < list.count; i++) {
         if (view_compare(list.all[i].id, after) > 0 &&

@@ -5,6 +5,7 @@
 #include "server/information.h"
 #include "server/memory.h"
 #include "server/monitor/families.h"
+#include "tables/sweep.h"
 #include "wire/troubles.h"
 
 #include <sys/resource.h>
@@ -139,6 +140,31 @@ static void write_tables(struct buffer *text, const struct table_metrics *tables
             exposition_sample(text, &failed);
         }
     }
+}
+
+static void write_buckets(struct buffer *text, const struct overview *overview) {
+    static const char *const families[][2] = {
+        {"gramme_dynamodb_bucket_items", "Items in each non-empty bucket that this node leads"},
+        {"gramme_dynamodb_bucket_bytes", "Estimated size of the items in a bucket"},
+        {"gramme_dynamodb_bucket_copied_percent", "Progress of a bucket's split or backfill; 100 if there is none"},
+    };
+    struct buffer number = {0};
+    for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
+        family(text, families[i][0], EXPOSITION_GAUGE, families[i][1]);
+        for (uint32_t shard = 0; shard < overview->shard_count; shard++) {
+            struct reader reports = reader_of(overview->bucket_reports[shard]);
+            for (struct bucket_report report; bucket_report_read(&reports, &report); buffer_clear(&number)) {
+                const uint64_t values[] = {report.items, report.bytes, report.copied_percent};
+                exposition_number(&number, report.bucket, 0);
+                exposition_sample(text, &(struct exposition_sample){.name = view_of_string(families[i][0]),
+                                                                    .labels = {{VIEW("table"), report.table},
+                                                                               {VIEW("index"), report.index},
+                                                                               {VIEW("bucket"), buffer_view(&number)}},
+                                                                    .value = values[i]});
+            }
+        }
+    }
+    buffer_release(&number);
 }
 
 static void write_keys(struct buffer *text, const struct figures *figures) {
@@ -277,6 +303,7 @@ void metrics_write(const struct node *node, const struct overview *overview, str
     figures_list_shards(&overview->figures, &list);
     write_commands(text, &overview->figures);
     write_tables(text, &overview->tables);
+    write_buckets(text, overview);
     write_keys(text, &overview->figures);
     write_members(text, overview);
     write_troubles(node, text);

@@ -23,7 +23,9 @@ void overview_take(struct overview *overview, struct watch *watch) {
         struct buffer *text = &overview->texts[index];
         watch_take(watch, index, text, &overview->ring, &overview->tables);
         if (buffer_size(text) > 0) {
-            bool is_read = snapshot_read(buffer_view(text), &overview->of[index]);
+            struct reader reader = reader_of(buffer_view(text));
+            overview->bucket_reports[index] = read_sized(&reader);
+            bool is_read = snapshot_read(read_bytes(&reader, reader_left(&reader)), &overview->of[index]);
             ENSURE(is_read); /* it never left this process */
             figures_add(&overview->figures, overview->of[index].figures);
         }

@@ -86,6 +86,8 @@ def test_a_shard_of_a_growing_table_closes_after_four_hours():
         consumer = Consumer(cluster.nodes[0], "auto")
         consumer.write(1, 2)
         set_clock_ahead(cluster.nodes[0], 5)
+        wait_until(lambda: "NextShardIterator" not in consumer.GetRecords(**consumer.position("LATEST")),
+                   "the shard closes without a write")
         consumer.write(3)
         parent, child = consumer.DescribeStream(StreamArn=consumer.arn)["StreamDescription"]["Shards"]
         children = consumer.DescribeStream(StreamArn=consumer.arn,
@@ -99,6 +101,21 @@ def test_a_shard_of_a_growing_table_closes_after_four_hours():
         consumer.shard = child
         assert consumer.read("TRIM_HORIZON") == consumer.read("AT_SEQUENCE_NUMBER", SequenceNumber=start) == [3]
         assert consumer.read("AT_TIMESTAMP", Timestamp=1) == [3]
+
+
+def test_the_filter_finds_both_children_of_each_split():
+    with Cluster(1, settings={"shards": 4}) as cluster:
+        consumer = Consumer(cluster.nodes[0], "auto")
+
+        def shards(**fields):
+            return consumer.DescribeStream(StreamArn=consumer.arn, **fields)["StreamDescription"]["Shards"]
+
+        consumer.write(1, 2, 3, 4)
+        consumer.tag("logged", {"gramme:split-bytes": "1"})
+        wait_until(lambda: len(shards()) == 7, "each item has a bucket")
+        for parent in (shard["ShardId"] for shard in shards()):
+            assert shards(ShardFilter={"Type": "CHILD_SHARDS", "ShardId": parent}) == \
+                [shard for shard in shards() if shard.get("ParentShardId") == parent]
 
 
 if __name__ == "__main__":

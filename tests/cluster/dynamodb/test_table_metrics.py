@@ -4,7 +4,7 @@ import json
 import re
 import sys
 
-from dynamodb.test_dynamodb_data import create, item
+from dynamodb.test_dynamodb_data import call, create, index, item, put, strings
 from dynamodb.test_dynamodb_port import connect, signed_headers
 from harness import Cluster, run_tests, wait_until
 
@@ -60,6 +60,22 @@ def test_requests_count_for_their_tables():
         entry, = (entry for entry in node.ask("SLOWLOG", "GET", -1) if entry[3][0] == b"BatchGetItem")
         assert entry[3][1:3] == [b"orders", b"prices"] and entry[3][3].startswith(b'{"RequestItems"')
         assert entry[4:6] == [b"127.0.0.1:%d" % client.sock.getsockname()[1], b"default"]
+
+
+def test_buckets_are_reported_until_their_table_is_deleted():
+    with Cluster(1, settings={**SETTINGS, "shards": 4}) as cluster:
+        node = cluster.nodes[0]
+        for table in "idle", "orders":
+            create(node, table, Tags=[{"Key": "gramme:buckets", "Value": "1"}], AttributeDefinitions=strings("id", "g"),
+                   GlobalSecondaryIndexes=[index("by-g", "g")])
+        put(node, "idle", [item(1)])
+        put(node, "orders", [item(1), item(2, g=1)])
+        items = {"idle  0": 1, "orders  0": 2, "orders by-g 0": 1}
+        wait_until(lambda: series(node, "gramme_dynamodb_bucket_items") == items, "a sweep has measured them")
+        assert series(node, "gramme_dynamodb_bucket_bytes")["orders  0"] == 8
+        assert series(node, "gramme_dynamodb_bucket_copied_percent") == dict.fromkeys(items, 100)
+        call(node, "DeleteTable", TableName="orders")
+        wait_until(lambda: series(node, "gramme_dynamodb_bucket_items") == {"idle  0": 1}, "one table is left")
 
 
 if __name__ == "__main__":

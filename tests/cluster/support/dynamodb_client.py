@@ -110,6 +110,19 @@ class Client:
     def await_active(self, table):
         wait_until(lambda: self.DescribeTable(TableName=table)["Table"]["TableStatus"] == "ACTIVE", "an active table")
 
+    def tag(self, table, tags):
+        self.TagResource(ResourceArn=self.DescribeTable(TableName=table)["Table"]["TableArn"],
+                         Tags=[{"Key": key, "Value": value} for key, value in tags.items()])
+
+    def buckets(self, table):
+        return self.DescribeTable(TableName=table, GrammeBuckets=True)["Table"]["GrammeBuckets"]
+
+    def grow(self, table):
+        """Returns after the first split."""
+        count = len(self.buckets(table))
+        self.tag(table, {"gramme:buckets": "auto", "gramme:split-bytes": "1"})
+        wait_until(lambda: len(self.buckets(table)) > count, "a bucket splits")
+
     def stream_records(self, table):
         """All records so far, shard after shard."""
         arn = self.DescribeTable(TableName=table)["Table"]["LatestStreamArn"]

@@ -47,7 +47,10 @@ def check(node):
     assert node.ask("INCR", "lin:id") == 42
     for key in ("cart", "lin:cart"):
         assert node.ask_all([("SMEMBERS", key), ("PEXPIRETIME", key)]) == [[b"tea"], YEAR_2100_MS]
-    client = Client(node)
+    check_table(Client(node))
+
+
+def check_table(client):
     assert canonical(client.items("Scan", TableName="bank", ConsistentRead=True)) == ITEMS
     wait_until(lambda: canonical(client.items("Scan", TableName="bank", IndexName="by_balance")) == ITEMS,
                "the index equals the table")
@@ -63,6 +66,8 @@ def test_the_folders_open_and_still_report_their_loss():
         check(node)
         gramme("cluster", "acknowledge-loss", f"{node.host}:{node.port}")
         wait_until(lambda: not any(map(reports_loss, cluster.nodes)), "the report has ended")
+        Client(node).grow("bank")
+        check_table(Client(node))
 
 
 def test_the_backups_are_restored():

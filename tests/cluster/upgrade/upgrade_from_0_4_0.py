@@ -8,7 +8,7 @@ from unittest import mock
 
 import harness
 from harness import BINARY, Cluster, ReplyError, run_tests, wait_until
-from support.dynamodb_client import Client
+from support.dynamodb_client import Client, canonical, item
 from support.regions import RegionCluster
 from workloads.dynamodb_faults import Worker, check_afterwards, create_bank
 from workloads.rolling import wait_healthy
@@ -113,6 +113,32 @@ def test_two_regions():
             RegionCluster(round_trip_ms=10, settings=SETTINGS, dynamodb=True) as cluster:
         steps = [(cluster.nodes[index], BINARY) for index in (0, 3, 1, 2, 4, 5)]
         upgrade_under_load(cluster, steps, cluster.regions["east"], "home-region", "east")
+
+
+def test_old_iterators_work_while_the_table_grows():
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(1, settings=SETTINGS, dynamodb=True) as cluster:
+        node = cluster.nodes[0]
+        items = [item(id=number) for number in range(30)]
+        old = Client(node)
+        old.create("logged", ["id"], {"id": "N"}, buckets=2,
+                   StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_AND_OLD_IMAGES"})
+        old.put_all("logged", items[:10])
+        arn = old.DescribeTable(TableName="logged")["Table"]["LatestStreamArn"]
+        iterators = [old.GetShardIterator(StreamArn=arn, ShardId=shard["ShardId"], ShardIteratorType="LATEST")
+                     for shard in old.DescribeStream(StreamArn=arn)["StreamDescription"]["Shards"]]
+        assert node.stop() == 0
+        node.binary = BINARY
+        node.start()
+        cluster.wait_ready(30, [node])
+        new = Client(node)
+        new.put_all("logged", items[10:20])
+        new.grow("logged")
+        pages = [new.GetRecords(**iterator) for iterator in iterators]
+        assert canonical([record["dynamodb"]["NewImage"] for page in pages for record in page["Records"]]) == \
+            canonical(items[10:20])
+        assert not all("NextShardIterator" in page for page in pages), "the split has closed a shard"
+        new.put_all("logged", items[20:])
+        assert canonical(new.replay_stream("logged")) == canonical(items)
 
 
 if __name__ == "__main__":
