@@ -104,14 +104,16 @@ bool redo_entry_read(struct reader *entries, struct redo_entry *ret_entry) {
 
 void redo_lock_add(struct buffer *locks, const struct redo_lock *lock) {
     buffer_append(locks, &lock->holder, sizeof(lock->holder));
-    write_varint(locks, lock->last_dot);
+    write_u64(locks, lock->last_dot.actor);
+    write_varint(locks, lock->last_dot.n);
     write_varint(locks, lock->arrivals);
 }
 
 struct redo_lock redo_lock_read(struct reader *locks) {
     struct redo_lock lock = {0};
     read_into(locks, lock.holder.bytes, sizeof(lock.holder.bytes));
-    lock.last_dot = read_varint(locks);
+    lock.last_dot.actor = read_u64(locks);
+    lock.last_dot.n = read_varint(locks);
     lock.arrivals = (uint32_t)read_varint(locks);
     return lock;
 }

@@ -55,8 +55,8 @@ struct redo_entry {
 /* What a key's lock holder needs in order to treat the delta as its own write. */
 struct redo_lock {
     struct node_id holder;
-    uint64_t last_dot; /* that the transaction has used of the lock's actor */
-    uint32_t arrivals; /* how many blocked clients to wake */
+    struct dot last_dot; /* that the transaction has used of the lock's actor */
+    uint32_t arrivals;   /* how many blocked clients to wake */
 };
 
 /* Names the assignment of keys to a node's shards. */

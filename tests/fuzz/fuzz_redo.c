@@ -22,8 +22,8 @@ static void check_lock(struct view bytes, struct buffer *encoded) {
     redo_lock_add(encoded, &lock);
     reader = reader_of(buffer_view(encoded));
     const struct redo_lock again = redo_lock_read(&reader);
-    ENSURE(reader_finished(&reader) && node_id_equal(again.holder, lock.holder) && again.last_dot == lock.last_dot &&
-           again.arrivals == lock.arrivals);
+    ENSURE(reader_finished(&reader) && node_id_equal(again.holder, lock.holder) &&
+           dot_equal(again.last_dot, lock.last_dot) && again.arrivals == lock.arrivals);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {

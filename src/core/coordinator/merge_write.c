@@ -43,6 +43,13 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
     return status;
 }
 
+/* Two locks of a key can have the same timestamp, as when two coordinators grant them, but not the same actor. */
+static struct request *find_lock(const struct shard *shard, struct view key, struct hybrid_time locked_at,
+                                 const struct redo_lock *lock) {
+    struct request *holder = locks_find_granted(shard, key, locked_at);
+    return holder != NULL && lock != NULL && holder->write.version.after.actor != lock->last_dot.actor ? NULL : holder;
+}
+
 /* Makes the delta the lock's own write. Returns false if the key's record has changed under the lock, whose actor must
  * then be retired. */
 static bool continue_actor(const struct request *holder, const struct redo_lock *lock, struct copy *copy) {
@@ -51,7 +58,7 @@ static bool continue_actor(const struct request *holder, const struct redo_lock 
     if (!local_actor_equal(&copy->record.local, &version->before)) {
         return false;
     }
-    copy->record.local = (struct local_actor){version->after.run, version->after.actor, lock->last_dot};
+    copy->record.local = (struct local_actor){version->after.run, version->after.actor, lock->last_dot.n};
     return true;
 }
 
@@ -112,7 +119,7 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     const struct hybrid_time locked_at = {request->operation.merge.locked_at};
     request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
     replica_trace_stored(shard, key, merged, false);
-    struct request *holder = locks_find_granted(shard, key, locked_at);
+    struct request *holder = find_lock(shard, key, locked_at, lock);
     const bool keeps_actor =
         holder != NULL && lock != NULL && !locks_is_broken(shard, holder) && continue_actor(holder, lock, &merge.copy);
     const uint32_t arrivals = lock != NULL ? lock->arrivals : UINT32_MAX;
@@ -223,7 +230,7 @@ static bool may_write_locally(struct shard *shard, struct view key, uint64_t lab
 
 enum storage_status merge_write_locally(struct shard *shard, struct partition partition, const struct redo_entry *entry,
                                         const struct redo_lock *lock, uint64_t label) {
-    struct request *request = locks_find_granted(shard, entry->key, entry->locked_at);
+    struct request *request = find_lock(shard, entry->key, entry->locked_at, lock);
     struct member_index holder;
     struct object sent;
     struct object delta;

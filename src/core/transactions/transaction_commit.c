@@ -285,7 +285,7 @@ static bool record_key(struct shard *shard, struct transaction_key *key, const s
     const struct redo_entry entry = {blob_view(&key->name), key->commit.locked_at, buffer_view(&shard->encoded)};
     /* A lock holder that is a fallback has read a hint, which may be from an earlier epoch. */
     bool has_read_hint = after->stamp.mark != LABEL_FIRST && !object_is_absent(before);
-    const struct redo_lock lock = {key->holder, after->stamp.dot.n - 1, after->arrivals};
+    const struct redo_lock lock = {key->holder, {after->stamp.dot.actor, after->stamp.dot.n - 1}, after->arrivals};
     key->commit.entry = redo_add(shard, commit->redo, &entry, &lock, has_read_hint ? before->mark : commit->label,
                                  (struct hybrid_time){after->stamp.time.value - 1});
     key->commit.fingerprint = atomic_batch_fingerprint(after);
