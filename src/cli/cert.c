@@ -21,15 +21,10 @@ struct cert_call {
     size_t word_count;
 };
 
-static int complain(const struct cert_call *call, const struct certificate_error *error) {
-    command_complain(call->command, "%s", error->text);
-    return EXIT_CODE_FAILURE;
-}
-
 static int run_ca(const struct cert_call *call) {
     struct certificate_error error;
     if (!authority_found(call->authority, call->days != 0 ? call->days : AUTHORITY_DAYS, &error)) {
-        return complain(call, &error);
+        return command_fail(call->command, "%s", error.text);
     }
     printf("created %s/ca.crt, which nodes and clients need, and %s/ca.key, which signs certificates: keep the key off "
            "the nodes\n",
@@ -42,7 +37,7 @@ static int issue(const struct cert_call *call, struct certificate_order *order, 
     struct certificate_error error;
     order->days = call->days != 0 ? call->days : CERTIFICATE_DAYS;
     if (!authority_issue(call->authority, order, to, name, ret, &error)) {
-        return complain(call, &error);
+        return command_fail(call->command, "%s", error.text);
     }
     if (!authority_check_trusted(call->authority, ret->authority, &error)) {
         command_complain(call->command, "warning: the existing %s is from another authority than the one in %s",
@@ -140,9 +135,7 @@ static int check_node(const struct cert_call *call, const struct config *config)
 
 static int check_client(const struct cert_call *call, const char *path) {
     struct config config;
-    struct config_error error;
-    if (!config_load(path, &config, &error)) {
-        fprintf(stderr, "%s\n", error.text);
+    if (!option_config(path, &config)) {
         return EXIT_CODE_CONFIGURATION;
     }
     if (config.tls.naming != CONFIG_NAMING_URI) {
@@ -158,7 +151,6 @@ static int check_client(const struct cert_call *call, const char *path) {
 static int run_node(const struct cert_call *call) {
     const char *path = call->options[CONFIG].value;
     struct config config;
-    struct config_error error;
     struct certificate_order order;
     struct issued issued;
     struct node_hosts hosts = {.count = 0};
@@ -169,8 +161,7 @@ static int run_node(const struct cert_call *call) {
     if (!add_names(call, &hosts)) {
         return EXIT_CODE_USAGE;
     }
-    if (!config_load(path, &config, &error)) {
-        fprintf(stderr, "%s\n", error.text);
+    if (!option_config(path, &config)) {
         return EXIT_CODE_CONFIGURATION;
     }
     if (call->options[NAMES].value == NULL) {

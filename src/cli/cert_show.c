@@ -109,8 +109,7 @@ static bool print_certificate(const char *path, X509 *x509) {
 int cert_show(const struct command *command, const char *path) {
     FILE *file = fopen(path, "re");
     if (file == NULL) {
-        command_complain(command, "cannot open %s: %s", path, strerror(errno));
-        return EXIT_CODE_FAILURE;
+        return command_fail(command, "cannot open %s: %s", path, strerror(errno));
     }
     X509 *x509;
     size_t count = 0;

@@ -83,11 +83,10 @@ int cluster_join(const struct cluster_call *call) {
 
 int cluster_leave(const struct cluster_call *call) {
     if (member_is_unreachable(call->node)) {
-        command_complain(call->command,
-                         "%s is unreachable, so it cannot hand off its partitions: start it, or run 'gramme cluster "
-                         "remove %s' if it will never come back",
-                         cluster_text(call->node, "client"), call->words[0]);
-        return EXIT_CODE_FAILURE;
+        return command_fail(call->command,
+                            "%s is unreachable, so it cannot hand off its partitions: start it, or run 'gramme cluster "
+                            "remove %s' if it will never come back",
+                            cluster_text(call->node, "client"), call->words[0]);
     }
     return stage(call, STAGE("LEAVE", id_of(call->node)), "leave %.8s", id_of(call->node));
 }
@@ -99,11 +98,10 @@ int cluster_replace(const struct cluster_call *call) {
         return EXIT_CODE_FAILURE;
     }
     if (member_is_unreachable(old) && !call->is_dead) {
-        command_complain(
+        return command_fail(
             call->command,
             "%s is unreachable, and the change would wait for it: start it, or add --dead if it will never come back",
             cluster_text(old, "client"));
-        return EXIT_CODE_FAILURE;
     }
     struct words *words = call->is_dead && !member_is_dead(old) ? STAGE("DEAD", id_of(old)) : STAGE(NULL);
     ADD(words, "REPLACE", id_of(old));
@@ -127,10 +125,9 @@ int cluster_replicas(const struct cluster_call *call) {
 }
 
 static int refuse_reachable(const struct cluster_call *call, const char *advice) {
-    command_complain(call->command,
-                     "%s is reachable, so it cannot be declared dead%s; to declare it dead, stop it first",
-                     cluster_text(call->node, "client"), advice);
-    return EXIT_CODE_FAILURE;
+    return command_fail(call->command,
+                        "%s is reachable, so it cannot be declared dead%s; to declare it dead, stop it first",
+                        cluster_text(call->node, "client"), advice);
 }
 
 int cluster_mark_down(const struct cluster_call *call) {
@@ -152,8 +149,7 @@ int cluster_remove(const struct cluster_call *call) {
 /* ---- regions ---- */
 
 static int refuse(const struct cluster_call *call, const char *region, const char *reason) {
-    command_complain(call->command, "region %s %s", region, reason);
-    return EXIT_CODE_FAILURE;
+    return command_fail(call->command, "region %s %s", region, reason);
 }
 
 int cluster_region_name(const struct cluster_call *call) {
@@ -280,11 +276,10 @@ int cluster_abort(const struct cluster_call *call) {
     const char *phase = cluster_text(call->state->status, "phase");
     bool is_early = strcmp(phase, "gathering") == 0 || strcmp(phase, "joint") == 0;
     if (!is_staged && !is_early) {
-        command_complain(call->command, "there is nothing to abort: nothing is staged, and %s",
-                         cluster_is(call->state->status, "settled")
-                             ? "no change is in progress"
-                             : "the running change cannot be undone because reads already use the new replicas");
-        return EXIT_CODE_FAILURE;
+        return command_fail(call->command, "there is nothing to abort: nothing is staged, and %s",
+                            cluster_is(call->state->status, "settled")
+                                ? "no change is in progress"
+                                : "the running change cannot be undone because reads already use the new replicas");
     }
     if (is_early) {
         return conclude(call, &(struct words){.all = {"CHANGE", "ABORT"}}, "the change that was under way is aborted",

@@ -78,8 +78,7 @@ static enum drain_state take_step(struct drain *drain) {
     const json_t *leaver = NULL;
     const json_t *unreachable = NULL;
     uint64_t staying = 0;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
+    FOR_EACH(member, members) {
         bool is_dead = member_is_dead(member);
         leaver = strcmp(cluster_text(member, "id"), leaver_id(drain)) == 0 ? member : leaver;
         unreachable = is_dead || cluster_is(member, "reachable") ? unreachable : member;

@@ -224,12 +224,11 @@ static json_t *away_of(const struct planning *planning) {
 
 /* During a change not all members vote, so only the commit can find out. */
 static bool lacks_majority(const struct cluster_state *state) {
-    const json_t *members = cluster_list(state, "members");
     size_t voters = 0;
     size_t reachable = 0;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        voters += strcmp(cluster_text(json_array_get(members, i), "state"), "dead") != 0 ? 1 : 0;
-        reachable += cluster_is(json_array_get(members, i), "reachable") ? 1 : 0;
+    FOR_EACH(member, cluster_list(state, "members")) {
+        voters += member_is_dead(member) ? 0 : 1;
+        reachable += cluster_is(member, "reachable") ? 1 : 0;
     }
     return 2 * reachable <= voters && cluster_is(state->status, "settled");
 }
@@ -365,16 +364,14 @@ static void print_json(const struct planning *planning) {
 static int plan_staged(struct planning *planning) {
     struct cluster_state *state = planning->state;
     if (json_array_size(cluster_list(state, "staged")) == 0) {
-        command_complain(planning->call->command,
-                         "nothing is staged; stage a change with 'gramme cluster join', "
-                         "'leave', 'replace', 'weight', 'zone', 'replicas', 'region' or 'remove'");
-        return EXIT_CODE_FAILURE;
+        return command_fail(planning->call->command,
+                            "nothing is staged; stage a change with 'gramme cluster join', "
+                            "'leave', 'replace', 'weight', 'zone', 'replicas', 'region' or 'remove'");
     }
     int code = cluster_read_log(state);
     planning->before = state->ring;
     if (code == EXIT_CODE_OK && membership_lamport(&state->log) != cluster_number(state->status, "version")) {
-        command_complain(planning->call->command, "the membership changed while the plan was being made: try again");
-        return EXIT_CODE_FAILURE;
+        return command_fail(planning->call->command, "the membership changed while the plan was being made: try again");
     }
     code = code == EXIT_CODE_OK ? cluster_after(state, &state->log, &planning->after) : code;
     if (code != EXIT_CODE_OK) {

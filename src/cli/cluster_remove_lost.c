@@ -29,8 +29,7 @@ static void assess(const struct cluster_state *state, const struct ring *ring, s
     const json_t *members = cluster_list(state, "members");
     bool remains[2 * LIMIT_MEMBERS] = {false};
     uint64_t digest = ring_digest(ring).low;
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        json_t *member = json_array_get(members, i);
+    FOR_EACH(member, members) {
         struct node_id id;
         struct member_index index;
         if (member_is_dead(member) || member_is_unreachable(member)) {
@@ -55,8 +54,7 @@ static void assess(const struct cluster_state *state, const struct ring *ring, s
 
 static void print_members(const char *heading, const json_t *members) {
     puts(heading);
-    for (size_t i = 0; i < json_array_size(members); i++) {
-        const json_t *member = json_array_get(members, i);
+    FOR_EACH(member, members) {
         printf("  %.8s  %s, zone %s\n", cluster_text(member, "id"), cluster_text(member, "client"),
                cluster_text(member, "zone"));
     }
@@ -161,9 +159,8 @@ static int declare_dead(struct cluster_state *state, const json_t *lost) {
     int code = count > 0 ? cluster_state_ask(state, words, 3 + count, NULL) : EXIT_CODE_OK;
     while (code == EXIT_CODE_OK && !all_are_declared_dead(state, lost)) {
         if (clock_now_ms() > deadline_ms) {
-            command_complain(state->command, "the remaining members did not all agree in time, but may still do so: "
-                                             "check 'gramme cluster status', and run 'remove-lost' again");
-            return EXIT_CODE_FAILURE;
+            return command_fail(state->command, "the remaining members did not all agree in time, but may still do so: "
+                                                "check 'gramme cluster status', and run 'remove-lost' again");
         }
         (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
         code = cluster_state_read(state, false);
@@ -189,9 +186,9 @@ static int take_out_of_ring(const struct cluster_call *call, struct cluster_stat
 
 static int remove_members(const struct cluster_call *call, struct cluster_state *state, const struct loss *loss) {
     if (strcasecmp(call->confirmation, loss->digest) != 0) {
-        command_complain(call->command, "that digest does not match the members that are unreachable now; nothing was "
-                                        "done. Run the command without --confirm to review them");
-        return EXIT_CODE_FAILURE;
+        return command_fail(call->command,
+                            "that digest does not match the members that are unreachable now; nothing was "
+                            "done. Run the command without --confirm to review them");
     }
     int code = declare_dead(state, loss->lost);
     if (code != EXIT_CODE_OK) {
@@ -215,20 +212,20 @@ static int check_lost_region(const struct cluster_state *state, const char *name
         return EXIT_CODE_FAILURE;
     }
     if (cluster_number(region, "reachable") > 0) {
-        command_complain(state->command,
-                         "region %s still has reachable members; nothing was done. Remove it without --lost, or remove "
-                         "only the unreachable members with 'gramme cluster remove-lost'",
-                         name);
-        return EXIT_CODE_FAILURE;
+        return command_fail(
+            state->command,
+            "region %s still has reachable members; nothing was done. Remove it without --lost, or remove "
+            "only the unreachable members with 'gramme cluster remove-lost'",
+            name);
     }
     FOR_EACH(member, cluster_list(state, "members")) {
         if (member_is_unreachable(member) &&
             strcmp(cluster_text(member, "region"), cluster_text(region, "name")) != 0) {
-            command_complain(state->command,
-                             "all remaining members must take part, but %s is unreachable too; nothing was done. Start "
-                             "it, or remove all unreachable members with 'gramme cluster remove-lost'",
-                             cluster_text(member, "client"));
-            return EXIT_CODE_FAILURE;
+            return command_fail(
+                state->command,
+                "all remaining members must take part, but %s is unreachable too; nothing was done. Start "
+                "it, or remove all unreachable members with 'gramme cluster remove-lost'",
+                cluster_text(member, "client"));
         }
     }
     return EXIT_CODE_OK;

@@ -238,8 +238,7 @@ int cluster_read_log(struct cluster_state *state) {
                                   ? ring_new(&state->log, cluster_shape(state), &state->ring)
                                   : RING_NO_MEMBERS;
     if (status != RING_OK) {
-        command_complain(state->command, "cannot read the node's membership log: %s", ring_status_text(status));
-        return EXIT_CODE_FAILURE;
+        return command_fail(state->command, "cannot read the node's membership log: %s", ring_status_text(status));
     }
     return EXIT_CODE_OK;
 }
@@ -302,10 +301,9 @@ int cluster_after(struct cluster_state *state, const struct membership *log, str
     enum ring_status status = is_legal ? ring_new(&after, cluster_shape(state), ret_ring) : RING_OK;
     membership_release(&after);
     if (!is_legal || status != RING_OK) {
-        command_complain(state->command,
-                         "the staged changes are not valid: %s; discard them with 'gramme cluster abort'",
-                         is_legal ? ring_status_text(status) : "this release of gramme does not know one of them");
-        return EXIT_CODE_FAILURE;
+        return command_fail(state->command,
+                            "the staged changes are not valid: %s; discard them with 'gramme cluster abort'",
+                            is_legal ? ring_status_text(status) : "this release of gramme does not know one of them");
     }
     return EXIT_CODE_OK;
 }

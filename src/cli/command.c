@@ -61,6 +61,14 @@ void command_complain(const struct command *command, const char *format, ...) {
     va_end(arguments);
 }
 
+int command_fail(const struct command *command, const char *format, ...) {
+    va_list arguments;
+    va_start(arguments, format);
+    complain(command, format, arguments);
+    va_end(arguments);
+    return EXIT_CODE_FAILURE;
+}
+
 int command_usage_error(const struct command *command, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
@@ -151,9 +159,7 @@ static int run_server(const struct command *command, int argc, char **argv) {
                                    "--config FILE is missing, and neither GRAMME_DISCOVERY nor GRAMME_NODE_ID is set");
     }
     struct config config;
-    struct config_error error;
-    if (!config_load(options[0].value != NULL ? options[0].value : "", &config, &error)) {
-        fprintf(stderr, "%s\n", error.text);
+    if (!option_config(options[0].value != NULL ? options[0].value : "", &config)) {
         return EXIT_CODE_CONFIGURATION;
     }
     struct certificate_error failure;
@@ -314,9 +320,7 @@ static int run_check_config(const struct command *command, int argc, char **argv
         return command_usage_error(command, "FILE is missing");
     }
     struct config config;
-    struct config_error error;
-    if (!config_load(words > 0 ? path : "", &config, &error)) {
-        fprintf(stderr, "%s\n", error.text);
+    if (!option_config(words > 0 ? path : "", &config)) {
         return EXIT_CODE_CONFIGURATION;
     }
     if (!check_certificates(&config, path)) {

@@ -45,6 +45,8 @@ __attribute__((format(printf, 2, 3))) int command_usage_error(const struct comma
 /* The same without the help. */
 __attribute__((format(printf, 2, 3))) void command_complain(const struct command *command, const char *format, ...);
 
+/* Like command_complain(), and returns EXIT_CODE_FAILURE. */
+__attribute__((format(printf, 2, 3))) int command_fail(const struct command *command, const char *format, ...);
 /* A usage error: there is no such subcommand; and which of `names`, the last of them NULL, may have been meant. */
 int command_unknown_subcommand(const struct command *command, const char *name, const char *const *names);
 

@@ -200,8 +200,7 @@ static int switch_network(const struct command *command, int argc, char **argv) 
     const char *folder = options[0].value != NULL ? options[0].value : REGIONS_FOLDER;
     const char *problem = dev_network_set_separated(folder, separates);
     if (problem != NULL) {
-        command_complain(command, "%s: %s", folder, problem);
-        return EXIT_CODE_FAILURE;
+        return command_fail(command, "%s: %s", folder, problem);
     }
     puts(separates ? "the regions are separated" : "the regions can reach each other again");
     return EXIT_CODE_OK;

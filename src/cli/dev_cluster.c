@@ -1,5 +1,6 @@
 #include "cli/dev_cluster.h"
 
+#include "base/ensure.h"
 #include "cli/command.h"
 #include "cli/ports.h"
 #include "cli/random_id.h"
@@ -16,33 +17,34 @@
 
 static const char loopback[] = "127.0.0.1";
 
-__attribute__((format(printf, 3, 4))) static int fail(struct dev_cluster *cluster, int code, const char *format, ...) {
+__attribute__((format(printf, 3, 4))) static bool fail(struct dev_cluster *cluster, int code, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
     vsnprintf(cluster->error, sizeof(cluster->error), format, arguments);
     va_end(arguments);
-    return code;
+    cluster->exit_code = code;
+    return false;
 }
 
-/* A path below another; false when it would be too long. */
-static bool join(char to[PATH_MAX], const char *folder, const char *name) {
+/* open_folder() has made sure that all paths in the cluster fit. */
+static const char *join(char to[PATH_MAX], const char *folder, const char *name) {
     int size = snprintf(to, PATH_MAX, "%s/%s", folder, name);
-    return size > 0 && size < PATH_MAX;
+    ENSURE(size > 0 && size < PATH_MAX);
+    return to;
 }
 
 /* --- Folder and lock --------------------------------------------------------------------------------------------- */
 
-static int make_folder(struct dev_cluster *cluster, const char *path) {
+static bool make_folder(struct dev_cluster *cluster, const char *path) {
     if (mkdir(path, 0700) != 0 && errno != EEXIST) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot create the folder %s: %s", path, strerror(errno));
     }
-    return EXIT_CODE_OK;
+    return true;
 }
 
-static int open_folder(struct dev_cluster *cluster, const char *folder) {
-    int code = make_folder(cluster, folder);
-    if (code != EXIT_CODE_OK) {
-        return code;
+static bool open_folder(struct dev_cluster *cluster, const char *folder) {
+    if (!make_folder(cluster, folder)) {
+        return false;
     }
     if (realpath(folder, cluster->folder) == NULL) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot use the folder %s: %s", folder, strerror(errno));
@@ -51,15 +53,12 @@ static int open_folder(struct dev_cluster *cluster, const char *folder) {
         return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long, or contains a quote, tab or line break",
                     cluster->folder);
     }
-    return EXIT_CODE_OK;
+    return true;
 }
 
-static int take_lock(struct dev_cluster *cluster) {
+static bool take_lock(struct dev_cluster *cluster) {
     char path[PATH_MAX];
-    if (!join(path, cluster->folder, "lock")) {
-        return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long", cluster->folder);
-    }
-    cluster->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    cluster->lock = open(join(path, cluster->folder, "lock"), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (cluster->lock < 0) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot open %s: %s", path, strerror(errno));
     }
@@ -68,7 +67,7 @@ static int take_lock(struct dev_cluster *cluster) {
                     errno == EWOULDBLOCK ? "another 'gramme dev' is running the cluster in %s" : "cannot lock %s",
                     cluster->folder);
     }
-    return EXIT_CODE_OK;
+    return true;
 }
 
 /* In deep folders a node has none: such a path is short. */
@@ -79,22 +78,20 @@ static void name_socket(struct dev_node *node) {
     }
 }
 
-static int name_nodes(struct dev_cluster *cluster, uint32_t base_port) {
+static void name_nodes(struct dev_cluster *cluster, uint32_t base_port) {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         struct dev_node *node = &cluster->nodes[i];
         char name[16];
         snprintf(name, sizeof(name), "node%u", i + 1);
-        if (!join(node->folder, cluster->folder, name) || !join(node->config_path, node->folder, "gramme.conf") ||
-            !join(node->log_path, node->folder, "gramme.log")) {
-            return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long", cluster->folder);
-        }
+        join(node->folder, cluster->folder, name);
+        join(node->config_path, node->folder, "gramme.conf");
+        join(node->log_path, node->folder, "gramme.log");
         name_socket(node);
         node->client_port = (uint16_t)(base_port + i);
         node->http_port = port_for_page(loopback, node->client_port, NULL, 0);
         node->moved_port = (uint16_t)(base_port + i + DEV_MOVED_PORT_STEP);
         node->peer_port = (uint16_t)(base_port + i + DEV_PEER_PORT_STEP);
     }
-    return EXIT_CODE_OK;
 }
 
 static void assign_regions(struct dev_cluster *cluster) {
@@ -109,7 +106,7 @@ static void assign_regions(struct dev_cluster *cluster) {
 
 /* --- Ports ------------------------------------------------------------------------------------------------------- */
 
-static int check_ports(struct dev_cluster *cluster) {
+static bool check_ports(struct dev_cluster *cluster) {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         static const char *const whose[] = {"the clients", "the cluster clients", "the peers", "the peers"};
         const struct dev_node *node = &cluster->nodes[i];
@@ -122,7 +119,7 @@ static int check_ports(struct dev_cluster *cluster) {
             }
         }
     }
-    return EXIT_CODE_OK;
+    return true;
 }
 
 static uint16_t wanted_dynamodb_port(const struct dev_cluster *cluster, const struct dev_shape *shape, uint32_t index) {
@@ -230,25 +227,24 @@ static void write_config(FILE *file, const struct dev_cluster *cluster, const st
 }
 
 /* The text of a node's gramme.conf, for the caller to free; NULL when there is no memory for it. */
-static char *config_text(const struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
+static char *config_text(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
                          uint32_t own) {
     char *text = NULL;
     size_t size;
     FILE *file = open_memstream(&text, &size);
-    if (file == NULL) {
-        return NULL;
+    if (file != NULL) {
+        write_config(file, cluster, birth, shape, own);
     }
-    write_config(file, cluster, birth, shape, own);
-    return fclose(file) == 0 ? text : NULL;
+    return (file != NULL && fclose(file) == 0) || fail(cluster, EXIT_CODE_FAILURE, "out of memory") ? text : NULL;
 }
 
 /* Nothing is made of options that contradict each other. */
-static int check_shape(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape) {
+static bool check_shape(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape) {
     struct config config;
     struct config_error error;
     char *text = config_text(cluster, birth, shape, 0);
     if (text == NULL) {
-        return fail(cluster, EXIT_CODE_FAILURE, "out of memory");
+        return false;
     }
     bool legal = config_parse(view_of_string(text), "gramme.conf", &config, &error);
     free(text);
@@ -258,11 +254,11 @@ static int check_shape(struct dev_cluster *cluster, const struct birth *birth, c
                     sentence == NULL ? error.text : sentence + 2);
     }
     config_release(&config);
-    return EXIT_CODE_OK;
+    return true;
 }
 
 /* Flushed to the disk: a power cut must not leave a node with data and without its identity. */
-static int write_file(struct dev_cluster *cluster, const char *path, const char *text) {
+static bool write_file(struct dev_cluster *cluster, const char *path, const char *text) {
     int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     size_t size = strlen(text);
     bool written = descriptor >= 0 && write(descriptor, text, size) == (ssize_t)size && fsync(descriptor) == 0;
@@ -270,44 +266,29 @@ static int write_file(struct dev_cluster *cluster, const char *path, const char 
     if (descriptor >= 0) {
         close(descriptor);
     }
-    return written ? EXIT_CODE_OK : fail(cluster, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(error));
+    return written || fail(cluster, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(error));
 }
 
-static int make_data_folder(struct dev_cluster *cluster, const struct dev_node *node) {
-    char data[PATH_MAX];
-    char file[PATH_MAX];
-    if (!join(data, node->folder, "data") || !join(file, data, CONFIG_NEW_NODE_FILE)) {
-        return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long", node->folder);
-    }
-    int code = make_folder(cluster, data);
-    return code != EXIT_CODE_OK
-               ? code
-               : write_file(cluster, file,
-                            "This file marks the data folder of a new Gramme node. With 'empty-folder stop', a node "
-                            "refuses to start in an empty folder that lacks this file.\n");
-}
-
-static int make_node(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
-                     uint32_t own) {
+static bool make_node(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
+                      uint32_t own) {
     struct dev_node *node = &cluster->nodes[own];
     (void)node_id_from_text(birth->nodes[own], &node->id);
-    int code = make_folder(cluster, node->folder);
+    char path[PATH_MAX];
     char *text = config_text(cluster, birth, shape, own);
-    if (code == EXIT_CODE_OK) {
-        code = text == NULL ? fail(cluster, EXIT_CODE_FAILURE, "out of memory")
-                            : write_file(cluster, node->config_path, text);
-    }
+    const bool is_written =
+        text != NULL && make_folder(cluster, node->folder) && write_file(cluster, node->config_path, text);
     free(text);
-    return code == EXIT_CODE_OK ? make_data_folder(cluster, node) : code;
+    return is_written && make_folder(cluster, join(path, node->folder, "data")) &&
+           write_file(cluster, join(path, node->folder, "data/" CONFIG_NEW_NODE_FILE), NEW_NODE_TEXT);
 }
 
 static bool is_there(const struct dev_node *node, const char *name) {
     char path[PATH_MAX];
-    return !join(path, node->folder, name) || access(path, F_OK) == 0;
+    return access(join(path, node->folder, name), F_OK) == 0;
 }
 
 /* What a try that was cut short has left is none of another cluster's. */
-static int check_folders(struct dev_cluster *cluster) {
+static bool check_folders(struct dev_cluster *cluster) {
     for (uint32_t i = 0; i < cluster->node_count; i++) {
         const struct dev_node *node = &cluster->nodes[i];
         if (is_there(node, "data/db") || (is_there(node, "data") && !is_there(node, "data/" CONFIG_NEW_NODE_FILE))) {
@@ -317,10 +298,10 @@ static int check_folders(struct dev_cluster *cluster) {
                         node->folder, cluster->folder);
         }
     }
-    return EXIT_CODE_OK;
+    return true;
 }
 
-static int make_cluster(struct dev_cluster *cluster, const char *marker, const struct dev_shape *shape) {
+static bool make_cluster(struct dev_cluster *cluster, const char *marker, const struct dev_shape *shape) {
     struct birth birth;
     cluster->is_new = true;
     cluster->node_count = (shape->nodes != 0 ? shape->nodes : 3) * (shape->regions != 0 ? shape->regions : 1);
@@ -332,82 +313,53 @@ static int make_cluster(struct dev_cluster *cluster, const char *marker, const s
     if (!draw_birth(&birth, cluster->node_count)) {
         return fail(cluster, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
     }
-    int code = name_nodes(cluster, shape->base_port != 0 ? shape->base_port : 7001);
-    if (code == EXIT_CODE_OK) {
-        assign_regions(cluster);
-        for (uint32_t i = 0; i < cluster->node_count; i++) {
-            struct dev_node *node = &cluster->nodes[i];
-            node->dynamodb_port = node->configured_dynamodb_port = wanted_dynamodb_port(cluster, shape, i);
-        }
-        code = check_shape(cluster, &birth, shape);
+    name_nodes(cluster, shape->base_port != 0 ? shape->base_port : 7001);
+    assign_regions(cluster);
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        struct dev_node *node = &cluster->nodes[i];
+        node->dynamodb_port = node->configured_dynamodb_port = wanted_dynamodb_port(cluster, shape, i);
     }
-    if (code == EXIT_CODE_OK) {
-        code = check_folders(cluster);
-    }
-    if (code == EXIT_CODE_OK) {
-        code = check_ports(cluster);
-    }
-    for (uint32_t i = 0; code == EXIT_CODE_OK && i < cluster->node_count; i++) {
-        code = make_node(cluster, &birth, shape, i);
-    }
-    if (code != EXIT_CODE_OK) {
-        return code;
+    bool is_made = check_shape(cluster, &birth, shape) && check_folders(cluster) && check_ports(cluster);
+    for (uint32_t i = 0; is_made && i < cluster->node_count; i++) {
+        is_made = make_node(cluster, &birth, shape, i);
     }
     char text[64];
     snprintf(text, sizeof(text), "nodes %u\nbase-port %u\n", cluster->node_count, cluster->nodes[0].client_port);
-    return write_file(cluster, marker, text);
+    return is_made && write_file(cluster, marker, text);
 }
 
 /* --- One that is there ------------------------------------------------------------------------------------------- */
 
-static int differs(struct dev_cluster *cluster, const char *option, const char *asked, const char *present) {
-    return fail(cluster, EXIT_CODE_USAGE,
+static bool compare_text(struct dev_cluster *cluster, const char *option, const char *asked, const char *present) {
+    return asked == NULL || strcmp(asked, present) == 0 ||
+           fail(cluster, EXIT_CODE_USAGE,
                 "the cluster in %s has --%s %s, not %s: leave the option out to start it as it is, or choose another "
                 "--data folder for a new one",
                 cluster->folder, option, present, asked);
 }
 
-static int compare_number(struct dev_cluster *cluster, const char *option, uint32_t asked, uint32_t present) {
-    if (asked == 0 || asked == present) {
-        return EXIT_CODE_OK;
-    }
+static bool compare_number(struct dev_cluster *cluster, const char *option, uint32_t asked, uint32_t present) {
     char asked_text[16];
     char present_text[16];
     snprintf(asked_text, sizeof(asked_text), "%u", asked);
     snprintf(present_text, sizeof(present_text), "%u", present);
-    return differs(cluster, option, asked_text, present_text);
+    return asked == 0 || compare_text(cluster, option, asked_text, present_text);
 }
 
-static int compare_text(struct dev_cluster *cluster, const char *option, const char *asked, const char *present) {
-    return asked == NULL || strcmp(asked, present) == 0 ? EXIT_CODE_OK : differs(cluster, option, asked, present);
-}
-
-static int first_failure(const int *codes, size_t count) {
-    for (size_t i = 0; i < count; i++) {
-        if (codes[i] != EXIT_CODE_OK) {
-            return codes[i];
-        }
-    }
-    return EXIT_CODE_OK;
-}
-
-static int compare_shape(struct dev_cluster *cluster, const struct config *config, const struct dev_shape *shape) {
+static bool compare_shape(struct dev_cluster *cluster, const struct config *config, const struct dev_shape *shape) {
     const struct keyspace *defaults = &config->keyspaces.keyspaces[0];
-    const int codes[] = {
-        compare_number(cluster, "nodes", shape->nodes,
-                       cluster->node_count / (cluster->region_count > 0 ? cluster->region_count : 1)),
-        compare_number(cluster, "regions", shape->regions, cluster->region_count),
-        compare_number(cluster, "shards", shape->shards, config->shards),
-        compare_number(cluster, "replicas", shape->replicas, config->replicas),
-        compare_number(cluster, "read-quorum", shape->read_quorum, defaults->read_quorum),
-        compare_number(cluster, "write-quorum", shape->write_quorum, defaults->write_quorum),
-        compare_text(cluster, "storage", shape->storage,
-                     config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb"),
-        compare_text(cluster, "durability", shape->durability, durability_names[defaults->durability]),
-        compare_text(cluster, "consistency", shape->consistency, consistency_names[defaults->consistency]),
-        compare_text(cluster, "redis-mode", shape->redis_mode, redis_mode_names[config->redis_mode]),
-    };
-    return first_failure(codes, sizeof(codes) / sizeof(codes[0]));
+    return compare_number(cluster, "nodes", shape->nodes,
+                          cluster->node_count / (cluster->region_count > 0 ? cluster->region_count : 1)) &&
+           compare_number(cluster, "regions", shape->regions, cluster->region_count) &&
+           compare_number(cluster, "shards", shape->shards, config->shards) &&
+           compare_number(cluster, "replicas", shape->replicas, config->replicas) &&
+           compare_number(cluster, "read-quorum", shape->read_quorum, defaults->read_quorum) &&
+           compare_number(cluster, "write-quorum", shape->write_quorum, defaults->write_quorum) &&
+           compare_text(cluster, "storage", shape->storage,
+                        config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb") &&
+           compare_text(cluster, "durability", shape->durability, durability_names[defaults->durability]) &&
+           compare_text(cluster, "consistency", shape->consistency, consistency_names[defaults->consistency]) &&
+           compare_text(cluster, "redis-mode", shape->redis_mode, redis_mode_names[config->redis_mode]);
 }
 
 /* A cluster from a release without the API has no such setting, and gets the usual port. */
@@ -423,7 +375,7 @@ static void load_dynamodb_port(struct dev_cluster *cluster, struct dev_node *nod
 }
 
 /* The files may have been edited; what they say is taken, if it still is a cluster of this folder. */
-static int load_node(struct dev_cluster *cluster, struct dev_node *node, const struct dev_shape *shape) {
+static bool load_node(struct dev_cluster *cluster, struct dev_node *node, const struct dev_shape *shape) {
     struct config config;
     struct config_error error;
     char host[MEMBER_ADDRESS_SIZE];
@@ -432,21 +384,19 @@ static int load_node(struct dev_cluster *cluster, struct dev_node *node, const s
     }
     const struct member *self = &config.members[config.self];
     size_t folder_size = strlen(node->folder);
-    int code = EXIT_CODE_OK;
     if (config.storage != CONFIG_STORAGE_MEMORY &&
         (strncmp(config.data, node->folder, folder_size) != 0 || config.data[folder_size] != '/')) {
-        code = fail(cluster, EXIT_CODE_CONFIGURATION,
-                    "%s keeps its data in %s, outside of its folder: was the cluster moved or copied? Correct 'data' "
-                    "in all its gramme.conf files",
-                    node->config_path, config.data);
+        fail(cluster, EXIT_CODE_CONFIGURATION,
+             "%s keeps its data in %s, outside of its folder: was the cluster moved or copied? Correct 'data' "
+             "in all its gramme.conf files",
+             node->config_path, config.data);
     } else if (config.member_count != cluster->node_count) {
-        code = fail(cluster, EXIT_CODE_CONFIGURATION, "%s has %zu members, but the cluster has %u nodes",
-                    node->config_path, config.member_count, cluster->node_count);
+        fail(cluster, EXIT_CODE_CONFIGURATION, "%s has %zu members, but the cluster has %u nodes", node->config_path,
+             config.member_count, cluster->node_count);
     } else if (config.region_count > 0 && (config.tls.peers != CONFIG_PEERS_PLAIN ||
                                            !config_split_address(config.listen_peers, host, &node->proxied_port))) {
-        code =
-            fail(cluster, EXIT_CODE_CONFIGURATION,
-                 "%s: the proxy between the regions needs listen-peers, and cannot relay tls-peers", node->config_path);
+        fail(cluster, EXIT_CODE_CONFIGURATION,
+             "%s: the proxy between the regions needs listen-peers, and cannot relay tls-peers", node->config_path);
     } else {
         cluster->region_count = (uint32_t)config.region_count;
         node->id = self->id;
@@ -458,14 +408,14 @@ static int load_node(struct dev_cluster *cluster, struct dev_node *node, const s
         node->http_port = port_is_free(loopback, (uint16_t)config.http_port) ? (uint16_t)config.http_port : 0;
         node->moved_port = config.moved_port_offset == 0 ? 0 : (uint16_t)(node->client_port + config.moved_port_offset);
         load_dynamodb_port(cluster, node, &config, shape);
-        code = split ? compare_shape(cluster, &config, shape)
-                     : fail(cluster, EXIT_CODE_CONFIGURATION, "%s: bad address", node->config_path);
+        (void)(split ? compare_shape(cluster, &config, shape)
+                     : fail(cluster, EXIT_CODE_CONFIGURATION, "%s: bad address", node->config_path));
     }
     config_release(&config);
-    return code;
+    return cluster->exit_code == EXIT_CODE_OK;
 }
 
-static int load_cluster(struct dev_cluster *cluster, const char *marker, const struct dev_shape *shape) {
+static bool load_cluster(struct dev_cluster *cluster, const char *marker, const struct dev_shape *shape) {
     unsigned nodes = 0;
     unsigned base_port = 0;
     FILE *file = fopen(marker, "re");
@@ -478,35 +428,25 @@ static int load_cluster(struct dev_cluster *cluster, const char *marker, const s
                     "%s is damaged or was not written by 'gramme dev': choose another --data folder", marker);
     }
     cluster->node_count = nodes;
-    if (compare_number(cluster, "base-port", shape->base_port, base_port) != EXIT_CODE_OK) {
-        return EXIT_CODE_USAGE;
+    bool is_loaded = compare_number(cluster, "base-port", shape->base_port, base_port);
+    name_nodes(cluster, base_port);
+    for (uint32_t i = 0; is_loaded && i < nodes; i++) {
+        is_loaded = load_node(cluster, &cluster->nodes[i], shape);
     }
-    int code = name_nodes(cluster, base_port);
-    for (uint32_t i = 0; code == EXIT_CODE_OK && i < nodes; i++) {
-        code = load_node(cluster, &cluster->nodes[i], shape);
-    }
-    return code == EXIT_CODE_OK ? check_ports(cluster) : code;
+    return is_loaded && check_ports(cluster);
 }
 
 int dev_cluster_open(struct dev_cluster *cluster, const char *folder, const struct dev_shape *shape) {
     memset(cluster, 0, sizeof(*cluster));
     cluster->lock = -1;
     char marker[PATH_MAX];
-    int code = open_folder(cluster, folder);
-    if (code == EXIT_CODE_OK) {
-        code = take_lock(cluster);
+    if (open_folder(cluster, folder) && take_lock(cluster)) {
+        const bool exists = access(join(marker, cluster->folder, "cluster"), F_OK) == 0;
+        if (exists ? load_cluster(cluster, marker, shape) : make_cluster(cluster, marker, shape)) {
+            give_up_taken_dynamodb_ports(cluster);
+        }
     }
-    if (code != EXIT_CODE_OK) {
-        return code;
-    }
-    if (!join(marker, cluster->folder, "cluster")) {
-        return fail(cluster, EXIT_CODE_FAILURE, "the path %s is too long", cluster->folder);
-    }
-    code = access(marker, F_OK) == 0 ? load_cluster(cluster, marker, shape) : make_cluster(cluster, marker, shape);
-    if (code == EXIT_CODE_OK) {
-        give_up_taken_dynamodb_ports(cluster);
-    }
-    return code;
+    return cluster->exit_code;
 }
 
 void dev_cluster_close(struct dev_cluster *cluster) {

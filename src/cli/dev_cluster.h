@@ -15,6 +15,11 @@ enum { DEV_DYNAMODB_PORT_STEP = 2000 };
 /* A node's unix-socket, in its folder. */
 #define SOCKET_NAME "clients.sock"
 
+/* The contents of CONFIG_NEW_NODE_FILE. */
+#define NEW_NODE_TEXT                                                                                                  \
+    "This file marks the data folder of a new Gramme node. With 'empty-folder stop', a node refuses to start in an "   \
+    "empty folder that lacks this file.\n"
+
 enum { DEV_NODES_MOST = 64, DEV_ERROR_SIZE = PATH_MAX + 512 };
 
 /* What was asked for on the command line. Zero and NULL: not said. */
@@ -58,6 +63,7 @@ struct dev_cluster {
     uint32_t node_count;
     uint32_t region_count; /* 0: it has no regions */
     struct dev_node nodes[DEV_NODES_MOST];
+    int exit_code;
     char error[DEV_ERROR_SIZE]; /* a sentence, after a failure */
 };
 

@@ -1,6 +1,7 @@
 #include "cli/explain.h"
 
 #include "base/limits.h"
+#include "cli/remote/reply.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,30 +19,13 @@ __attribute__((format(printf, 2, 3))) static void add(struct buffer *text, const
 }
 
 static bool is_list(const struct resp_reply *reply) {
-    return reply != NULL && (reply->kind == RESP_REPLY_ARRAY || reply->kind == RESP_REPLY_MAP);
-}
-
-/* The value behind a name, in a flat list of pairs; NULL when there is none. */
-static const struct resp_reply *field(const struct resp_reply *map, const char *name) {
-    for (size_t i = 0; is_list(map) && i + 1 < map->count; i += 2) {
-        const struct resp_reply *key = &map->items[i];
-        if ((key->kind == RESP_REPLY_BULK || key->kind == RESP_REPLY_SIMPLE) &&
-            view_equal(key->text, view_of_string(name))) {
-            return &map->items[i + 1];
-        }
-    }
-    return NULL;
-}
-
-static bool has_text(const struct resp_reply *reply) {
-    return reply != NULL && !is_list(reply) && reply->kind != RESP_REPLY_NULL && reply->kind != RESP_REPLY_SET &&
-           reply->kind != RESP_REPLY_PUSH;
+    return reply->kind == RESP_REPLY_ARRAY || reply->kind == RESP_REPLY_MAP;
 }
 
 /* Printable, and cut to size. */
 static const char *shown(const struct resp_reply *reply, char *to, size_t size) {
     size_t used = 0;
-    if (!has_text(reply) || reply->text.size == 0) {
+    if (reply->text.size == 0) {
         snprintf(to, size, "-");
         return to;
     }
@@ -65,22 +49,22 @@ struct shown {
 
 static struct shown show(const struct resp_reply *map, const char *name) {
     struct shown result;
-    shown(field(map, name), result.text, sizeof(result.text));
+    shown(reply_field(map, name), result.text, sizeof(result.text));
     return result;
 }
 
 static bool field_is(const struct resp_reply *map, const char *name, const char *text) {
-    const struct resp_reply *value = field(map, name);
-    return has_text(value) && view_equal(value->text, view_of_string(text));
+    const struct resp_reply *value = reply_field(map, name);
+    return value->kind != RESP_REPLY_NULL && view_equal(value->text, view_of_string(text));
 }
 
 static bool field_number(const struct resp_reply *map, const char *name, int64_t *ret) {
-    const struct resp_reply *value = field(map, name);
-    if (value != NULL && value->kind == RESP_REPLY_INTEGER) {
+    const struct resp_reply *value = reply_field(map, name);
+    if (value->kind == RESP_REPLY_INTEGER) {
         *ret = value->integer;
         return true;
     }
-    return has_text(value) && view_to_int64(value->text, ret);
+    return view_to_int64(value->text, ret);
 }
 
 /* "2025-01-31T12:00:00.123Z"; "-" when there is no such time. */
@@ -124,13 +108,10 @@ static void add_value(struct buffer *text, const struct resp_reply *value) {
 
 /* Equal in shape and in every byte. */
 static bool reply_equal(const struct resp_reply *a, const struct resp_reply *b) {
-    if (a == NULL || b == NULL) {
-        return a == b;
-    }
     if (is_list(a) != is_list(b) || a->count != b->count || !view_equal(a->text, b->text)) {
         return false;
     }
-    for (size_t i = 0; is_list(a) && i < a->count; i++) {
+    for (size_t i = 0; i < a->count; i++) {
         if (!reply_equal(&a->items[i], &b->items[i])) {
             return false;
         }
@@ -141,17 +122,17 @@ static bool reply_equal(const struct resp_reply *a, const struct resp_reply *b) 
 /* ---- elements of a collection ---- */
 
 static bool is_element(const struct resp_reply *value) {
-    return field(value, "name") != NULL;
+    return reply_field(value, "name") != &reply_null;
 }
 
 /* One hour holds for all elements. */
 static void add_counts(struct buffer *text, const struct resp_reply *replica) {
     int64_t differing = 0;
-    if (field(replica, "elements") == NULL) {
+    if (reply_field(replica, "elements") == &reply_null) {
         return;
     }
-    const struct resp_reply *values = field(replica, "values");
-    const struct resp_reply *first = is_list(values) && values->count > 0 ? &values->items[0] : NULL;
+    const struct resp_reply *values = reply_field(replica, "values");
+    const struct resp_reply *first = reply_item(values, 0);
     add(text, "    kind %s, elements %s, expires %s\n", show(replica, "kind").text, show(replica, "elements").text,
         show_time(first, "expires-at-ms").text);
     if (field_number(replica, "element-values-differing", &differing) && differing > 0) {
@@ -161,9 +142,9 @@ static void add_counts(struct buffer *text, const struct resp_reply *replica) {
 
 /* The value of that dot in a replica's list. */
 static const struct resp_reply *find_dot(const struct resp_reply *replica, const struct resp_reply *dot) {
-    const struct resp_reply *values = field(replica, "values");
-    for (size_t i = 0; is_list(values) && i < values->count; i++) {
-        if (reply_equal(field(&values->items[i], "dot"), dot)) {
+    const struct resp_reply *values = reply_field(replica, "values");
+    for (size_t i = 0; i < values->count; i++) {
+        if (reply_equal(reply_field(&values->items[i], "dot"), dot)) {
             return &values->items[i];
         }
     }
@@ -176,7 +157,7 @@ static void add_row(struct buffer *text, const struct resp_reply *replicas, cons
     bool differs = false;
     for (size_t i = 0; i < replicas->count && i < LIMIT_REPLICAS; i++) {
         const struct resp_reply *replica = &replicas->items[i];
-        bool has = find_dot(replica, field(value, "dot")) != NULL;
+        bool has = find_dot(replica, reply_field(value, "dot")) != NULL;
         bool has_answered = field_is(replica, "status", "ok") || field_is(replica, "status", "absent");
         differs = differs || (!has && has_answered && field_is(replica, "role", "owner"));
         holders[2 * i] = ' ';
@@ -184,12 +165,12 @@ static void add_row(struct buffer *text, const struct resp_reply *replicas, cons
     }
     char name[ELEMENT_NAME_SIZE];
     char content[ELEMENT_TEXT_SIZE];
-    bool is_counter = field(value, "adds") != NULL;
+    bool is_counter = reply_field(value, "adds") != &reply_null;
     add(text, "%s%s  %-*s", differs ? "!" : " ", holders, ELEMENT_NAME_SIZE - 1,
-        shown(field(value, "name"), name, sizeof(name)));
+        shown(reply_field(value, "name"), name, sizeof(name)));
     add(text, "  %s%-*s  %s  %s\n", is_counter ? "adds " : "", ELEMENT_TEXT_SIZE - (is_counter ? 6 : 1),
-        shown(field(value, is_counter ? "adds" : "value"), content, sizeof(content)), show_time(value, "time-ms").text,
-        show(value, "dot").text);
+        shown(reply_field(value, is_counter ? "adds" : "value"), content, sizeof(content)),
+        show_time(value, "time-ms").text, show(value, "dot").text);
 }
 
 /* Every element once, with the replicas that have it. */
@@ -198,15 +179,15 @@ static void add_elements(struct buffer *text, const struct resp_reply *replicas)
     int64_t most = 0;
     int64_t told = 0;
     for (size_t i = 0; i < replicas->count; i++) {
-        const struct resp_reply *values = field(&replicas->items[i], "values");
+        const struct resp_reply *values = reply_field(&replicas->items[i], "values");
         int64_t all = 0;
         (void)field_number(&replicas->items[i], "element-values", &all);
         most = all > most ? all : most;
-        for (size_t j = 0; is_list(values) && j < values->count; j++) {
+        for (size_t j = 0; j < values->count; j++) {
             const struct resp_reply *value = &values->items[j];
             bool is_first = true;
             for (size_t before = 0; is_first && before < i; before++) {
-                is_first = find_dot(&replicas->items[before], field(value, "dot")) == NULL;
+                is_first = find_dot(&replicas->items[before], reply_field(value, "dot")) == NULL;
             }
             if (!is_element(value) || !is_first) {
                 continue;
@@ -230,8 +211,8 @@ static void add_replica(struct buffer *text, const struct resp_reply *replica) {
     add(text, "\n%s  %s\n", show(replica, "address").text, show(replica, "node").text);
     add(text, "    role %s, reachable %s, status %s\n", show(replica, "role").text, reach_of(replica),
         show(replica, "status").text);
-    const struct resp_reply *values = field(replica, "values");
-    for (size_t i = 0; is_list(values) && i < values->count; i++) {
+    const struct resp_reply *values = reply_field(replica, "values");
+    for (size_t i = 0; i < values->count; i++) {
         if (!is_element(&values->items[i])) {
             add_value(text, &values->items[i]);
         }
@@ -244,8 +225,9 @@ static void add_replica(struct buffer *text, const struct resp_reply *replica) {
 }
 
 static bool replicas_agree(const struct resp_reply *a, const struct resp_reply *b) {
-    return reply_equal(field(a, "status"), field(b, "status")) && reply_equal(field(a, "values"), field(b, "values")) &&
-           reply_equal(field(a, "context"), field(b, "context"));
+    return reply_equal(reply_field(a, "status"), reply_field(b, "status")) &&
+           reply_equal(reply_field(a, "values"), reply_field(b, "values")) &&
+           reply_equal(reply_field(a, "context"), reply_field(b, "context"));
 }
 
 static void add_verdict(struct buffer *text, const struct resp_reply *replicas, bool is_linearizable) {
@@ -275,7 +257,7 @@ static void add_verdict(struct buffer *text, const struct resp_reply *replicas, 
 }
 
 static void add_leader(struct buffer *text, const struct resp_reply *reply) {
-    if (field(reply, "leader") == NULL) {
+    if (reply_field(reply, "leader") == &reply_null) {
         add(text, "leader     in the home region, %s; ask a node there\n", show(reply, "home-region").text);
         return;
     }
@@ -304,8 +286,8 @@ static void add_consistency(struct buffer *text, const struct resp_reply *reply,
 }
 
 bool explain_render(const struct resp_reply *reply, struct buffer *text) {
-    const struct resp_reply *replicas = field(reply, "replicas");
-    if (!is_list(replicas) || field(reply, "partition") == NULL) {
+    const struct resp_reply *replicas = reply_field(reply, "replicas");
+    if (!is_list(replicas) || reply_field(reply, "partition") == &reply_null) {
         return false;
     }
     add(text, "key        %s\n", show(reply, "key").text);
@@ -326,8 +308,8 @@ const char *explain_counting_command(const struct resp_reply *reply) {
         const char *kind;
         const char *command;
     } kinds[] = {{"hash", "HLEN"}, {"set", "SCARD"}, {"zset", "ZCARD"}, {"list", "LLEN"}};
-    const struct resp_reply *replicas = field(reply, "replicas");
-    for (size_t i = 0; is_list(replicas) && i < replicas->count; i++) {
+    const struct resp_reply *replicas = reply_field(reply, "replicas");
+    for (size_t i = 0; i < replicas->count; i++) {
         for (size_t kind = 0; kind < sizeof(kinds) / sizeof(kinds[0]); kind++) {
             const struct resp_reply *replica = &replicas->items[i];
             if (field_is(replica, "has-pages", "1") && field_is(replica, "kind", kinds[kind].kind)) {

@@ -83,8 +83,7 @@ static int read_source_login(const struct command *command, const struct option 
     }
     if ((url->uses_tls || files.authority != NULL || files.certificate != NULL) &&
         (source->login.trust = client_trust_new(&files, problem)) == NULL) {
-        command_complain(command, "%s", problem);
-        return EXIT_CODE_FAILURE;
+        return command_fail(command, "%s", problem);
     }
     if (source->login.trust != NULL) {
         client_trust_set_server(source->login.trust,

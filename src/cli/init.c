@@ -1,45 +1,15 @@
 #include "cli/command.h"
 #include "cli/new_nodes.h"
 #include "cli/options.h"
+#include "cli/ports.h"
 #include "cli/service.h"
 
-#include <arpa/inet.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 enum { FOLDER, PORT, DATA, ZONE, JOIN, AUTHORITY, CONSISTENCY, REDIS_MODE, DYNAMODB_PORT, OPTION_COUNT };
 
 /* --- What to do next --------------------------------------------------------------------------------------------- */
-
-/* An address that can be bound is this machine's; a name could be anybody's. */
-static bool is_here(const char *address) {
-    char host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
-    struct sockaddr_in four = {.sin_family = AF_INET};
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6};
-    const void *found = NULL;
-    socklen_t size = 0;
-    if (!config_split_address(address, host, &port)) {
-        return false;
-    }
-    if (inet_pton(AF_INET, host, &four.sin_addr) == 1) {
-        found = &four;
-        size = sizeof(four);
-    } else if (inet_pton(AF_INET6, host, &six.sin6_addr) == 1) {
-        found = &six;
-        size = sizeof(six);
-    } else {
-        return config_is_loopback(address);
-    }
-    int descriptor = socket(size == sizeof(four) ? AF_INET : AF_INET6, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool is_bound = descriptor >= 0 && bind(descriptor, found, size) == 0;
-    if (descriptor >= 0) {
-        (void)close(descriptor);
-    }
-    return is_bound;
-}
 
 /* For a shell; a path with a quote was refused. */
 static const char *quote_of(const char *path) {
@@ -62,9 +32,7 @@ static void tell_copies(const struct new_nodes *nodes) {
     bool is_first = true;
     for (size_t i = 0; i < nodes->count; i++) {
         const struct new_node *node = &nodes->nodes[i];
-        char host[MEMBER_ADDRESS_SIZE];
-        uint16_t port;
-        if (node->is_here || !config_split_address(node->address, host, &port)) {
+        if (node->is_here) {
             continue;
         }
         if (is_first) {
@@ -72,7 +40,7 @@ static void tell_copies(const struct new_nodes *nodes) {
                                      : "\nCopy each folder to the same path on its machine:\n");
         }
         is_first = false;
-        tell_copy(nodes, node, host);
+        tell_copy(nodes, node, node->host);
     }
 }
 
@@ -90,13 +58,11 @@ static void tell_start(const struct new_nodes *nodes) {
 }
 
 static void tell_page(const struct new_nodes *nodes) {
-    char host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
     const struct new_node *first = &nodes->nodes[0];
-    if (first->http_port != 0 && config_split_address(first->address, host, &port)) {
-        bool is_six = strchr(host, ':') != NULL;
+    if (first->http_port != 0) {
+        bool is_six = strchr(first->host, ':') != NULL;
         printf("  http%s://%s%s%s:%u/    # the status page, for a browser\n", nodes->speaks_tls ? "s" : "",
-               is_six ? "[" : "", host, is_six ? "]" : "", first->http_port);
+               is_six ? "[" : "", first->host, is_six ? "]" : "", first->http_port);
     }
 }
 
@@ -110,16 +76,11 @@ static void print_dynamodb_endpoint(const struct new_nodes *nodes) {
 }
 
 static void tell_clients(const struct new_nodes *nodes) {
-    char host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
-    if (!config_split_address(nodes->nodes[0].address, host, &port)) {
-        return;
-    }
     if (!nodes->speaks_tls) {
         printf("\n"
                "Connect:\n"
                "  redis-cli -h %s -p %u\n",
-               host, port);
+               nodes->nodes[0].host, nodes->nodes[0].port);
         return;
     }
     const char *quote = quote_of(nodes->folder);
@@ -128,7 +89,8 @@ static void tell_clients(const struct new_nodes *nodes) {
            "  REDISCLI_AUTH=$(cat %s%s/password%s) redis-cli --tls --cacert %s%s/ca/ca.crt%s -h %s -p %u\n"
            "\n"
            "Keep %s/ca/ca.key off the nodes: anyone who has it can issue certificates for this cluster.\n",
-           quote, nodes->folder, quote, quote, nodes->folder, quote, host, port, nodes->folder);
+           quote, nodes->folder, quote, quote, nodes->folder, quote, nodes->nodes[0].host, nodes->nodes[0].port,
+           nodes->folder);
 }
 
 static void tell_next(const struct new_nodes *nodes) {
@@ -182,7 +144,7 @@ static bool add_addresses(const struct command *command, const char *const *word
                                 addresses[0], addresses[i]);
             return false;
         }
-        nodes->nodes[i].is_here = is_here(nodes->nodes[i].address);
+        nodes->nodes[i].is_here = config_is_loopback(nodes->nodes[i].address) || host_is_here(nodes->nodes[i].host);
     }
     return true;
 }

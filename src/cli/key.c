@@ -12,9 +12,8 @@ enum { TIMEOUT_MS = 5000 };
 
 static int print_explanation(const struct command *command, const struct resp_reply *reply) {
     if (reply->kind == RESP_REPLY_ERROR) {
-        command_complain(command, "the node answered: %.255s%s", printable(reply->text, "").text,
-                         trouble_advice(reply->text));
-        return EXIT_CODE_FAILURE;
+        return command_fail(command, "the node answered: %.255s%s", printable(reply->text, "").text,
+                            trouble_advice(reply->text));
     }
     struct buffer text;
     buffer_init(&text);

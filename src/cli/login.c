@@ -50,9 +50,7 @@ static void take_files(const struct config *config) {
 /* Of the node that has the configuration: its socket, or, where it doesn't run, its address for clients. */
 static int take_config(const char *path, struct address *ret_address) {
     struct config config;
-    struct config_error error;
-    if (!config_load(path, &config, &error)) {
-        fprintf(stderr, "%s\n", error.text);
+    if (!option_config(path, &config)) {
         return EXIT_CODE_CONFIGURATION;
     }
     bool is_taken = config.unix_socket[0] != '\0' && access(config.unix_socket, F_OK) == 0
@@ -97,8 +95,7 @@ int login_read_password(const struct command *command, const char *path, char re
     uint8_t bytes[2 * LOGIN_PASSWORD_SIZE + 2]; /* enough for UTF-16 with a byte order mark */
     FILE *file = fopen(path, "re");
     if (file == NULL) {
-        command_complain(command, "cannot open %s: %s", path, strerror(errno));
-        return EXIT_CODE_FAILURE;
+        return command_fail(command, "cannot open %s: %s", path, strerror(errno));
     }
     size_t size = fread(bytes, 1, sizeof(bytes), file);
     (void)fclose(file);

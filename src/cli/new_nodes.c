@@ -10,6 +10,7 @@
 #include "cli/random_id.h"
 #include "cli/service.h"
 #include "server/config/encoding.h"
+#include "server/config/text_file.h"
 #include "server/config/words.h"
 #include "server/folder.h"
 
@@ -51,6 +52,8 @@ bool new_nodes_add(struct new_nodes *nodes, const char *address, uint16_t usual_
         (void)snprintf(host, sizeof(host), "%s", address);
     }
     struct new_node *node = &nodes->nodes[nodes->count++];
+    memcpy(node->host, host, strlen(host) + 1);
+    node->port = port;
     bool is_zone = nodes->zone == NULL && strlen(host) < sizeof(node->zone);
     (void)snprintf(node->zone, sizeof(node->zone), "%.*s", (int)sizeof(node->zone) - 1,
                    is_zone               ? host
@@ -152,32 +155,14 @@ static void write_seeds(FILE *to, const struct config *member) {
     }
 }
 
-static bool read_text(const char *path, struct buffer *text) {
-    struct buffer bytes;
-    buffer_init(&bytes);
-    FILE *file = fopen(path, "re");
-    size_t got = file == NULL ? 0 : 1;
-    while (got > 0) {
-        got = fread(buffer_reserve(&bytes, 65536), 1, 65536, file);
-        buffer_commit(&bytes, got);
-    }
-    bool is_read = file != NULL && encoding_read(buffer_view(&bytes), text) != ENCODING_UNKNOWN;
-    if (file != NULL) {
-        (void)fclose(file);
-    }
-    buffer_release(&bytes);
-    return is_read;
-}
-
 /* A load balancer expects a new node to serve the API as the members do. The distance from the client port is kept,
  * because the member may be on the same machine. */
 static void inherit_dynamodb_port(struct new_node *node, const struct config *member) {
     char host[MEMBER_ADDRESS_SIZE];
-    uint16_t own_port;
     uint16_t member_port;
-    if (member->dynamodb_port != 0 && config_split_address(node->address, host, &own_port) &&
+    if (member->dynamodb_port != 0 &&
         config_split_address(member->members[member->self].client_address, host, &member_port)) {
-        const int64_t port = (int64_t)member->dynamodb_port - member_port + own_port;
+        const int64_t port = (int64_t)member->dynamodb_port - member_port + node->port;
         node->dynamodb_port = port > 0 && port <= UINT16_MAX ? (uint16_t)port : 0;
     }
 }
@@ -186,7 +171,8 @@ static void inherit_dynamodb_port(struct new_node *node, const struct config *me
 static int write_joined(struct new_nodes *nodes, FILE *to) {
     struct config member;
     struct config_error error;
-    struct buffer text;
+    struct buffer bytes = {0};
+    struct buffer text = {0};
     if (!config_load(nodes->member, &member, &error)) {
         return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
     }
@@ -199,8 +185,9 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
         config_release(&member);
         return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
     }
-    buffer_init(&text);
-    bool is_read = read_text(nodes->member, &text);
+    bool is_read =
+        text_file_read(nodes->member, &bytes, &error) && encoding_read(buffer_view(&bytes), &text) != ENCODING_UNKNOWN;
+    buffer_release(&bytes);
     copy_shared(to, &member, buffer_view(&text));
     write_seeds(to, &member);
     if (!nodes->has_dynamodb_port) {
@@ -324,13 +311,11 @@ static int check_text(struct new_nodes *nodes, const char *text) {
 
 static void name_folder(struct new_nodes *nodes, size_t index) {
     struct new_node *node = &nodes->nodes[index];
-    char host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
     int size = (int)strlen(nodes->folder);
     if (nodes->is_service) {
         (void)snprintf(node->folder, sizeof(node->folder), SERVICE_FOLDER);
-        if (!node->is_here && config_split_address(node->address, host, &port)) {
-            (void)snprintf(node->staged, sizeof(node->staged), "%.*s/%s", size, nodes->folder, host);
+        if (!node->is_here) {
+            (void)snprintf(node->staged, sizeof(node->staged), "%.*s/%s", size, nodes->folder, node->host);
         }
     } else if (nodes->count == 1) {
         (void)snprintf(node->folder, sizeof(node->folder), "%s", nodes->folder);
@@ -399,15 +384,13 @@ static int look_at(struct new_nodes *nodes, const struct new_node *node, const c
 
 /* As this machine knows it. */
 static int make_data(struct new_nodes *nodes, const struct new_node *node) {
-    static const char marker[] = "This file marks the data folder of a new Gramme node. With 'empty-folder stop', a "
-                                 "node refuses to start in an empty folder that lacks this file.\n";
     char known[PATH_MAX];
     char data[2 * PATH_MAX];
     char marker_path[2 * PATH_MAX + 16];
     name_data(nodes, node, known);
     (void)snprintf(data, sizeof(data), "%s%s", node->staged, known);
     (void)snprintf(marker_path, sizeof(marker_path), "%s/%s", data, CONFIG_NEW_NODE_FILE);
-    return folder_make(data) && folder_write_file(marker_path, view_of_string(marker))
+    return folder_make(data) && folder_write_file(marker_path, VIEW(NEW_NODE_TEXT))
                ? EXIT_CODE_OK
                : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot create %.4000s: %s", data, strerror(errno));
 }
@@ -494,28 +477,22 @@ static int found_authority(struct new_nodes *nodes) {
 /* --- The whole --------------------------------------------------------------------------------------------------- */
 
 static bool have_one_host(const struct new_node *one, const struct new_node *other) {
-    char host[MEMBER_ADDRESS_SIZE];
-    char other_host[MEMBER_ADDRESS_SIZE];
-    uint16_t port;
-    return config_split_address(one->address, host, &port) && config_split_address(other->address, other_host, &port) &&
-           strcmp(host, other_host) == 0;
+    return strcmp(one->host, other->host) == 0;
 }
 
 /* One that no other new node of the machine is to have: they come in their order. */
 static uint16_t choose_http_port(const struct new_nodes *nodes, const struct new_node *node) {
-    char host[MEMBER_ADDRESS_SIZE];
     uint16_t planned[3 * NEW_NODES_MOST];
-    uint16_t port = 0;
     size_t count = 0;
     for (size_t i = 0; i < nodes->count; i++) {
         const struct new_node *other = &nodes->nodes[i];
-        if (have_one_host(other, node) && config_split_address(other->address, host, &planned[count])) {
-            planned[count + 1] = other->http_port;
-            planned[count + 2] = other->dynamodb_port;
-            count += 3;
+        if (have_one_host(other, node)) {
+            planned[count++] = other->port;
+            planned[count++] = other->http_port;
+            planned[count++] = other->dynamodb_port;
         }
     }
-    return config_split_address(node->address, host, &port) ? port_for_page(host, port, planned, count) : 0;
+    return port_for_page(node->host, node->port, planned, count);
 }
 
 /* The nodes of one machine get consecutive ports. */

@@ -20,6 +20,8 @@ struct new_node {
     char zone[MEMBER_ZONE_SIZE];
     char region[REGION_NAME_SIZE];     /* may be empty; otherwise the zone begins with it */
     char address[MEMBER_ADDRESS_SIZE]; /* for clients */
+    char host[MEMBER_ADDRESS_SIZE];    /* the two parts of that address */
+    uint16_t port;
     char peer_address[MEMBER_ADDRESS_SIZE];
     uint16_t http_port;     /* of its page; 0: none */
     uint16_t dynamodb_port; /* 0: none */

@@ -1,6 +1,7 @@
 #include "cli/options.h"
 
 #include "base/view.h"
+#include "server/config.h"
 #include "server/config_text.h"
 
 #include <stdio.h>
@@ -149,4 +150,13 @@ bool option_address(const struct command *command, const char *word, const struc
         return false;
     }
     return true;
+}
+
+bool option_config(const char *path, struct config *ret_config) {
+    struct config_error error;
+    const bool is_valid = config_load(path, ret_config, &error);
+    if (!is_valid) {
+        fprintf(stderr, "%s\n", error.text);
+    }
+    return is_valid;
 }

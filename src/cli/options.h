@@ -36,6 +36,10 @@ bool option_number(const struct command *command, const struct option *option, u
 bool option_choice(const struct command *command, const struct option *option, const char *const *choices,
                    const char *expected);
 
+struct config;
+/* Loads the configuration that an option names. Prints the error and returns false if it is invalid. */
+bool option_config(const char *path, struct config *ret_config);
+
 /* Where to ask, in either of the ways that all commands take: HOST:PORT as `word`, or --host and --port, where one may
  * be left out. `*ret_address` is left alone when nothing was told. False, and said so, when it is no address, or was
  * told in both ways. */

@@ -22,24 +22,31 @@ static bool address_of(const char *host, uint16_t port, struct sockaddr_storage 
     return inet_pton(AF_INET6, host, &((struct sockaddr_in6 *)ret_address)->sin6_addr) == 1;
 }
 
-/* As the node will bind it, so that connections of a former run that linger don't count. */
-bool port_is_free(const char *host, uint16_t port) {
+/* Returns 0 or an errno. It binds as the node will, so that lingering connections of an earlier run do not count. */
+static int try_to_bind(const char *host, uint16_t port) {
     struct sockaddr_storage address;
     socklen_t size;
     int yes = 1;
     if (!address_of(host, port, &address, &size)) {
-        return true;
+        return EADDRNOTAVAIL;
     }
     int descriptor = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) {
-        return false;
+        return errno;
     }
     (void)setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-    bool is_free = bind(descriptor, (const struct sockaddr *)&address, size) == 0 || errno == EADDRNOTAVAIL;
-    int error = errno;
+    const int error = bind(descriptor, (const struct sockaddr *)&address, size) == 0 ? 0 : errno;
     (void)close(descriptor);
-    errno = error;
-    return is_free;
+    return error;
+}
+
+bool port_is_free(const char *host, uint16_t port) {
+    errno = try_to_bind(host, port);
+    return errno == 0 || errno == EADDRNOTAVAIL;
+}
+
+bool host_is_here(const char *host) {
+    return try_to_bind(host, 0) == 0;
 }
 
 static bool is_planned(const uint16_t *planned, size_t count, uint32_t port) {

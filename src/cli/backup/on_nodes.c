@@ -40,15 +40,12 @@ struct copies {
     struct copy *items;
     size_t count;
     unsigned marks; /* of their manifests */
+    struct arena arena;
 };
 
 static struct copy *copies_add(struct copies *copies, const struct address *address) {
-    struct copy *items = realloc(copies->items, (copies->count + 1) * sizeof(*items));
-    if (items == NULL) {
-        abort();
-    }
-    copies->items = items;
-    struct copy *copy = &items[copies->count++];
+    copies->items = arena_grow(&copies->arena, copies->items, copies->count, sizeof(struct copy));
+    struct copy *copy = &copies->items[copies->count++];
     memset(copy, 0, sizeof(*copy));
     copy->address = *address;
     return copy;
@@ -113,10 +110,9 @@ static void copy_await(struct copy *copy, uint32_t timeout_s) {
 
 /* Returns whether any node was reachable. */
 static bool make_copies(struct job *job, struct copies *copies, enum member_scope scope) {
-    struct arena arena = {0};
     const struct cut_plan plan = {
         .job = job,
-        .nodes = ARENA_ARRAY(&arena, struct cut_node *, copies->count),
+        .nodes = ARENA_ARRAY(&copies->arena, struct cut_node *, copies->count),
         .count = copies->count,
         .command = VIEW("GRAMME.BACKUP"),
         .copies_all_regions = scope == MEMBERS_ALL,
@@ -141,7 +137,6 @@ static bool make_copies(struct job *job, struct copies *copies, enum member_scop
     cut_explain(&report, verdict);
     restore_report_print(&report, job->command);
     restore_report_release(&report);
-    arena_release(&arena);
     return is_reached;
 }
 
@@ -205,6 +200,6 @@ void backup_on_nodes(struct job *job, const struct backup_options *options) {
     }
     const bool is_reached = make_copies(job, &copies, options->scope);
     int code = print_copies(job->command, &copies, options->json);
-    free(copies.items);
+    arena_release(&copies.arena);
     job->exit_code = is_reached ? code : EXIT_CODE_UNREACHABLE;
 }

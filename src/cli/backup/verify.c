@@ -15,7 +15,7 @@
 static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, struct restore_report *report) {
     struct backup_coverage *coverage = backup_coverage_new(reader, report, MEMBERS_LOCAL);
     const struct wall_time now = {unix_time_ms()};
-    bool shows_progress = isatty(STDERR_FILENO) != 0;
+    job->hides_progress = isatty(STDERR_FILENO) == 0;
     struct arena arena = {0};
     uint64_t count = 0;
     for (struct backup_key key; backup_reader_next(reader, &key); arena_reset(&arena)) {
@@ -23,9 +23,7 @@ static uint64_t count_live_keys(struct job *job, struct backup_reader *reader, s
         struct shown_key shown = shown_key_open(reader, &key, now, &arena);
         count += (shown.collection != NULL || shown.value != NULL) && !key_is_internal(key.name) ? 1 : 0;
         shown_key_close(&shown);
-        if (shows_progress) {
-            job_progress(job, "%" PRIu64 " keys verified", count);
-        }
+        job_progress(job, "%" PRIu64 " keys verified", count);
     }
     arena_release(&arena);
     backup_coverage_free(coverage);

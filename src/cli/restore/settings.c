@@ -54,11 +54,12 @@ static void change(struct restore *sender, const char *kind, struct view name, s
 }
 
 /* What a configuration file had set is only worth a note, because the new cluster has its own file. */
-static json_t *report_differences(const struct restore_settings *settings, const char *kind, bool was_set_by_command) {
+static void report_difference(const struct restore_settings *settings, const char *kind, struct view name,
+                              bool was_set_by_command) {
     bool is_missing = was_set_by_command && settings->mode == SETTINGS_ADD;
-    return restore_report_add(
-        settings->sender->report, is_missing ? FINDING_MISSING : FINDING_NOTE, kind,
-        "these %s of the backup are missing or different in the cluster; --settings restores them", kind);
+    restore_report_item(settings->sender->report, is_missing ? FINDING_MISSING : FINDING_NOTE, kind, finding_text(name),
+                        "these %s of the backup are missing or different in the cluster; --settings restores them",
+                        kind);
 }
 
 /* Empty if no command has changed the table. */
@@ -79,15 +80,14 @@ static struct view newest_table(const struct backup_reader *reader, enum table_i
 
 /* Returns whether to set a value, and reports one that stays different. A missing value is empty. */
 static bool should_set(const struct restore_settings *settings, const char *kind, struct view name, struct view wanted,
-                       struct view present, json_t **finding) {
+                       struct view present) {
     if (view_equal(wanted, present)) {
         return false;
     }
     if (settings->mode == SETTINGS_OVERWRITE || (settings->mode == SETTINGS_ADD && present.size == 0)) {
         return true;
     }
-    *finding = *finding != NULL ? *finding : report_differences(settings, kind, true);
-    finding_add_item(*finding, finding_text(name));
+    report_difference(settings, kind, name, true);
     return false;
 }
 
@@ -104,10 +104,9 @@ static struct view present_code(struct restore *sender, struct view name) {
 
 static void restore_libraries(const struct restore_settings *settings) {
     struct reader table = reader_of(newest_table(settings->reader, TABLE_FUNCTIONS));
-    json_t *finding = NULL;
     for (struct function_library library; function_library_read(&table, &library);) {
-        if (should_set(settings, "libraries", library.name, library.code, present_code(settings->sender, library.name),
-                       &finding)) {
+        if (should_set(settings, "libraries", library.name, library.code,
+                       present_code(settings->sender, library.name))) {
             change(settings->sender, "libraries", library.name, VIEW(""),
                    WORDS(VIEW("FUNCTION"), VIEW("LOAD"), VIEW("REPLACE"), library.code));
         }
@@ -116,10 +115,9 @@ static void restore_libraries(const struct restore_settings *settings) {
 
 static void restore_shared_settings(const struct restore_settings *settings) {
     struct reader table = reader_of(newest_table(settings->reader, TABLE_SETTINGS));
-    json_t *finding = NULL;
     for (struct view name, value; shared_settings_next(&table, &name, &value);) {
         const struct resp_reply *pair = ask_for_list(settings->sender, WORDS(VIEW("CONFIG"), VIEW("GET"), name));
-        if (should_set(settings, "settings", name, value, reply_item(pair, 1)->text, &finding)) {
+        if (should_set(settings, "settings", name, value, reply_item(pair, 1)->text)) {
             change(settings->sender, "settings", name, VIEW(""), WORDS(VIEW("CONFIG"), VIEW("SET"), name, value));
         }
     }
@@ -184,7 +182,6 @@ static void restore_users(const struct restore_settings *settings) {
     const struct resp_reply lines =
         reply_copy(ask_for_list(settings->sender, WORDS(VIEW("ACL"), VIEW("LIST"))), &arena);
     struct user_line own = {0}; /* goes last, because changing it can end this connection */
-    json_t *finding = NULL;
     for (struct user_line user; table.size > 0 && users_next(&table, &user);) {
         struct view line = find_user(&lines, user.name);
         bool is_missing = line.size == 0 && lines.count > 0;
@@ -195,8 +192,7 @@ static void restore_users(const struct restore_settings *settings) {
         } else if (sets) {
             set_user(settings->sender, &user);
         } else if (!have_same_rules(user.line, line)) {
-            finding = finding != NULL ? finding : report_differences(settings, "users", was_set_by_command);
-            finding_add_item(finding, finding_text(user.name));
+            report_difference(settings, "users", user.name, was_set_by_command);
         }
     }
     if (own.line.size > 0) {
@@ -396,7 +392,6 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
     struct arena arena = {0};
     const struct resp_reply present =
         reply_copy(ask_for_list(settings->sender, WORDS(VIEW("GRAMME.KEYSPACES"))), &arena);
-    json_t *finding = NULL;
     for (size_t i = 0; table != NULL && i < table->count; i++) {
         const struct keyspace keyspace = adapt(table->keyspaces[i], replicas);
         const struct resp_reply *found = find_keyspace(&present, &keyspace);
@@ -413,8 +408,8 @@ static void restore_keyspaces(const struct restore_settings *settings, enum keys
                          replicas.now);
         } else if (differs) {
             const char *kind = part == KEYSPACE_BUDGET ? "budgets" : "keyspaces";
-            finding = finding != NULL ? finding : report_differences(settings, kind, table->version > 0);
-            finding_add_item(finding, finding_text(i == 0 ? VIEW("(default)") : keyspace_prefix(&keyspace)));
+            report_difference(settings, kind, i == 0 ? VIEW("(default)") : keyspace_prefix(&keyspace),
+                              table->version > 0);
         }
     }
     arena_release(&arena);

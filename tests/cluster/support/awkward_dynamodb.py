@@ -12,7 +12,7 @@ import time
 
 from support.dynamodb_client import STREAM_OPERATIONS, definitions, key_schema
 
-KEY_ID, SECRET, REGION = "ASIAEXAMPLE", "se/cr+et=", "eu-test-1"
+KEY_ID, SECRET, REGION = "ASIAEXAMPLE", "se/cr+et" * 8, "eu-test-1"
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
