@@ -86,7 +86,7 @@ def test_a_table_is_followed_through_splits_and_a_kill():
                  UpdateExpression="REMOVE b")  # this item predates an index, and does not fit its key
             put(source, "orders", [item(f"last{n}", line=1) for n in range(20)])
             second.until(lambda: scan(target, "orders") == scan(source, "orders"), "the stream is applied")
-            second.cut_over("continuing an interrupted import", "following: lag")
+            second.cut_over("continuing an interrupted import", ": lag ")
             assert "repaired" not in second.said() and "compared again" not in second.said(), second.said()
 
         copy, ttl, tags = definition(target, "orders")
