@@ -430,13 +430,9 @@ static bool is_idle(const struct ledger *ledger) {
     return is_idle;
 }
 
-static void stop_new_steps(struct feature_run *run, void *state) {
-(void)run;
-((struct ledger *)state)->is_stopping = true;
-}
-
 static void stop(struct feature_run *run, void *state) {
     struct ledger *ledger = state;
+    ledger->is_stopping = true;
     for (uint32_t waited = 0; !run->world.failed && !is_idle(ledger); waited++) {
         feature_run_fail(run, waited == PATIENCE_S ? "liveness: a restore does not finish after healing" : NULL);
         feature_run_pass_s(run, 1);
@@ -460,7 +456,7 @@ const struct feature recovery_feature = {
     .state_bytes = sizeof(struct ledger),
     .phases = {[FEATURE_BEFORE_FAULTS] = prepare,
                [FEATURE_START] = start,
-               [FEATURE_HEALING] = stop_new_steps, [FEATURE_STOP] = stop,
+               [FEATURE_STOP] = stop,
                [FEATURE_RELEASE] = release},
     .watch = watch,
 };

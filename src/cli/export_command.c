@@ -4,10 +4,21 @@
 #include "cli/remote/topology.h"
 #include "rdb/format.h"
 
+#include <time.h>
+
+/* Returns 0 if the text is NULL or invalid. */
+static uint64_t parse_time_s(const char *text) {
+    struct tm civil = {0};
+    const char *rest = text != NULL ? strptime(text, "%Y-%m-%dT%H:%M:%S%z", &civil) : NULL;
+    const long offset_s = civil.tm_gmtoff;
+    const time_t time_s = rest != NULL && *rest == '\0' ? timegm(&civil) - offset_s : 0;
+    return time_s > 0 ? (uint64_t)time_s : 0;
+}
+
 static int run_export(const struct command *command, int argc, char **argv) {
-    enum { VERSION, TABLE, TIMEOUT, LOGIN };
-    struct option options[] = {
-        {"--rdb-version", NULL}, {"--table", NULL}, {"--timeout", NULL}, LOGIN_OPTIONS, {NULL, NULL}};
+    enum { VERSION, TABLE, AT, TIMEOUT, LOGIN };
+    struct option options[] = {{"--rdb-version", NULL}, {"--table", NULL}, {"--at", NULL},
+                               {"--timeout", NULL},     LOGIN_OPTIONS,     {NULL, NULL}};
     struct job job = {.command = command, .timeout_s = JOB_TIMEOUT_S_DEFAULT};
     struct export_options export = {.version = RDB_VERSION_REDIS_7,
                                     .replaces = options_take_flag(&argc, argv, "--replace")};
@@ -34,6 +45,10 @@ static int run_export(const struct command *command, int argc, char **argv) {
         return command_usage_error(command, "--replace, --rdb-version and --new-listpacks are for RDB files, and "
                                             "cannot be used with --table");
     }
+    const uint64_t time_s = parse_time_s(options[AT].value);
+    if (options[AT].value != NULL && (table == NULL || time_s == 0)) {
+        return command_usage_error(command, "--at needs --table, and a time such as 2027-01-31T09:30:00Z");
+    }
     if (!option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_VALKEY_9, &export.version) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &job.timeout_s)) {
         return EXIT_CODE_USAGE;
@@ -47,7 +62,7 @@ static int run_export(const struct command *command, int argc, char **argv) {
     job.exit_code = login_read(command, words[1], &options[LOGIN], &address);
     if (job_ok(&job) && remote_open_gramme(&gramme, &job, &address)) {
         if (table != NULL) {
-            table_export(&gramme, table, export.path);
+            table_export(&gramme, table, export.path, time_s);
         } else {
             export_to_file(&gramme, &export);
         }
@@ -60,7 +75,7 @@ const struct command command_export = {
     .name = "export",
     .arguments = "FILE [--replace] [--rdb-version N] [--new-listpacks]\n"
                  "                     [HOST:PORT]\n"
-                 "       gramme export FOLDER --table NAME [HOST:PORT]",
+                 "       gramme export FOLDER --table NAME [--at TIME] [HOST:PORT]",
     .summary = "write all keys to an RDB file, or a table to a DynamoDB export",
     .help = "Writes all databases to FILE, with TTLs and consumer groups. FILE appears only\n"
             "when it is complete. It is a snapshot only if no client writes meanwhile. Of a\n"
@@ -68,10 +83,13 @@ const struct command command_export = {
             "\n"
             "An RDB file has no DynamoDB tables. With --table, the command writes one table\n"
             "to a new folder in FOLDER/AWSDynamoDB, in the format of DynamoDB's export to S3.\n"
+            "That is a snapshot, for which the cluster keeps a temporary copy of the table.\n"
             "\n"
             "  HOST:PORT        any node of the cluster (default: the node that the package\n"
             "                   runs on this machine, or else 127.0.0.1:7001)\n"
             "  --table NAME     export this DynamoDB table instead of the keys\n"
+            "  --at TIME        export the table as it was then, as in 2027-01-31T09:30:00Z;\n"
+            "                   it needs point-in-time recovery\n"
             "  --replace        overwrite FILE if it exists\n"
             "  --rdb-version N  10 for Redis 7 and later and for Valkey (the default), or 9,\n"
             "                   which Redis 5 and 6 load too. Hashes with field TTLs need 12\n"

@@ -1,5 +1,6 @@
 #include "cli/backup/table_rows.h"
 
+#include "items/text.h"
 #include "cli/restore/shown_key.h"
 #include "orset/keys.h"
 #include "ring/database.h"
@@ -70,20 +71,32 @@ static bool has_tables_keyspace(const struct keyspace_table *keyspaces) {
     return keyspaces != NULL && key_is_internal(keyspace_prefix(keyspace_of_name(keyspaces, internal_key_mark())));
 }
 
+/* The definition of the backup's source, with the backup's buckets. */
+static struct table *table_of_backup(const struct table *backup, struct arena *arena) {
+    struct table *table = table_decode(backup->backup.definition, arena);
+    if (table != NULL) {
+        table->name = FORMAT(arena, "%.%", table->name, view_slice(backup->name, 1, backup->name.size - 1));
+        table->indexes[0] = *table_primary(backup);
+    }
+    return table;
+}
+
 struct backup_tables backup_read_tables(struct backup_reader *reader, struct backup_coverage *coverage,
                                         struct restore_report *report, struct arena *arena) {
     struct backup_tables tables = {0};
     struct backup_rows rows;
     backup_rows_open(&rows, reader, coverage, catalogue_key(arena));
     for (struct row row; backup_rows_next(&rows, &row);) {
-        const struct table *table = table_decode(arena_copy(arena, row.value), arena);
+        const struct table *stored = table_decode(arena_copy(arena, row.value), arena);
+        const struct table *table = stored != NULL && table_is_backup(stored) ? table_of_backup(stored, arena) : stored;
         if (table == NULL) {
             finding_add_item(restore_report_add(report, FINDING_MISSING, "unreadable-tables",
                                                 "this release cannot read the definition of a DynamoDB table"),
                              finding_text(row.name));
-        } else if (!table->is_deleting && table_is_complete(table) && !table_is_backup(table)) {
-            tables.all = arena_grow(arena, tables.all, tables.count, sizeof(*tables.all));
-            tables.all[tables.count++] = *table;
+        } else if (!stored->is_deleting && !table_needs_source(stored)) {
+            tables.all = arena_grow(arena, tables.all, tables.count + tables.backup_count, sizeof(*tables.all));
+            tables.all[tables.count + tables.backup_count] = *table;
+            *(table_is_backup(stored) ? &tables.backup_count : &tables.count) += 1;
         }
     }
     if (rows.status != ROWS_READABLE && has_tables_keyspace(backup_reader_keyspaces(reader))) {

@@ -152,9 +152,20 @@ const char *definition_delete_index(struct remote *remote, const struct table *t
     return problem;
 }
 
+static const char *enable_recovery(struct remote *remote, const struct table *table, struct arena *arena) {
+    struct buffer body = {0};
+    struct json json = request_begin(&body, "TableName", table->name);
+    json_begin(&json, VIEW("PointInTimeRecoverySpecification"), '{');
+    json_bool(&json, VIEW("PointInTimeRecoveryEnabled"), true);
+    json_number(&json, VIEW("RecoveryPeriodInDays"), table->recovery_days);
+    json_end(&json, '}');
+    return change(remote, "UpdateContinuousBackups", &json, arena);
+}
+
 const char *definition_finish(struct remote *remote, const struct table *table, struct arena *arena) {
-    if (!table->stream.is_enabled && !table->is_protected) {
-        return NULL;
+    const char *problem = table->recovery_days > 0 ? enable_recovery(remote, table, arena) : NULL;
+    if (problem != NULL || (!table->stream.is_enabled && !table->is_protected)) {
+        return problem;
     }
     struct buffer body = {0};
     struct json json = request_begin(&body, "TableName", table->name);

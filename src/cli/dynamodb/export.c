@@ -1,5 +1,5 @@
-/* Scans the segments of a table concurrently, each into a data file of its own. The summary is written last, so an
- * export without one is unfinished. */
+/* Makes a temporary backup of a table, and scans its segments concurrently, each into a data file of its own. The
+ * summary is written last, so an export without one is unfinished. */
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/item_reads.h"
 #include "cli/dynamodb/transfer.h"
@@ -24,6 +24,8 @@ struct table_export {
     struct job *job;
     const struct json_value *description;
     uint64_t began_ms;
+    uint64_t time_s;        /* 0: the present */
+    struct view backup_arn; /* empty: it reads the live table */
     const char *id;
     const char *folder;
     struct segment segments[SCAN_SEGMENTS];
@@ -39,6 +41,46 @@ static const char *path_of(struct table_export *export, const char *name) {
 static bool check_written(struct table_export *export, bool is_written, const char *name) {
     const int error = errno;
     return is_written || job_fail(export->job, "cannot write %s: %s", path_of(export, name), strerror(error));
+}
+
+/* ---- the snapshot ---- */
+
+static struct table_request ask_about_backup(struct table_export *export, const char *operation) {
+    struct buffer body = {0};
+    struct json json = request_begin(&body, "BackupArn", export->backup_arn);
+    return table_request_run(export->remote, operation, request_end(&json, &export->arena), &export->arena);
+}
+
+/* A user who may only read, or a cluster that is full or runs release 0.4.0, can still export the live table. */
+static bool take_snapshot(struct table_export *export) {
+    enum { KEEP_DAYS = 2, PAUSE_MS_MAX = 1000 };
+    struct buffer body = {0};
+    struct json json = request_begin(&body, "TableName", member_text(export->description, "TableName"));
+    json_text(&json, VIEW("BackupName"), VIEW("gramme-export"));
+    json_number(&json, VIEW("GrammeKeepDays"), KEEP_DAYS);
+    if (export->time_s != 0) {
+        json_number(&json, VIEW("GrammeDateTime"), export->time_s);
+    }
+    struct table_request request =
+        table_request_run(export->remote, "CreateBackup", request_end(&json, &export->arena), &export->arena);
+    export->backup_arn = member_text(member(request.reply, "BackupDetails"), "BackupArn");
+    for (int64_t pause_ms = 100; request.reply != NULL; pause_ms += pause_ms < PAUSE_MS_MAX ? 100 : 0) {
+        job_sleep(export->job, pause_ms);
+        request = ask_about_backup(export, "DescribeBackup");
+        const struct json_value *backup = member(request.reply, "BackupDescription");
+        if (view_equal(member_text(member(backup, "BackupDetails"), "BackupStatus"), VIEW("AVAILABLE"))) {
+            return true;
+        }
+        job_progress(export->job, "taking a snapshot: %" PRIu64 " items copied",
+                     text_number(member_text(member(backup, "SourceTableDetails"), "ItemCount")));
+    }
+    export->backup_arn = VIEW("");
+    if (export->time_s != 0 || !job_ok(export->job)) {
+        return table_request_expect(&request, export->job, &export->arena);
+    }
+    job_print(export->job, "warning: this export is a snapshot only if no client writes meanwhile, because %s",
+              table_request_problem(&request, &export->arena));
+    return true;
 }
 
 /* ---- data files ---- */
@@ -62,7 +104,9 @@ static void write_page(struct table_export *export, struct segment *segment, str
 }
 
 static bool write_data_files(struct table_export *export) {
-    struct table_scan scan = {.remote = export->remote, .table = member_text(export->description, "TableName")};
+    struct table_scan scan = {.remote = export->remote,
+                              .table = member_text(export->description, "TableName"),
+                              .backup_arn = export->backup_arn};
     for (size_t i = 0; i < SCAN_SEGMENTS && job_ok(export->job); i++) {
         struct segment *segment = &export->segments[i];
         segment->name = arena_printf(&export->arena, "data/segment-%zu.json.gz", i);
@@ -141,7 +185,8 @@ static bool write_summary(struct table_export *export) {
     json_text(&json, VIEW("endTime"), iso_time(unix_time_ms(), arena));
     json_text(&json, VIEW("tableArn"), arn);
     json_text(&json, VIEW("tableId"), member_text(export->description, "TableId"));
-    json_text(&json, VIEW("exportTime"), iso_time(export->began_ms, arena));
+    json_text(&json, VIEW("exportTime"),
+              iso_time(export->time_s != 0 ? export->time_s * 1000 : export->began_ms, arena));
     json_text(&json, VIEW("s3Bucket"), VIEW(""));
     json_as_is(&json, VIEW("s3Prefix"), VIEW("null"));
     json_as_is(&json, VIEW("s3SseAlgorithm"), VIEW("null"));
@@ -159,12 +204,12 @@ static bool write_summary(struct table_export *export) {
 static bool write_export(struct table_export *export) {
     return check_written(export, folder_make(path_of(export, "data")), "data") &&
            check_written(export, folder_write_file(path_of(export, EXPORT_STARTED), VIEW("")), EXPORT_STARTED) &&
-           write_data_files(export) && write_file_list(export) && write_summary(export) &&
+           take_snapshot(export) && write_data_files(export) && write_file_list(export) && write_summary(export) &&
            check_written(export, folder_sync_parent(path_of(export, "data")) && folder_sync_parent(export->folder), "");
 }
 
-void table_export(struct remote *remote, const char *table, const char *folder) {
-    struct table_export export = {.remote = remote, .job = remote->job, .began_ms = unix_time_ms()};
+void table_export(struct remote *remote, const char *table, const char *folder, uint64_t time_s) {
+    struct table_export export = {.remote = remote, .job = remote->job, .began_ms = unix_time_ms(), .time_s = time_s};
     const int64_t began_ms = clock_now_ms();
     export.id = arena_printf(&export.arena, "%014" PRIu64 "-%08" PRIx32, export.began_ms, (uint32_t)random_number());
     export.folder = arena_printf(&export.arena, "%s/AWSDynamoDB/%s", folder, export.id);
@@ -174,6 +219,10 @@ void table_export(struct remote *remote, const char *table, const char *folder) 
                   plural(export.item_count), table, export.folder, (double)(clock_now_ms() - began_ms) / 1000);
     } else if (export.description != NULL) {
         folder_remove(export.folder);
+    }
+    if (export.backup_arn.size > 0 && ask_about_backup(&export, "DeleteBackup").reply == NULL) {
+        job_print(export.job, "the temporary backup %s stays for two days, unless you delete it",
+                  arena_string(&export.arena, export.backup_arn));
     }
     arena_release(&export.arena);
 }

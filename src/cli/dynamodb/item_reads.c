@@ -127,6 +127,9 @@ static struct table_request scan_request(const struct table_scan *scan, size_t s
     json_number(&json, VIEW("Limit"), PAGE_ITEMS);
     json_number(&json, VIEW("Segment"), segment);
     json_number(&json, VIEW("TotalSegments"), SCAN_SEGMENTS);
+    if (scan->backup_arn.size > 0) {
+        json_text(&json, VIEW("GrammeBackupArn"), scan->backup_arn);
+    }
     if (scan->has_begun) {
         json_item(&json, VIEW("ExclusiveStartKey"), scan->last_keys[segment].all[0]);
     }

@@ -22,6 +22,7 @@ struct attribute *items_fetch(struct remote *remote, const struct table *table, 
 struct table_scan {
     struct remote *remote;
     struct view table;
+    struct view backup_arn; /* optional: a backup to read in place of the table */
     struct items pages[SCAN_SEGMENTS];
     struct items last_keys[SCAN_SEGMENTS]; /* none once the segment has ended */
     bool has_begun;

@@ -67,6 +67,9 @@ static bool take_answer(const struct remote *remote, struct table_request *reque
             request->status == 0 ? VIEW("no reply") : FORMAT(arena, "HTTP %", text_of_integer(arena, request->status));
         request->message = arena_copy(arena, view_of_string(quote(request->body).text));
     }
+    if (strcmp(request->operation, "CreateBackup") == 0 && text_contains(request->message, "disk is full")) {
+        return true; /* an export can do without it */
+    }
     return request->status != 0 && request->status != 429 && request->status < 500 &&
            !table_request_failed_with(request, "ThrottlingException") &&
            !(remote->http != NULL && text_is_among(request->error, TEMPORARY_IN_AWS));

@@ -6,7 +6,7 @@
 
 /* The table must exist. With `only_checks`, the items are read and validated, but not written. */
 void table_import(struct remote *remote, const char *table, const char *source, bool only_checks);
-/* Writes a new export below the folder, which stands for the prefix in S3. */
-void table_export(struct remote *remote, const char *table, const char *folder);
+/* Writes a new export below the folder, which stands for the prefix in S3. A time of 0 is the present. */
+void table_export(struct remote *remote, const char *table, const char *folder, uint64_t time_s);
 
 #endif

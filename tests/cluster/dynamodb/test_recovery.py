@@ -16,6 +16,11 @@ ITEMS = [item(id=str(i), at=i, rank=-i) for i in range(60)]
 LATEST = {"UseLatestRestorableTime": True}
 
 
+def run(*words):
+    done = gramme(*words)
+    assert done.returncode == 0 and "warning" not in done.stdout, done
+
+
 def create(client, name, has_recovery=True):
     client.create(name, ["id", "at"], {"id": "S", "at": "N", "rank": "N"}, buckets=2,
                   GlobalSecondaryIndexes=[index("global", "rank")],
@@ -71,7 +76,7 @@ def test_a_table_goes_back_with_its_indexes(cluster):
     assert error.name == "PointInTimeRecoveryUnavailableException"
     with Folder() as folder:
         at = datetime.datetime.fromtimestamp(before, datetime.timezone(datetime.timedelta(hours=2))).isoformat()
-        gramme("export", folder, "--table", "orders", "--at", at, address(cluster.nodes[0]))
+        run("export", folder, "--table", "orders", "--at", at, address(cluster))
         lines = b"".join(gzip.decompress(path.read_bytes()) for path in pathlib.Path(folder).rglob("*.gz"))
         assert canonical(json.loads(line)["Item"] for line in lines.splitlines()) == canonical(ITEMS)
     assert client.ListBackups(TableName="orders", BackupType="ALL") == {"BackupSummaries": []}
@@ -101,8 +106,7 @@ def test_backups_are_listed_restored_with_overrides_and_deleted(cluster):
 
 
 def test_a_deleted_table_comes_back_from_the_cluster_and_from_a_folder(cluster):
-    node = cluster.nodes[0]
-    client = Client(node)
+    client = Client(cluster.nodes[0])
     create(client, "users")
     client.DeleteTable(TableName="users")
     assert client.ListBackups(TableName="users") == {"BackupSummaries": []}
@@ -110,9 +114,9 @@ def test_a_deleted_table_comes_back_from_the_cluster_and_from_a_folder(cluster):
     client.RestoreTableFromBackup(BackupArn=backup["BackupArn"], TargetTableName="users")
     check_restored(client, "users", "local", "global")
     with Folder() as folder:
-        gramme("backup", "--to", folder, address(node))
-        gramme("restore", folder, "--table", "users." + backup["BackupArn"].rpartition("/")[2], "--as", "saved",
-               "--into", address(node))
+        run("backup", "--to", folder, address(cluster))
+        run("restore", folder, "--table", "users." + backup["BackupArn"].rpartition("/")[2], "--as", "saved",
+            "--into", address(cluster))
     check_restored(client, "saved", "local", "global")
     assert recovery_of(client, "saved")["RecoveryPeriodInDays"] == 7
 
@@ -130,6 +134,15 @@ def test_a_restore_needs_the_rights_of_both_tables(cluster):
             with Resp(node.port) as connection:
                 connection.ask("AUTH", "app", "pw")
                 assert connection.ask("GRAMME.DYNAMODB", operation, json.dumps(request))[0] == status, rules
+
+
+def test_a_user_who_may_only_read_exports_the_live_table(cluster):
+    create(Client(cluster.nodes[0]), "public")
+    cluster.nodes[0].ask("ACL", "SETUSER", "default", "-dynamodb|CreateBackup")
+    with Folder() as folder:
+        done = gramme("export", folder, "--table", "public", address(cluster))
+    cluster.nodes[0].ask("ACL", "SETUSER", "default", "+@all")
+    assert done.returncode == 0 and "only if no client writes" in done.stdout and "60 items" in done.stdout, done
 
 
 if __name__ == "__main__":
