@@ -174,7 +174,7 @@ struct view call_name_table(struct api_call *call, struct view name) {
 }
 
 bool call_has_right(const struct api_call *call, struct dynamodb_right right) {
-    right.operation = view_of_string(call->operation->name);
+    right.operation = right.operation.size > 0 ? right.operation : view_of_string(call->operation->name);
     return call->caller.may != NULL && call->caller.may(call->caller.self, &right);
 }
 
@@ -186,7 +186,9 @@ bool call_require_right(struct api_call *call, struct dynamodb_right right) {
     struct view denied = right.equivalent;
     right.equivalent = VIEW("");
     if (!call_has_right(call, right)) {
-        denied = right.action.size > 0 ? right.action : view_of_string(call->operation->name);
+        denied = right.action.size > 0      ? right.action
+                 : right.operation.size > 0 ? right.operation
+                                            : view_of_string(call->operation->name);
     }
     return api_fail(call, API_ACCESS_DENIED,
                     FORMAT(call->arena, "The user is not authorized to perform: dynamodb:% on resource: %", denied,
@@ -295,6 +297,9 @@ struct result call_take_rows(struct api_call *call, const struct table *table, u
         return result;
     }
     const struct bucket_state state = bucket_state_decode(row_page_value(ret_pages[count - 1]));
+    if (state.is_backup && !table_is_backup(table)) {
+        return (struct result){.outcome = OUTCOME_UNCHANGED};
+    }
     uint64_t index_id = 0;
     growth_count_read(call->tables, read->operation.key);
     if (!hash_has_moved(&state, last_hash) || MUTANT(MOVED_ITEM_READ)) {

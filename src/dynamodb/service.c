@@ -251,11 +251,19 @@ void service_abandon(struct api_call *call) {
 
 /* ---- the service ---- */
 
+static void log_discard(struct tables *tables, struct view name, const char *reason) {
+    const struct service *service = CONTAINER_OF(tables, struct service, tables);
+    if (service->log_change != NULL) {
+        service->log_change(&(struct table_change_report){.kind = TABLE_DELETED, .operation = reason, .table = name});
+    }
+}
+
 struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks) {
     struct service *service = heap_take_zeroed(sizeof(*service));
     service->log_change = log_change;
     service->has_encrypted_disks = has_encrypted_disks;
     tables_attach(&service->tables, core);
+    service->tables.log_discard = log_discard;
     return service;
 }
 

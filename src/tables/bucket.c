@@ -97,6 +97,7 @@ struct bucket_state bucket_state_decode(struct view bytes) {
         state.history.time_us = read_varint(&reader);
         state.history.complete_from_us = read_varint(&reader);
         state.history.bytes = read_varint(&reader);
+        state.is_backup = read_u8(&reader) != 0;
     }
     return state;
 }
@@ -111,7 +112,7 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
     write_varint(&bytes, state->outbox_head.offset);
     write_varint(&bytes, state->outbox_tail.sequence);
     write_varint(&bytes, state->outbox_tail.offset);
-    const bool has_history = state->history.epoch != 0 || state->history.bytes != 0;
+    const bool has_history = state->history.epoch != 0 || state->history.bytes != 0 || state->is_backup;
     if (has_history || state->neighbour.pivot != 0 || state->split.id != 0 || state->held_until != 0 ||
         state->shard_closes_ms != 0) {
         split_write(&bytes, state->neighbour);
@@ -126,6 +127,7 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
         write_varint(&bytes, state->history.time_us);
         write_varint(&bytes, state->history.complete_from_us);
         write_varint(&bytes, state->history.bytes);
+        write_u8(&bytes, state->is_backup ? 1 : 0);
     }
     return arena_adopt(arena, &bytes);
 }
@@ -171,6 +173,7 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
     }
     skip_lost_sequences(&bucket->state, first_sequence_of_version(table->version));
     bucket->state.version = table->version;
+    bucket->state.is_backup = table_is_backup(table);
     history_open(bucket);
     return BUCKET_DONE;
 }

@@ -52,6 +52,7 @@ struct bucket_state {
     uint64_t held_until;      /* it delivers nothing until its parent's outbox has come that far; 0: it delivers */
     uint64_t shard_closes_ms; /* 0: its open stream shard has no record */
     struct bucket_history history;
+    bool is_backup; /* it may have belonged to a deleted table, whose readers must not find the items */
 };
 
 static inline bool hash_has_moved(const struct bucket_state *state, uint64_t hash) {

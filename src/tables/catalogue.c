@@ -265,13 +265,19 @@ struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *t
     return catalogue_read(catalogue, task, name, ret_table);
 }
 
+/* Such a change is allowed on full disks. */
+static bool frees_space(const struct row_swap *swap, struct arena *arena) {
+    const struct table *old = table_decode(swap->expected, arena);
+    const struct table *new = table_decode(swap->value, arena);
+    return old != NULL && (new == NULL || new->is_deleting || new->recovery_days < old->recovery_days);
+}
+
 struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task, const struct row_swap *swaps,
                                  size_t count) {
     const struct instant asked = task_moment(task).now;
     struct submission swap = {.operation = swap_operation(catalogue_key(task->arena), swaps, count, task->arena)};
     for (size_t i = 0; i < count; i++) {
-        const struct table *table = swaps[i].value.size > 0 ? table_decode(swaps[i].value, task->arena) : NULL;
-        swap.operation.flags |= table != NULL && table->is_deleting ? OPERATION_ALLOWS_OOM : 0U;
+        swap.operation.flags |= frees_space(&swaps[i], task->arena) ? OPERATION_ALLOWS_OOM : 0U;
     }
     task_submit(task, &swap, 1);
     const bool is_done = swap.result.outcome == OUTCOME_DONE && program_status(swap.result.object) == BUCKET_DONE;

@@ -142,7 +142,8 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
-    if (table->is_deleting && table->plan.id != 0) {
+    const bool keeps_items = table->is_deleting && table->recovery_days > 0;
+    if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0)) {
         (void)directory_add(table, &table->indexes[table->plan_index], table->plan, task->arena);
     }
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
@@ -150,7 +151,7 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
         index.previous_id = 0;
         if (!table->is_deleting && index.deleted_in == 0) {
             table->indexes[kept++] = index;
-        } else if (index.kind != INDEX_LOCAL) {
+        } else if (index.kind == INDEX_GLOBAL || (index.kind == INDEX_PRIMARY && !keeps_items)) {
             result = remove_buckets(task, table, &index);
         }
     }
@@ -159,6 +160,9 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     }
     if (result.outcome != OUTCOME_DONE) {
         return result;
+    }
+    if (keeps_items) {
+        return snapshot_keep_deleted(tables, task, table, before);
     }
     table->index_count = kept;
     table->origin.stage = SNAPSHOT_COMPLETE;
@@ -169,6 +173,9 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
 
 /* Another stage always follows, so a success counts as outdated. */
 static struct result finish_stage(struct tables *tables, struct task *task, struct table *table) {
+    if (table_follows_loss(table) && snapshot_discard(tables, task, table->name)) {
+        return outdated;
+    }
     const bool copies = !table->is_deleting && table->origin.stage != SNAPSHOT_PLANNED;
     struct result result = copies ? apply_schema(tables, task, table) : done;
     result = result.outcome == OUTCOME_DONE ? snapshot_advance(tables, task, table) : result;
@@ -177,8 +184,7 @@ static struct result finish_stage(struct tables *tables, struct task *task, stru
 
 /* The directory then stays as it is until the change is finished, and every bucket has only rows of its own range. */
 static struct result settle_splits(struct tables *tables, struct task *task, struct table *table) {
-    const bool follows_loss = loss_ms_of_version(table->version) > loss_ms_of_version(table->finished_version);
-    const struct result result = follows_loss ? splits_recover(tables, task, table) : done;
+    const struct result result = table_follows_loss(table) ? splits_recover(tables, task, table) : done;
     return result.outcome == OUTCOME_DONE && table->plan.id != 0 ? split_finish(tables, task, table) : result;
 }
 

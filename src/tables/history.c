@@ -4,8 +4,9 @@
 #include "items/text.h"
 
 enum { TIME_OFFSET = 1 + sizeof(uint64_t), STEP_ROWS = 1024 };
-/* Rows outlive the recovery period a little, so that a restore to its very start still finds them. */
-enum { GRACE_MS = 10 * 60 * 1000 };
+/* Rows outlive the recovery period a little, so that a restore to its very start still finds them.
+ * They fall due once a minute, or a busy bucket would trim a few rows without pause. */
+enum { TRIM_MS = 60 * 1000, GRACE_MS = 10 * TRIM_MS };
 
 void history_note_change(struct table *table) {
     table->version++;
@@ -63,12 +64,16 @@ uint64_t history_due_ms(const struct table *table, struct row row) {
     if (table->snapshot_count > 0 && !MUTANT(HISTORY_TRIMMED_EARLY)) {
         return UINT64_MAX;
     }
-    return row_number(row.name, 1) / US_PER_MS + table->recovery_days * MS_PER_DAY + GRACE_MS;
+    return row_number(row.name, 1) / US_PER_MS / TRIM_MS * TRIM_MS + table->recovery_days * MS_PER_DAY + GRACE_MS;
 }
 
-void history_trim(struct bucket *bucket) {
+bool history_trim(struct bucket *bucket) {
     struct bucket_history *history = &bucket->state.history;
-    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, STEP_ROWS, bucket->call->memory));
+    struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, 1, bucket->call->memory));
+    if (page.count == 0 || history_due_ms(bucket->table, page.rows[0]) > bucket->call->wall.ms) {
+        return false;
+    }
+    page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, STEP_ROWS, bucket->call->memory));
     for (uint32_t i = 0; i < page.count && history_due_ms(bucket->table, page.rows[i]) <= bucket->call->wall.ms; i++) {
         const struct row row = page.rows[i];
         const uint64_t bytes = row.name.size + row.value.size;
@@ -78,6 +83,7 @@ void history_trim(struct bucket *bucket) {
             history->complete_from_us = row_number(row.name, 1);
         }
     }
+    return true;
 }
 
 /* ---- reading ---- */

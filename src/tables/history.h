@@ -24,8 +24,8 @@ void history_add(struct bucket *bucket, struct view item_row, struct attribute o
 
 /* When the row may be removed; UINT64_MAX while a snapshot needs it. */
 uint64_t history_due_ms(const struct table *table, struct row row);
-/* Removes some of the rows that are due. */
-void history_trim(struct bucket *bucket);
+/* Removes some of the rows that are due, and returns whether there were any. */
+bool history_trim(struct bucket *bucket);
 
 /* The name at which the changes after that time begin. */
 struct view history_after(const struct table *table, uint64_t time_us, struct arena *arena);

@@ -16,6 +16,11 @@ static inline uint64_t loss_ms_of_version(uint64_t version) {
     return version >> VERSION_COUNTER_BITS;
 }
 
+/* Until the rebuild is finished, the directory may lack a split. */
+static inline bool table_follows_loss(const struct table *table) {
+    return loss_ms_of_version(table->version) > loss_ms_of_version(table->finished_version);
+}
+
 /* Where outboxes and streams continue. No bucket takes that many changes in a millisecond. */
 static inline uint64_t first_sequence_of_version(uint64_t version) {
     enum { SEQUENCES_PER_MS = 1024 };

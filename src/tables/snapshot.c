@@ -87,8 +87,8 @@ static struct result store_both(struct tables *tables, struct task *task, const 
     return result;
 }
 
-struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source,
-                             struct view expected) {
+struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source) {
+    const struct view expected = table_encode(source, task->arena);
     source->snapshot_count++;
     return store_both(tables, task, table, VIEW(""), source, expected);
 }
@@ -154,6 +154,24 @@ struct result snapshot_advance(struct tables *tables, struct task *task, struct 
     return store_both(tables, task, table, before, source, source_before);
 }
 
+/* The backup's own change then settles an unfinished split, and its upkeep drops the history. */
+struct result snapshot_keep_deleted(struct tables *tables, struct task *task, const struct table *table,
+                                    struct view expected) {
+    struct table *backup = snapshot_new_backup(task, table, FORMAT(task->arena, "%$DeletedTableBackup", table->name),
+                                               task_moment(task).wall.ms * US_PER_MS, table->recovery_days);
+    backup->origin.stage = SNAPSHOT_COMPLETE;
+    backup->indexes[0] = *table_primary(table);
+    backup->plan = table->plan_index == 0 ? table->plan : backup->plan;
+    backup->version = table->version + 1;
+    backup->finished_version = table->finished_version;
+    backup->rebuilt_in = 0;
+    measure_backup(task, backup);
+    const struct row_swap swaps[] = {{table->name, expected, VIEW("")},
+                                     {backup->name, VIEW(""), table_encode(backup, task->arena)}};
+    const struct result result = tables_publish_schema(task, backup);
+    return result.outcome == OUTCOME_DONE ? catalogue_swap_all(&tables->catalogue, task, swaps, 2) : result;
+}
+
 /* ---- giving up ---- */
 
 static struct table *read_live_table(struct tables *tables, struct task *task, struct view name) {
@@ -163,20 +181,26 @@ static struct table *read_live_table(struct tables *tables, struct task *task, s
     return table != NULL && !table->is_deleting ? table : NULL;
 }
 
-/* The snapshot of a deleted source is all that will be left of it, so that one waits for free space. */
+/* A copy whose source has been released or is being deleted may be all that is left of the items, so it stays. */
 bool snapshot_discard(struct tables *tables, struct task *task, struct view name) {
+    const bool lacks_space = task->has_met_full_disk;
     struct table *table = read_live_table(tables, task, name);
     if (table == NULL || table->snapshot_count > 0) {
         return false;
     }
-    const bool lacks_space = task->has_met_full_disk && !table_is_complete(table) &&
-                             read_live_table(tables, task, table->origin.source) != NULL;
-    if (!lacks_space && !backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms)) {
+    const bool has_failed = table_needs_source(table) && (lacks_space || table_follows_loss(table));
+    const struct table *source = has_failed ? read_live_table(tables, task, table->origin.source) : NULL;
+    if (source == NULL && !backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms)) {
         return false;
     }
     const struct view before = table_encode(table, task->arena);
+    const struct view unchanged = source != NULL ? table_encode(source, task->arena) : VIEW("");
     table->is_deleting = true;
-    const struct result result =
-        catalogue_swap(&tables->catalogue, task, name, before, table_encode(table, task->arena));
-    return result.outcome == OUTCOME_DONE;
+    const struct row_swap swaps[] = {{name, before, table_encode(table, task->arena)},
+                                     {table->origin.source, unchanged, unchanged}};
+    if (catalogue_swap_all(&tables->catalogue, task, swaps, source != NULL ? 2 : 1).outcome != OUTCOME_DONE) {
+        return false;
+    }
+    tables->log_discard(tables, name, source == NULL ? "expiry" : lacks_space ? "full-disk" : "lost-majority");
+    return true;
 }

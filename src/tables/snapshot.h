@@ -30,12 +30,15 @@ struct table *snapshot_new(struct task *task, const struct table *source, struct
 /* The backup is kept for ever if `days` is 0. */
 struct table *snapshot_new_backup(struct task *task, const struct table *source, struct view backup_name,
                                   uint64_t time_us, uint32_t days);
-/* Stores both definitions. Returns OUTCOME_UNCHANGED if the source is no longer `expected`, or the name is taken. */
-struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source,
-                             struct view expected);
+/* Stores both definitions. Returns OUTCOME_UNCHANGED if the source has changed, or the name is taken. */
+struct result snapshot_begin(struct tables *tables, struct task *task, struct table *table, struct table *source);
 /* Ends a stage before INDEXING, whose backfill is finished, or lets go of the source if the table is being deleted. */
 struct result snapshot_advance(struct tables *tables, struct task *task, struct table *table);
-/* Begins to delete a backup that has expired, or a snapshot that has met a full disk. Returns whether it has. */
+/* Replaces a deleted table with a backup that takes over its buckets, and so needs neither time nor space. */
+struct result snapshot_keep_deleted(struct tables *tables, struct task *task, const struct table *table,
+                                    struct view expected);
+/* Begins to delete a backup that has expired, or a copy that has met a full disk or a lost majority. Returns whether
+ * it has. */
 bool snapshot_discard(struct tables *tables, struct task *task, struct view name);
 
 #endif

@@ -141,7 +141,7 @@ static inline bool table_needs_source(const struct table *table) {
 }
 
 static inline bool table_is_backup(const struct table *table) {
-    return table->backup.name.size > 0;
+    return view_starts_with(table->name, BACKUP_PREFIX);
 }
 
 static inline bool backup_has_expired(const struct table *table, uint64_t now_ms) {

@@ -42,6 +42,7 @@ struct tables {
     struct table_counts counts;
     struct buffer bucket_reports; /* in the order of the tables' names */
     bool new_tables_grow;
+    void (*log_discard)(struct tables *tables, struct view name, const char *reason); /* the owner sets it */
 };
 
 struct written_bucket {

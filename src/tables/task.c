@@ -321,6 +321,7 @@ static bool is_worth_repeating(const struct submission *submission) {
 void task_submit(struct task *task, struct submission *submissions, size_t count) {
     const struct result in_doubt = {.outcome = OUTCOME_INDOUBT}; /* stays if the shard stops before the result comes */
     const uint32_t deadline_ms = core_facts(task->scheduler->core).deadline_ms;
+    const struct submission *end = submissions + count;
     struct submission **unfinished = task->outgoing = ARENA_ARRAY(task->arena, struct submission *, count);
     for (size_t i = 0; i < count; i++) {
         struct operation *operation = &submissions[i].operation;
@@ -342,10 +343,12 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         const size_t submitted = count;
         count = 0;
         for (size_t i = 0; i < submitted; i++) {
-            task->has_met_full_disk |= unfinished[i]->result.reason == REASON_DISK_FULL;
             unfinished[count] = unfinished[i];
             count += is_worth_repeating(unfinished[i]) ? 1 : 0;
         }
+    }
+    for (; submissions < end; submissions++) {
+        task->has_met_full_disk |= submissions->result.reason == REASON_DISK_FULL;
     }
 }
 

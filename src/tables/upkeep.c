@@ -30,7 +30,10 @@ struct operation upkeep_operation(const struct table *table, uint32_t bucket, co
         write_varint(&text, request->time_us);
     }
     write_bytes(&text, request->built_until);
-    return program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
+    struct operation operation = program_operation(PROGRAM_UPKEEP, arena_adopt(arena, &text), &key, 1, arena);
+    /* These steps add no row but the state, and full disks need them to drop history. */
+    operation.flags |= request->scope == UPKEEP_ADOPTS || request->scope == UPKEEP_DELIVERS ? OPERATION_ALLOWS_OOM : 0U;
+    return operation;
 }
 
 bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply) {
@@ -150,11 +153,6 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
-static bool has_old_history(const struct bucket *bucket) {
-    const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, 1, bucket->call->memory));
-    return page.count > 0 && history_due_ms(bucket->table, page.rows[0]) <= bucket->call->wall.ms;
-}
-
 /* How many entries a step may add to the outbox. While clients keep the outbox long, background work gets a quarter of
  * what was delivered, so that it neither starves nor makes the outbox grow. */
 static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) {
@@ -177,10 +175,6 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
     shards_close_if_due(bucket);
     if (has_old_records) {
         trim_stream(bucket);
-    }
-    if (bucket->state.history.bytes > 0 && has_old_history(bucket)) {
-        reply.has_more = true;
-        history_trim(bucket);
     }
     return reply;
 }
@@ -221,6 +215,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
         const uint64_t trimmed = bucket.state.outbox_head.sequence - first;
         reply =
             work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
+        reply.has_more |= request.scope != UPKEEP_CONFIRMS && bucket.state.history.bytes > 0 && history_trim(&bucket);
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
         note_built(&bucket, request.built_until);
     } else if (request.time_us > bucket.state.history.time_us && !MUTANT(SNAPSHOT_TIME_UNRAISED)) {

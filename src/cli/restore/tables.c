@@ -211,17 +211,26 @@ static bool restore_table(struct table_restore *restore) {
 
 static struct backup_tables select_tables(struct restore_run *run, struct arena *arena) {
     const struct backup_tables tables = backup_read_tables(run->reader, run->coverage, &run->report, arena);
+    const size_t count = tables.count + tables.backup_count;
+    if (run->options.table.size == 0 && tables.backup_count > 0) {
+        json_t *note =
+            restore_report_add(&run->report, FINDING_NOTE, "table-backups",
+                               "the backup also has these on-demand backups; --table NAME restores one as a table");
+        for (size_t i = tables.count; i < count; i++) {
+            finding_add_item(note, finding_text(tables.all[i].name));
+        }
+    }
     if (run->options.table.size == 0) {
         return tables;
     }
-    for (size_t i = 0; i < tables.count; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (view_equal(tables.all[i].name, run->options.table)) {
             return (struct backup_tables){.all = &tables.all[i], .count = 1};
         }
     }
     json_t *finding = restore_report_add(&run->report, FINDING_MISSING, "no-table", "the backup has no table %s%s",
-                                         quote(run->options.table).text, tables.count > 0 ? ", but it has these" : "");
-    for (size_t i = 0; i < tables.count; i++) {
+                                         quote(run->options.table).text, count > 0 ? ", but it has these" : "");
+    for (size_t i = 0; i < count; i++) {
         finding_add_item(finding, finding_text(tables.all[i].name));
     }
     run->failed_tables++;

@@ -3,22 +3,8 @@
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 #include "tables/growth.h"
-#include "tables/snapshot.h"
 
 enum { TTL_NAME_BYTES_MAX = 255 };
-
-/* A deleted table that has recovery leaves a backup, and goes only when that has its items. */
-static struct result store_change(struct api_call *call, struct table *table, struct view before) {
-    if (!table->is_deleting || table->recovery_days == 0) {
-        return catalogue_swap(&call->tables->catalogue, &call->task, table->name, before,
-                              table_encode(table, call->arena));
-    }
-    struct table *backup = snapshot_new_backup(
-        &call->task, table, FORMAT(call->arena, "%$DeletedTableBackup", table->name), 0, table->recovery_days);
-    const struct result result = snapshot_begin(call->tables, &call->task, backup, table, before);
-    tables_start_change(call->tables, backup->name);
-    return result;
-}
 
 struct table *change_table(struct api_call *call, struct view name, table_edit *edit) {
     for (struct table *table; (table = call_latest_table(call, name)) != NULL;) {
@@ -41,9 +27,10 @@ struct table *change_table(struct api_call *call, struct view name, table_edit *
         if (!call_is_valid(call)) {
             return NULL;
         }
-        struct result result = store_change(call, table, before);
+        struct result result =
+            catalogue_swap(&call->tables->catalogue, &call->task, name, before, table_encode(table, call->arena));
         call_log_change(call, table->is_deleting ? TABLE_DELETED : TABLE_CHANGED, name, result.outcome);
-        if (result.outcome == OUTCOME_DONE && table->version != version && !table->is_deleting) {
+        if (result.outcome == OUTCOME_DONE && table->version != version) {
             result = tables_publish_schema(&call->task, table);
             tables_start_change(call->tables, name);
         }
@@ -203,6 +190,7 @@ void api_update_table(struct api_call *call) {
 
 static void mark_deleted(struct api_call *call, struct table *table) {
     table->is_deleting = true;
+    table->version += table->snapshot_count > 0 ? 1 : 0; /* its buckets stay for a while, but must refuse writes */
     if (table->is_protected) {
         (void)api_check(
             call, VIEW("Resource cannot be deleted as it is currently protected against deletion. Disable deletion "

@@ -2,6 +2,7 @@
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
+#include "tables/rebuild.h"
 
 /* Some SDKs drop the fraction of a second. A time that is this close to the recovery period counts as its edge. */
 enum { TOLERANCE_US = 1000 * 1000 };
@@ -97,7 +98,7 @@ uint64_t read_restore_time(struct api_call *call, const char *field, const struc
 bool call_may_copy(struct api_call *call, struct view table) {
     return call_is_valid(call) &&
            call_require_right(
-               call, (struct dynamodb_right){.equivalent = VIEW("Scan"), .category = DYNAMODB_READ, .table = table});
+               call, (struct dynamodb_right){.operation = VIEW("Scan"), .category = DYNAMODB_READ, .table = table});
 }
 
 struct table *call_source_table(struct api_call *call, struct view name) {
@@ -143,13 +144,22 @@ static void await_fixed_time(struct api_call *call, struct table *table) {
     }
 }
 
+/* Reading the period finds an unreachable bucket, so that an SDK's retries do not each leave a snapshot behind. */
+static bool check_source(struct api_call *call, const struct table *source) {
+    if (table_follows_loss(source)) {
+        return api_fail(call, API_TABLE_IN_USE, VIEW("The source is being rebuilt after a loss of data; retry later"));
+    }
+    if (source->origin.source.size > 0 || source->history_epoch != 0 || require_upgrade(call)) {
+        (void)read_period(call, source);
+    }
+    return call_is_valid(call);
+}
+
 bool call_begin_snapshot(struct api_call *call, struct table *table, struct table *source) {
-    if (!check_name_is_free(call, table->name) ||
-        (source->origin.source.size == 0 && source->history_epoch == 0 && !require_upgrade(call))) {
+    if (!check_name_is_free(call, table->name) || !check_source(call, source)) {
         return false;
     }
-    const struct result result =
-        snapshot_begin(call->tables, &call->task, table, source, table_encode(source, call->arena));
+    const struct result result = snapshot_begin(call->tables, &call->task, table, source);
     call_log_change(call, table_is_backup(table) ? TABLE_CHANGED : TABLE_CREATED,
                     table_is_backup(table) ? source->name : table->name, result.outcome);
     if (!call_check_swap(call, &result)) {
