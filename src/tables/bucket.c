@@ -166,6 +166,9 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
         return BUCKET_DONE;
     }
     if (table->version < bucket->state.version) {
+        if (bucket->state.is_backup && !table_is_backup(table)) {
+            return BUCKET_GONE;
+        }
         return MUTANT(OLD_SCHEMA_ACCEPTED) ? BUCKET_DONE : BUCKET_OLD_SCHEMA;
     }
     if (table->rebuilt_in > bucket->state.version) {

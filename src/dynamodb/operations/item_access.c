@@ -248,7 +248,7 @@ static void refresh_schemas(struct api_call *call) {
          used++) {
         struct table *latest = NULL;
         (void)catalogue_read(&call->tables->catalogue, &call->task, used->table->name, &latest);
-        if (latest != NULL && table_primary(latest)->id == table_primary(used->table)->id) {
+        if (latest != NULL && !latest->is_deleting && table_primary(latest)->id == table_primary(used->table)->id) {
             *used->table = *latest;
         }
     }

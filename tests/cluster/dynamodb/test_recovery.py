@@ -132,8 +132,8 @@ def test_a_restore_needs_the_rights_of_both_tables(cluster):
             node.ask("ACL", "SETUSER", "app", "reset", "on", ">pw", "+gramme.dynamodb", f"+dynamodb|{operation}",
                      *rules.split())
             with Resp(node.port) as connection:
-                connection.ask("AUTH", "app", "pw")
-                assert connection.ask("GRAMME.DYNAMODB", operation, json.dumps(request))[0] == status, rules
+                connection.command("AUTH", "app", "pw")
+                assert connection.command("GRAMME.DYNAMODB", operation, json.dumps(request))[0] == status, rules
 
 
 def test_a_user_who_may_only_read_exports_the_live_table(cluster):
