@@ -4,6 +4,8 @@
 #include "sim/cluster.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
+#include "shared/shard_state.h"
+#include "version/object_codec.h"
 
 #include <stdlib.h>
 
@@ -112,6 +114,16 @@ void disk_watch_report(struct sim_shard *shard) {
     }
 }
 
+static void note_record(struct sim_shard *shard, enum storage_family family, struct view key, struct view bytes) {
+    struct watched_record *record = &shard->record;
+    disk_watch_report(shard);
+    record->is_hint = family == STORAGE_HINTS;
+    buffer_clear(&record->key);
+    buffer_append_view(&record->key, key);
+    buffer_clear(&record->bytes);
+    buffer_append_view(&record->bytes, bytes);
+}
+
 /* The write can end what the key borrows, so the key is copied first. Empty bytes delete the record. */
 static enum storage_status change_record(struct store *store, enum storage_family family, struct partition partition,
                                          struct view key, struct view bytes, enum durability durability,
@@ -123,12 +135,7 @@ static enum storage_status change_record(struct store *store, enum storage_famil
     if (storage_holds_nodes(partition)) {
         keep(&shard->node->disk_watch.written, key, bytes);
     } else if (is_key) {
-        disk_watch_report(shard);
-        record->is_hint = family == STORAGE_HINTS;
-        buffer_clear(&record->key);
-        buffer_append_view(&record->key, key);
-        buffer_clear(&record->bytes);
-        buffer_append_view(&record->bytes, bytes);
+        note_record(shard, family, key, bytes);
     }
     enum storage_status status = bytes.size > 0 ? storage.write(store, family, partition, key, bytes, durability, token)
                                                 : storage.remove(store, family, partition, key, durability, token);
@@ -147,10 +154,50 @@ static enum storage_status remove_record(void *self, enum storage_family family,
     return change_record(self, family, partition, key, (struct view){0}, durability, token);
 }
 
+static bool unstage(void *self, struct partition partition, struct storage_scanned *ret_record) {
+    const bool has_record = store_storage(self).unstage(self, partition, ret_record);
+    if (has_record) {
+        note_record(shard_of_store(self), STORAGE_OBJECTS, ret_record->key, ret_record->record);
+        shard_of_store(self)->record.is_waiting = true;
+    }
+    return has_record;
+}
+
+static bool report_dropped(void *self, struct view leaf_key, struct view sealed) {
+    struct sim_shard *shard = self;
+    struct partition partition;
+    struct storage_scanned found;
+    struct record record;
+    struct object object;
+    const bool is_place = object_place_read(leaf_key, &partition, &found.hash, &found.key);
+    ENSURE(is_place);
+    if (seal_open(sealed, found.hash, &found.record) && record_decode(found.record, &record) &&
+        object_decode(record.object_bytes, &shard->shard->scratch, &object)) {
+        shard_trace(shard->shard, &(struct trace_record){.kind = TRACE_LET_GO, .key = found.key, .object = &object});
+    }
+    note_record(shard, STORAGE_OBJECTS, found.key, (struct view){0});
+    shard->record.is_waiting = true;
+    return true;
+}
+
+/* The shard never sees the keys of a range that it drops, but the checkers must judge each one. */
+static enum storage_status drop(void *self, struct partition partition, bool with_nodes, uint64_t token) {
+    struct sim_shard *shard = shard_of_store(self);
+    const struct leaf_range range = object_range(partition, 0, UINT64_MAX);
+    const enum storage_status status = store_storage(self).drop(self, partition, with_nodes, token);
+    if (status != STORAGE_ERROR) {
+        (void)shard->port->operations->scan(shard->port, LEAF_OBJECTS, view_of(range.from, PLACE_BYTES),
+                                            view_of(range.to, PLACE_BYTES), report_dropped, shard);
+    }
+    return status;
+}
+
 struct storage disk_watch_storage(struct sim_shard *shard) {
     struct storage storage = store_storage(shard->store);
     watched_cluster = shard->node->cluster;
     storage.write = write_record;
     storage.remove = remove_record;
+    storage.unstage = unstage;
+    storage.drop = drop;
     return storage;
 }

@@ -269,10 +269,8 @@ static void tell_shard(const struct steward *steward, const struct node *node, c
                 shard->moves->to_fill, (unsigned long long)own->clean, shard->replica->former,
                 (unsigned long long)shard->hint_count->held, (unsigned long long)roster_durable(shard));
     world_trace(steward->world, "  filling: %u partitions wanted", shard->filling->wanted);
-    world_trace(steward->world, "  farewell: state %d of partition %u%s%s; trees: %u in doubt, %u kept, %u built",
-                (int)shard->farewell->state, shard->farewell->partition.value,
-                shard->farewell->is_scanning ? ", scanning" : "", shard->farewell->has_failed ? ", failed" : "",
-                shard->trees->count[TREE_IN_DOUBT], shard->trees->count[TREE_KEPT], shard->trees->count[TREE_BUILT]);
+    world_trace(steward->world, "  trees: %u in doubt, %u kept, %u built", shard->trees->count[TREE_IN_DOUBT],
+                shard->trees->count[TREE_KEPT], shard->trees->count[TREE_BUILT]);
 }
 
 void steward_tell(const struct steward *steward) {

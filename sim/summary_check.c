@@ -77,7 +77,9 @@ const char *summary_check_expired_counts(struct node *node) {
         for (uint32_t database = 0; due->partitions[index].is_first && database < DATABASE_COUNT; database++) {
             counts[index] -= due->partitions[index].expired[database].keys;
         }
-        if (counts[index] != 0 && (pass->counting_ms == 0 || pass->partition.value != index)) {
+        /* A stop can come between an ingestion and the counting of its keys. */
+        const bool is_ingesting = shard_of(node, (struct partition){(uint16_t)index})->trees->suspensions[index] > 0;
+        if (counts[index] != 0 && !is_ingesting && (pass->counting_ms == 0 || pass->partition.value != index)) {
             return "has miscounted its expired keys";
         }
     }

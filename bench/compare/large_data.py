@@ -20,21 +20,27 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from large_systems import LOOPBACK, PATIENCE_S, SERVERS, Gramme, Kvrocks, Redis, System, processes
+from dynamodb_load import Connection, run_load
+from large_systems import (DYNAMODB_PORT_OFFSET, LOOPBACK, PATIENCE_S, SERVERS, Gramme, Kvrocks, Redis, System, info,
+                           processes)
 
 ROOT = Path(__file__).resolve().parents[2]
 VALUE_BYTES = 100
 REFERENCE_KEYS = 100_000
 MGET_KEYS = 100
 DELETED_KEYS = 1000
+COLLECTION_ELEMENTS = 10_000
+ITEMS_PER_BATCH = 25
 EXPIRING_KEYS = 1_000_000
 EXPIRY_GRACE_S = 120  # Gramme purges a key this long after it has expired
+RECLAIM_DELAY_S = 12  # a former replica has begun to compact by then
 QUIET_CORES = 0.15
 KIB = 2**10
 MIB = 2**20
 
 SYSTEMS = ["redis", "kvrocks", "gramme"]  # the peers run first, so that Gramme's rows can show ratios
-SECTIONS = ["load", "cpu", "mget", "latency", "idle", "del", "restart", "expiry", "join"]
+SECTIONS = ["load", "cpu", "mget", "latency", "idle", "del", "restart", "expiry", "wipe", "join", "join-trees"]
+JOINS = {"join", "join-trees"}
 WORKLOADS = {f"{letter}-{distribution}": ["--mix", f"mixed:{reads}", "--distribution", distribution]
              for letter, reads in (("C", 1), ("B", 0.95), ("A", 0.5)) for distribution in ("zipfian", "uniform")}
 
@@ -284,24 +290,79 @@ class Run:
                          "purged": purged, "seconds": used.seconds, "peak MiB": self.peak_mib(),
                          "problems": problems_of(report) or overlap})
 
-    def join(self, gramme: Gramme) -> None:
-        self.loaded_marker.unlink(missing_ok=True)  # a later run cannot use a cluster of four
+    def measure_move(self, name: str, move: Callable[[], bool]) -> None:
+        """`move` fills the last server, and returns whether it has finished."""
         workload = [*WORKLOADS["A-zipfian"], "--rate", self.options.rate]
-        digest = gramme.stage_join()
-        quiet = self.send(*workload, "--seconds", self.options.seconds)
-        self.latency_row("A-zipfian, before the join", quiet)
         before = self.begin()
+        quiet = self.send(*workload, "--seconds", self.options.seconds)
+        client_cores = self.used_since(before).cores()
+        self.latency_row(f"A-zipfian, before the {name}", quiet)
+        others = self.system.pids()[:-1]
+        self.begin()
+        before = usage_of(others)
         with self.background_load(*workload, "--seconds", self.options.join_seconds + PATIENCE_S) as process:
-            gramme.run("cluster", "commit", digest, gramme.address(0))
-            has_ended = gramme.await_join(self.options.join_seconds)
+            has_ended = move()
             process.send_signal(signal.SIGUSR1)
-            joining = self.report_of(process)
+            moving = self.report_of(process)
         used = self.used_since(before)
-        self.latency_row("A-zipfian, during the join", joining)
-        self.tables.row({"join, s": used.seconds,
-                         "p99, x before": joining["latency_us"]["p99"] / quiet["latency_us"]["p99"],
-                         "CPU s": used.cpu_us / 1e6, "read MiB": used.read / MIB, "peak MiB": self.peak_mib(),
+        time.sleep(RECLAIM_DELAY_S)
+        self.await_quiet()
+        self.latency_row(f"A-zipfian, during the {name}", moving)
+        self.tables.row({f"{name}, s": used.seconds,
+                         "p99, x before": moving["latency_us"]["p99"] / quiet["latency_us"]["p99"],
+                         "CPU s": used.cpu_us / 1e6, "of it for clients": client_cores * used.seconds,
+                         "CPU s afterwards": (self.used_since(before).cpu_us - used.cpu_us) / 1e6,
+                         "new node wrote MiB": usage_of(self.system.pids()[-1:]).disk_written / MIB,
+                         "read MiB": used.read / MIB, "peak MiB": self.peak_mib(),
                          "problems": "" if has_ended else "stopped before its end"})
+
+    def wipe(self, gramme: Gramme) -> None:
+        def is_in_sync() -> bool:
+            time.sleep(0.5)
+            return info(port, "everything").get("gramme_uninformed_partitions") == "0"
+
+        def refill() -> bool:
+            victim = gramme.servers.pop()
+            victim.kill()
+            victim.wait()
+            data = next(gramme.node_folder(SERVERS - 1).rglob("db")).parent
+            shutil.rmtree(data)
+            data.mkdir()
+            gramme.settings = [*gramme.settings, "empty-folder recover"]
+            gramme.start_server()
+            processes.await_true(is_in_sync, self.options.join_seconds, "the wiped node is in sync")
+            return True
+
+        port = gramme.ports.pop()  # clients stay away from this node
+        self.measure_move("refill", refill)
+        gramme.ports.append(port)
+        gramme.await_healthy()
+
+    def join(self, gramme: Gramme, name: str) -> None:
+        def commit() -> bool:
+            gramme.run("cluster", "commit", digest, gramme.address(0))
+            return gramme.await_join(self.options.join_seconds)
+
+        self.loaded_marker.unlink(missing_ok=True)  # a later run cannot use a larger cluster
+        digest = gramme.stage_join()
+        self.measure_move(name, commit)
+
+    def join_trees(self, gramme: Gramme) -> None:
+        self.send("--mix", "hset", "--elements", COLLECTION_ELEMENTS, "--in-order", "--pipeline", 16,
+                  "--operations", self.keys)
+        ports = [port + DYNAMODB_PORT_OFFSET for port in gramme.ports]
+        admin = Connection(ports[0])
+        admin.call("CreateTable", TableName="moved", BillingMode="PAY_PER_REQUEST",
+                   KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+                   AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "N"}])
+        processes.await_true(lambda: admin.call("DescribeTable", TableName="moved")["Table"]["TableStatus"] == "ACTIVE",
+                             PATIENCE_S, "the table is active")
+        batches = ([{"PutRequest": {"Item": {"id": {"N": str(number)}, "v": {"S": os.urandom(VALUE_BYTES).hex()}}}}
+                    for number in range(first, first + ITEMS_PER_BATCH)]
+                   for first in range(0, self.keys // 10, ITEMS_PER_BATCH))
+        run_load(ports, 8, (("BatchWriteItem", {"RequestItems": {"moved": batch}}) for batch in batches))
+        self.await_quiet()
+        self.join(gramme, "join with trees")
 
     def measure(self, sections: set[str]) -> None:
         steps: dict[str, Callable[[], None]] = {"cpu": self.cpu, "mget": self.mget, "latency": self.latency,
@@ -309,8 +370,9 @@ class Run:
         if isinstance(self.system, Gramme):
             gramme = self.system
             steps |= {"del": lambda: self.delete(gramme), "restart": lambda: self.restart(gramme),
-                      "expiry": lambda: self.expiry(gramme), "join": lambda: self.join(gramme)}
-        if sections & {"cpu", "mget", "latency", "join"}:
+                      "expiry": lambda: self.expiry(gramme), "wipe": lambda: self.wipe(gramme),
+                      "join": lambda: self.join(gramme, "join"), "join-trees": lambda: self.join_trees(gramme)}
+        if sections & {"cpu", "mget", "latency", "wipe", *JOINS}:
             self.warm_up()
         for name, step in steps.items():
             if name in sections:
@@ -332,7 +394,7 @@ def measure_system(options: argparse.Namespace, name: str, keys: int, folder: Pa
             run = Run(options, system, keys, results)
             if must_load and number == 1:
                 run.load()
-            run.measure(set(options.sections) - (set() if number == len(limits) else {"join"}))
+            run.measure(set(options.sections) - (set() if number == len(limits) else JOINS))
         finally:
             system.stop()
 

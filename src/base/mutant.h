@@ -209,6 +209,19 @@
     X(PROTOCOL_UNHEEDED, "protocol-unheeded", "a link is spoken to in a protocol that its other end does not know")    \
     X(JOINT_WRITES_ONE, "joint-writes-one", "while partitions move, writes need a quorum of the old owners alone")     \
     X(COMMIT_UNFILLED, "commit-unfilled", "reads go by the new owners before these were filled")                       \
+    X(INGEST_OVERWRITES, "ingest-overwrites", "an ingestion replaces keys that the replica has")                       \
+    X(INGEST_UNLOCKED, "ingest-unlocked", "writes do not wait for an ingestion of their keys")                         \
+    X(INGEST_KEEPS_CACHE, "ingest-keeps-cache", "a cached absence outlives the ingestion of its key")                  \
+    X(INGEST_KEEPS_SUMMARY, "ingest-keeps-summary", "a summary stays valid during an ingestion")                       \
+    X(INGEST_AFTER_FLUSH, "ingest-after-flush", "keys are ingested although a flush has come since")                   \
+    X(INGEST_OLD_EPOCH, "ingest-old-epoch", "keys are ingested although they were purged since")                       \
+    X(INGEST_AFTER_EVICTION, "ingest-after-eviction", "keys are ingested although they were evicted since")            \
+    X(INGEST_TORN_TREE, "ingest-torn-tree", "a header is ingested although its tree has changed")                      \
+    X(SWEEP_IGNORES_BOOTSTRAP, "sweep-ignores-bootstrap", "tree nodes are swept before their header arrives")          \
+    X(DROP_KEEPS_CACHE, "drop-keeps-cache", "cached records outlive the deletion of their range")                      \
+    X(DROP_KEEPS_SUMMARY, "drop-keeps-summary", "a summary stays valid during a range deletion")                       \
+    X(DROP_KEEPS_INDEX, "drop-keeps-index", "dropped keys still count against maxmemory")                              \
+    X(DROP_IGNORES_HINTS, "drop-ignores-hints", "a range deletion takes the tree nodes of hints")                      \
     X(FAREWELL_UNPROVEN, "farewell-unproven", "a former owner deletes before the owners have what it has")             \
     X(HANDOFF_IGNORES_FAILURE, "handoff-ignores-failure", "a former replica deletes its copy after a failed sync")     \
     X(FAREWELL_SAYS_NOTHING, "farewell-says-nothing", "who leaves is done while it still keeps hints and copies")      \

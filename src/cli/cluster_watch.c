@@ -1,4 +1,5 @@
 #include "cli/cluster_call.h"
+#include "cli/units.h"
 #include "server/clock.h"
 
 #include <stdio.h>
@@ -6,12 +7,19 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LOOK_EACH_MS = 200, PATIENCE_MS = 15000, BAR_WIDTH = 30, LINE_SIZE = 256, SHORT_ID = 8 };
+enum { LOOK_EACH_MS = 200, PATIENCE_MS = 15000, BAR_WIDTH = 30, LINE_SIZE = 420, SHORT_ID = 8 };
 
 /* The most that was left to do of each member, for its bar to be a part of. */
 struct most {
     char id[NODE_ID_TEXT_SIZE];
     uint64_t left;
+};
+
+/* Of the members that have copied anything in this phase. */
+struct progress {
+    int64_t at_ms;
+    uint64_t left; /* partitions */
+    uint64_t copied_bytes;
 };
 
 struct watching {
@@ -20,6 +28,8 @@ struct watching {
     bool is_terminal;
     int64_t began_ms;
     uint64_t version; /* of what was seen last */
+    struct progress first, latest;
+    char speed[LINE_SIZE / 3];
     struct most *most;
     size_t most_count;
     size_t drawn; /* lines, on a terminal */
@@ -39,6 +49,28 @@ static uint64_t left_of_all(const struct watching *watching) {
     return left;
 }
 
+/* The rate and the estimate are averages since the first bytes that were seen. They change only with the progress. */
+static void measure(struct watching *watching) {
+    struct progress now = {.at_ms = clock_now_ms()};
+    const struct progress *first = &watching->first;
+    FOR_EACH(member, cluster_list(watching->state, "members")) {
+        now.left += cluster_number(member, "copied-bytes") > 0 ? left_of(member) : 0;
+        now.copied_bytes += cluster_number(member, "copied-bytes");
+    }
+    if (first->copied_bytes == 0 || now.copied_bytes < watching->latest.copied_bytes || now.left > first->left) {
+        watching->first = now;
+        watching->speed[0] = '\0';
+    } else if (now.copied_bytes > watching->latest.copied_bytes) {
+        const uint64_t took_ms = (uint64_t)(now.at_ms - first->at_ms) + 1;
+        const uint64_t done = first->left - now.left;
+        (void)snprintf(
+            watching->speed, sizeof(watching->speed), "; %s copied at %s/s%s%s", units_of_bytes(now.copied_bytes).text,
+            units_of_bytes((now.copied_bytes - first->copied_bytes) * 1000 / took_ms).text,
+            done == 0 ? "" : ", done in about ", done == 0 ? "" : units_of_ms(took_ms * now.left / done).text);
+    }
+    watching->latest = now;
+}
+
 static const char *meaning_of(const char *phase) {
     if (strcmp(phase, "gathering") == 0) {
         return "new and existing members connect to each other";
@@ -56,7 +88,7 @@ static const char *meaning_of(const char *phase) {
 }
 
 struct waited {
-    char text[LINE_SIZE / 2]; /* "": for nobody */
+    char text[LINE_SIZE / 3]; /* "": for nobody */
 };
 
 static struct waited waited_for(const struct watching *watching) {
@@ -121,8 +153,9 @@ static void draw(struct watching *watching) {
     }
     struct waited waits = waited_for(watching);
     printf("\r\033[K%s%s\n", waits.text[0] == '\0' ? "" : "waiting for ", waits.text);
+    printf("\r\033[K%llu partitions left%s\n", (unsigned long long)left_of_all(watching), watching->speed);
     printf("\033[J");
-    watching->drawn = lines + 1;
+    watching->drawn = lines + 2;
 }
 
 /* ---- lines ---- */
@@ -131,10 +164,10 @@ static void print_line(struct watching *watching) {
     char line[LINE_SIZE];
     const char *phase = cluster_text(watching->state->status, "phase");
     struct waited waits = waited_for(watching);
-    (void)snprintf(line, sizeof(line), "version %llu, phase %s: %s; %llu partitions left%s%s",
+    (void)snprintf(line, sizeof(line), "version %llu, phase %s: %s; %llu partitions left%s%s%s",
                    (unsigned long long)cluster_number(watching->state->status, "version"), phase, meaning_of(phase),
-                   (unsigned long long)left_of_all(watching), waits.text[0] == '\0' ? "" : "; waiting for ",
-                   waits.text);
+                   (unsigned long long)left_of_all(watching), watching->speed,
+                   waits.text[0] == '\0' ? "" : "; waiting for ", waits.text);
     if (strcmp(line, watching->last) == 0) {
         return;
     }
@@ -144,9 +177,10 @@ static void print_line(struct watching *watching) {
 
 static void print_json(struct watching *watching) {
     json_t *value = json_pack(
-        "{s:I, s:s, s:b, s:I, s:s}", "version", (json_int_t)cluster_number(watching->state->status, "version"), "phase",
-        cluster_text(watching->state->status, "phase"), "settled", cluster_is(watching->state->status, "settled"),
-        "left", (json_int_t)left_of_all(watching), "waits-for", cluster_text(watching->state->status, "waits-for"));
+        "{s:I, s:s, s:b, s:I, s:I, s:s}", "version", (json_int_t)cluster_number(watching->state->status, "version"),
+        "phase", cluster_text(watching->state->status, "phase"), "settled",
+        cluster_is(watching->state->status, "settled"), "left", (json_int_t)left_of_all(watching), "copied-bytes",
+        (json_int_t)watching->latest.copied_bytes, "waits-for", cluster_text(watching->state->status, "waits-for"));
     char *line = json_dumps(value, JSON_COMPACT);
     if (line != NULL && strncmp(line, watching->last, sizeof(watching->last)) != 0) {
         (void)snprintf(watching->last, sizeof(watching->last), "%s", line);
@@ -157,6 +191,7 @@ static void print_json(struct watching *watching) {
 }
 
 static void show(struct watching *watching) {
+    measure(watching);
     if (watching->call->json) {
         print_json(watching);
     } else if (watching->is_terminal) {

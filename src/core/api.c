@@ -16,6 +16,7 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 #include "tracking/transport.h"
+#include "repair/filling.h"
 
 /* ---- the shard ---- */
 
@@ -53,6 +54,10 @@ uint64_t core_random(struct shard *shard) {
 void core_set_time_limits(struct shard *shard, uint64_t slow_us, uint32_t program_ms) {
     shard->slow_us = slow_us;
     shard->program_ms = program_ms;
+}
+
+void core_set_bootstrap_rate(struct shard *shard, uint64_t bytes_per_s) {
+    shard->filling->node_bytes_per_s = bytes_per_s;
 }
 
 void core_set_notify_flags(struct shard *shard, uint32_t flags) {

@@ -64,6 +64,8 @@ uint64_t core_random(struct shard *shard);
 /* A result reports its timings if the operation took `slow_us` or longer. A program is stopped once it has run for
  * `program_ms`; 0: never. */
 void core_set_time_limits(struct shard *shard, uint64_t slow_us, uint32_t program_ms);
+/* The limit is for the whole node; 0: none. */
+void core_set_bootstrap_rate(struct shard *shard, uint64_t bytes_per_s);
 /* Takes the flags of `notify-keyspace-events`. They count as 0 if they select no event or no channel. */
 void core_set_notify_flags(struct shard *shard, uint32_t flags);
 uint32_t core_notify_flags(const struct shard *shard);

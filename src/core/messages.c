@@ -87,8 +87,8 @@ struct message_route {
 static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_CATCH_UP] = {.of_several = catch_ups_receive},
     [MESSAGE_CATCH_UP_ANSWER] = {.of_several = catch_ups_receive},
-    [MESSAGE_FILL] = {.of_several = filling_receive},
-    [MESSAGE_PARCEL] = {.of_several = filling_receive},
+    [MESSAGE_FILL] = {.of_one = filling_on_fill},
+    [MESSAGE_PARCEL] = {.of_one = filling_on_parcel},
     [MESSAGE_REPLICA_STATES] = {.of_several = recovery_receive},
     [MESSAGE_PARTITIONS_LOST] = {.of_several = recovery_receive},
     [MESSAGE_MAJORITY_NEWS] = {.of_several = recovery_receive},

@@ -121,25 +121,26 @@ struct front_options {
     uint32_t deadline_ms;
     uint32_t shard_index;
     uint32_t shard_count;
-    uint32_t max_pipelined;        /* commands of one session in flight; further input waits */
-    enum ordering ordering;        /* how far those commands may overlap */
-    size_t reply_bytes;            /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
-    size_t command_bytes;          /* memory for the elements of one command (types/element_cost.h); 0: no limit */
-    struct memory_budget *memory;  /* of the node; NULL: no limit */
-    uint32_t max_strangers;        /* clients that have not logged in yet; the oldest give way. 0: any number */
-    uint64_t client_id_base;       /* CLIENT ID: unique in the cluster */
-    uint32_t tracked_keys_max;     /* tracking-table-max-keys, until CONFIG SET changes it */
-    size_t tracking_bytes;         /* for those keys */
-    uint32_t moved_port_offset;    /* ports of sessions that redirect lie so far above those that members tell */
-    bool answers_for_cluster;      /* other sessions are told of all that the cluster has, and CLUSTER tells them of
-                                      those ports */
-    enum redis_mode redis_mode;    /* of sessions that do not redirect */
-    const char *sentinel_names;    /* separated by commas, and borrowed; NULL or empty: the default */
-    int64_t slow_us;               /* a command that takes so long goes into the slow log; negative: none does */
-    uint32_t slow_most;            /* entries that are kept */
-    uint32_t latency_threshold_ms; /* of LATENCY's events; 0: none */
-    uint32_t notify_flags;         /* notify-keyspace-events, until CONFIG SET changes it */
-    uint32_t script_time_limit_ms; /* busy-reply-threshold, until CONFIG SET changes it */
+    uint32_t max_pipelined;         /* commands of one session in flight; further input waits */
+    enum ordering ordering;         /* how far those commands may overlap */
+    size_t reply_bytes;             /* the longest reply of one command; 0: LIMIT_OUTPUT_BYTES */
+    size_t command_bytes;           /* memory for the elements of one command (types/element_cost.h); 0: no limit */
+    struct memory_budget *memory;   /* of the node; NULL: no limit */
+    uint32_t max_strangers;         /* clients that have not logged in yet; the oldest give way. 0: any number */
+    uint64_t client_id_base;        /* CLIENT ID: unique in the cluster */
+    uint64_t bootstrap_bytes_per_s; /* bootstrap-rate-limit, until CONFIG SET changes it */
+    uint32_t tracked_keys_max;      /* tracking-table-max-keys, until CONFIG SET changes it */
+    size_t tracking_bytes;          /* for those keys */
+    uint32_t moved_port_offset;     /* ports of sessions that redirect lie so far above those that members tell */
+    bool answers_for_cluster;       /* other sessions are told of all that the cluster has, and CLUSTER tells them of
+                                       those ports */
+    enum redis_mode redis_mode;     /* of sessions that do not redirect */
+    const char *sentinel_names;     /* separated by commas, and borrowed; NULL or empty: the default */
+    int64_t slow_us;                /* a command that takes so long goes into the slow log; negative: none does */
+    uint32_t slow_most;             /* entries that are kept */
+    uint32_t latency_threshold_ms;  /* of LATENCY's events; 0: none */
+    uint32_t notify_flags;          /* notify-keyspace-events, until CONFIG SET changes it */
+    uint32_t script_time_limit_ms;  /* busy-reply-threshold, until CONFIG SET changes it */
     struct token_secrets secrets;
     struct metric_source other_metrics; /* of the shard's other front ends, which INFO reports too; optional */
     struct table_gateway tables;        /* optional */
@@ -229,7 +230,7 @@ uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct 
 /* Another thread of the node asks (front/threads.h): appends the answer. False when it is nothing known. */
 bool front_asked(struct front *front, struct view question, struct instant now, struct wall_time wall,
                  struct arena *arena, struct buffer *answer);
-/* Gives the core the thresholds of the slow log and of scripts. */
+/* Gives the core the thresholds of the slow log and of scripts, and the rate limit of bootstrap. */
 void front_share_time_limits(const struct front *front);
 
 /* Somebody published it elsewhere. Returns how many were told. */

@@ -16,6 +16,7 @@ void latency_init(struct front *front) {
     latency->threshold_ms = front->options.latency_threshold_ms;
     latency->script_ms = front->options.script_time_limit_ms;
     latency->tracked_keys = front->options.tracked_keys_max;
+    latency->bootstrap_rate = (int64_t)front->options.bootstrap_bytes_per_s;
     list_init(&latency->slow);
     buffer_init(&latency->text);
     pool_init(&latency->slow_pool, sizeof(struct slow_entry), ENTRIES_PER_SLAB);
@@ -126,15 +127,17 @@ const struct latency_bounds latency_settings[LATENCY_SETTINGS] = {
     [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX, NULL},
     [LATENCY_SCRIPT_MS] = {"busy-reply-threshold", 0, INT32_MAX, "lua-time-limit"},
     [LATENCY_TRACKED_KEYS] = {"tracking-table-max-keys", 0, INT32_MAX, NULL},
+    [LATENCY_BOOTSTRAP_RATE] = {"bootstrap-rate-limit", 0, INT64_MAX, NULL},
 };
 
 int64_t latency_get(const struct front *front, enum latency_setting setting) {
     const struct latency *latency = &front->latency;
-    return setting == LATENCY_SLOW_US        ? latency->slow_us
-           : setting == LATENCY_SLOW_MOST    ? latency->slow_most
-           : setting == LATENCY_SCRIPT_MS    ? latency->script_ms
-           : setting == LATENCY_TRACKED_KEYS ? latency->tracked_keys
-                                             : latency->threshold_ms;
+    return setting == LATENCY_SLOW_US          ? latency->slow_us
+           : setting == LATENCY_SLOW_MOST      ? latency->slow_most
+           : setting == LATENCY_SCRIPT_MS      ? latency->script_ms
+           : setting == LATENCY_TRACKED_KEYS   ? latency->tracked_keys
+           : setting == LATENCY_BOOTSTRAP_RATE ? latency->bootstrap_rate
+                                               : latency->threshold_ms;
 }
 
 void latency_set(struct front *front, enum latency_setting setting, int64_t number) {
@@ -152,6 +155,9 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
     } else if (setting == LATENCY_TRACKED_KEYS) {
         latency->tracked_keys = (uint32_t)number;
         latency->tracked_keys_was_set = true;
+    } else if (setting == LATENCY_BOOTSTRAP_RATE) {
+        latency->bootstrap_rate = number;
+        latency->bootstrap_rate_was_set = true;
     }
     front_share_time_limits(front);
 }
@@ -161,6 +167,7 @@ void front_share_time_limits(const struct front *front) {
     if (front->port.core != NULL) {
         core_set_time_limits(front->port.core, latency->slow_us < 0 ? UINT64_MAX : (uint64_t)latency->slow_us,
                              latency->script_ms);
+        core_set_bootstrap_rate(front->port.core, (uint64_t)latency->bootstrap_rate);
     }
 }
 

@@ -73,6 +73,8 @@ struct latency {
     uint32_t longest_ms;
     uint32_t tracked_keys; /* tracking-table-max-keys */
     bool tracked_keys_was_set;
+    int64_t bootstrap_rate; /* bootstrap-rate-limit */
+    bool bootstrap_rate_was_set;
     uint32_t script_ms;     /* busy-reply-threshold */
     bool script_ms_was_set; /* by CONFIG SET */
 };
@@ -84,6 +86,7 @@ enum latency_setting {
     LATENCY_THRESHOLD_MS,
     LATENCY_SCRIPT_MS,
     LATENCY_TRACKED_KEYS,
+    LATENCY_BOOTSTRAP_RATE,
     LATENCY_SETTINGS
 };
 

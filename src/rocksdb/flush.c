@@ -75,6 +75,21 @@ static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch)
     return error;
 }
 
+/* Writes the last batch unless there is an error already, flushes the memtable and unlocks it. */
+static char *finish_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch,
+                             char *error) {
+    error = note_database_error(leaf, error == NULL ? write_batch(leaf, batch) : error);
+    error =
+        note_database_error(leaf, error == NULL ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error);
+    pthread_mutex_unlock(&leaf->memtable_mutex);
+    return error;
+}
+
+char *flush_write_batch(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch) {
+    pthread_mutex_lock(&leaf->memtable_mutex);
+    return finish_memtable(leaf, family, batch, note_database_error(leaf, NULL));
+}
+
 /* The journal is their log until RocksDB's memory is in files, which this waits for. */
 static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
     if (atomic_load(&leaf->must_reopen) || !large_values_fit(leaf, list)) {
@@ -91,6 +106,9 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
         }
         rocksdb_writebatch_put_cf(batch, leaf->families[family], text_of(entry.key), entry.key.size,
                                   text_of(entry.value), entry.value.size);
+        if (!has_any) {
+            pthread_mutex_lock(&leaf->memtable_mutex);
+        }
         has_any = true;
         bytes += entry.value.size;
         if (bytes >= BATCH_BYTES_MOST) {
@@ -98,10 +116,9 @@ static char *flush_large(struct rocksdb_leaf *leaf, enum leaf_family family, con
             bytes = 0;
         }
     }
-    error = error == NULL && bytes > 0 ? write_batch(leaf, batch) : error;
+    error = has_any ? finish_memtable(leaf, family, batch, error) : NULL;
     rocksdb_writebatch_destroy(batch);
-    error = error == NULL && has_any ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error;
-    return note_database_error(leaf, error);
+    return error;
 }
 
 /* ---- the rest ---- */
@@ -148,18 +165,20 @@ static void read_back(const char *path) {
     close(file);
 }
 
-static char *take_in(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path) {
-    if (atomic_load(&leaf->must_reopen)) {
-        return no_space();
-    }
+char *flush_ingest_file(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path) {
     char *error = NULL;
     const char *const files[] = {path};
     rocksdb_ingestexternalfileoptions_t *options = rocksdb_ingestexternalfileoptions_create();
     read_back(path);
     rocksdb_ingestexternalfileoptions_set_move_files(options, 1);
-    rocksdb_ingest_external_file_cf(leaf->database, leaf->families[family], files, 1, options, &error);
+    pthread_mutex_lock(&leaf->memtable_mutex);
+    if (!atomic_load(&leaf->must_reopen)) {
+        rocksdb_ingest_external_file_cf(leaf->database, leaf->families[family], files, 1, options, &error);
+    }
+    error = note_database_error(leaf, error);
+    pthread_mutex_unlock(&leaf->memtable_mutex);
     rocksdb_ingestexternalfileoptions_destroy(options);
-    return note_database_error(leaf, error);
+    return error;
 }
 
 static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
@@ -169,7 +188,7 @@ static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, con
     /* After a crash it may be another name of a table that is in use, which must not be written over. */
     (void)unlink(path);
     char *error = write_table(leaf, path, list, &has_any);
-    error = error == NULL && has_any ? take_in(leaf, family, path) : error;
+    error = error == NULL && has_any ? flush_ingest_file(leaf, family, path) : error;
     (void)unlink(path);
     return error;
 }
@@ -246,19 +265,22 @@ static void tidy_memory(void) {
 }
 
 /* The next start must be able to flush all segments, or the node would restart again and again. */
+void flush_halt_if_there_is_room(struct rocksdb_leaf *leaf) {
+    if (atomic_load(&leaf->must_reopen) && !atomic_load(&leaf->failed) &&
+        room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST)) {
+        atomic_store(&leaf->is_halted, true);
+        journal_give_up(&leaf->journal); /* a backup that waits for a flush would hold up the restart */
+    }
+}
+
 static void halt_when_there_is_room(struct rocksdb_leaf *leaf) {
     struct instant next_probe = instant_after_ms(instant_now(), PROBE_MS);
-    while (!atomic_load(&leaf->gives_up)) {
+    while (!atomic_load(&leaf->gives_up) && !atomic_load(&leaf->is_halted) && !atomic_load(&leaf->failed)) {
         room_pause();
-        if (instant_now().ns < next_probe.ns) {
-            continue;
+        if (instant_now().ns >= next_probe.ns) {
+            flush_halt_if_there_is_room(leaf);
+            next_probe = instant_after_ms(instant_now(), PROBE_MS);
         }
-        if (room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST)) {
-            atomic_store(&leaf->is_halted, true);
-            journal_give_up(&leaf->journal); /* a backup that waits for this flush would hold up the restart */
-            return;
-        }
-        next_probe = instant_after_ms(instant_now(), PROBE_MS);
     }
 }
 

@@ -12,4 +12,11 @@ bool flush_waiting(struct rocksdb_leaf *leaf);
 /* The body of the thread that does so while the leaf is open. */
 void *flush_main(void *leaf);
 
+/* Moves a finished table into the database. Returns NULL, or an error to be freed. */
+char *flush_ingest_file(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path);
+/* Likewise for a batch, which goes through RocksDB's memtable. */
+char *flush_write_batch(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch);
+/* Asks for a restart if RocksDB has stopped for lack of space (room.h). */
+void flush_halt_if_there_is_room(struct rocksdb_leaf *leaf);
+
 #endif

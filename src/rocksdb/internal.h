@@ -1,4 +1,4 @@
-/* What the parts of the RocksDB leaf share: the database, the two queues and the threads behind them. Nothing outside
+/* What the parts of the RocksDB leaf share: the database, the queues and the threads behind them. Nothing outside
  * this folder includes it. */
 #ifndef GRAMME_ROCKSDB_INTERNAL_H
 #define GRAMME_ROCKSDB_INTERNAL_H
@@ -26,7 +26,8 @@ extern const char *const rocksdb_family_names[FAMILIES];
 /* See reclaim.c. */
 struct reclaim {
     uint64_t deletions_seen; /* at the last look */
-    bool has_thread;         /* that compacts `family`, and has not been joined */
+    uint64_t dropped_bytes_seen;
+    bool has_thread; /* that compacts `family`, and has not been joined */
     pthread_t thread;
     enum leaf_family family;
 };
@@ -54,6 +55,8 @@ struct rocksdb_leaf {
     struct staged_checkpoint staged;
     struct work_queue writes;
     struct work_queue reads;
+    struct work_queue bulks;
+    pthread_t bulk_thread;
     pthread_t writer;
     pthread_t flusher;
     pthread_t syncer;
@@ -63,6 +66,8 @@ struct rocksdb_leaf {
     pthread_mutex_t trees_mutex; /* guards the families that mark formats, which are NULL in an older store */
     pthread_mutex_t flush_mutex; /* held while a volume goes into tables, family by family, and while a copy is made */
     pthread_mutex_t sync_mutex;  /* held by whoever syncs */
+    /* Keeps RocksDB's memtable empty while a table is ingested, so that sequence numbers in level 0 never overlap. */
+    pthread_mutex_t memtable_mutex;
     pthread_mutex_t due_mutex;
     struct rng sync_rng;           /* held by its mutex */
     pthread_cond_t sync_asked;     /* measured on CLOCK_MONOTONIC */
@@ -137,16 +142,24 @@ struct rocksdb_work {
     /* Of a scan. */
     struct buffer to;
     struct leaf_run run;
+    /* Of an ingestion or a range deletion. */
+    struct leaf_bulk *bulk;
 };
 
 /* The work is done, its status set: gives it back to the port and wakes that. From any thread. */
 /* Returns true if the get must wait, because its port has not taken earlier values. The port queues it again. */
 bool rocksdb_port_postpones(struct rocksdb_work *work);
 void rocksdb_port_complete(struct rocksdb_work *work);
+/* Empties the list. */
+void rocksdb_complete_all(struct work_list *list, bool has_failed);
 
 /* The bodies of the threads; each ends when its queue is over. */
 void *rocksdb_writer_main(void *leaf);
 void *rocksdb_reader_main(void *leaf);
+void *rocksdb_bulk_main(void *leaf);
+bool rocksdb_leaf_accepts_bulk(struct rocksdb_leaf *leaf, enum leaf_bulk_kind kind);
+/* Counts the bytes of range deletions in a file, so that their space is also reclaimed after a restart. */
+void rocksdb_leaf_note_dropped(struct rocksdb_leaf *leaf, uint64_t bytes);
 /* Everything that was written before is durable, or the leaf has failed. False: there is no room to prove it
  * (journal_prove()), and it is tried again with the next sync. */
 bool rocksdb_leaf_sync(struct rocksdb_leaf *leaf);

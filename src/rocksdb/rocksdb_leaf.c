@@ -443,11 +443,13 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     rocksdb_options_destroy(leaf->database_options);
     work_queue_release(&leaf->writes);
     work_queue_release(&leaf->reads);
+    work_queue_release(&leaf->bulks);
     pthread_cond_destroy(&leaf->sync_asked);
     pthread_mutex_destroy(&leaf->due_mutex);
     pthread_mutex_destroy(&leaf->sync_mutex);
     pthread_mutex_destroy(&leaf->trees_mutex);
     pthread_mutex_destroy(&leaf->flush_mutex);
+    pthread_mutex_destroy(&leaf->memtable_mutex);
     pthread_mutex_destroy(&leaf->failure_mutex);
     heap_give(leaf);
 }
@@ -459,6 +461,7 @@ static void init_locks(struct rocksdb_leaf *leaf) {
     pthread_mutex_init(&leaf->sync_mutex, NULL);
     pthread_mutex_init(&leaf->trees_mutex, NULL);
     pthread_mutex_init(&leaf->flush_mutex, NULL);
+    pthread_mutex_init(&leaf->memtable_mutex, NULL);
     pthread_mutex_init(&leaf->failure_mutex, NULL);
 }
 
@@ -467,6 +470,7 @@ static void start_threads(struct rocksdb_leaf *leaf) {
     if (!leaf->options.is_read_only) {
         start_thread(&leaf->flusher, flush_main, leaf, "gramme-flush");
         start_thread(&leaf->syncer, rocksdb_syncer_main, leaf, "gramme-sync");
+        start_thread(&leaf->bulk_thread, rocksdb_bulk_main, leaf, "gramme-bulk");
     }
     for (; leaf->reader_count < leaf->options.reader_threads; leaf->reader_count++) {
         start_thread(&leaf->readers[leaf->reader_count], rocksdb_reader_main, leaf, "gramme-read");
@@ -480,6 +484,7 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
     atomic_store(&leaf->defers_compactions, options->defers_compactions);
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
+    work_queue_init(&leaf->bulks);
     init_locks(leaf);
     snapshots_init(&leaf->snapshots);
     pthread_mutex_init(&leaf->staged.mutex, NULL);
@@ -541,6 +546,8 @@ bool rocksdb_leaf_close(struct rocksdb_leaf *leaf) {
         pthread_join(leaf->readers[i], NULL);
     }
     if (!leaf->options.is_read_only) {
+        work_queue_stop(&leaf->bulks);
+        pthread_join(leaf->bulk_thread, NULL);
         empty_journal(leaf);
     }
     bool whole = !atomic_load(&leaf->failed);

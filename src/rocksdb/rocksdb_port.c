@@ -180,6 +180,16 @@ static void port_sync(struct leaf_port *port) {
     rocksdb_leaf_ask_syncer(self->leaf, work);
 }
 
+static bool port_accepts_bulk(struct leaf_port *port, enum leaf_bulk_kind kind) {
+    return rocksdb_leaf_accepts_bulk(port_of(port)->leaf, kind);
+}
+
+static void port_submit_bulk(struct leaf_port *port, struct leaf_bulk *bulk, uint64_t token) {
+    struct rocksdb_work *work = work_new(port_of(port), LEAF_COMPLETION_BULK, token);
+    work->bulk = bulk;
+    work_queue_push(&port_of(port)->leaf->bulks, &work->item);
+}
+
 bool rocksdb_port_postpones(struct rocksdb_work *work) {
     struct rocksdb_port *port = work->port;
     pthread_mutex_lock(&port->mutex);
@@ -315,6 +325,8 @@ static const struct leaf_port_operations operations = {
     .get = port_get,
     .submit = port_submit,
     .sync = port_sync,
+    .accepts_bulk = port_accepts_bulk,
+    .submit_bulk = port_submit_bulk,
     .take = port_take,
     .wait = port_wait,
     .scan = port_scan,

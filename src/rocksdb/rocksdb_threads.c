@@ -87,8 +87,7 @@ static void sync_when_there_is_room(struct rocksdb_leaf *leaf) {
     }
 }
 
-/* Empties the list. */
-static void complete_all(struct work_list *list, bool has_failed) {
+void rocksdb_complete_all(struct work_list *list, bool has_failed) {
     for (struct work_item *item = work_list_take(list); item != NULL; item = work_list_take(list)) {
         work_of(item)->status = has_failed ? LEAF_FAILED : LEAF_DONE;
         rocksdb_port_complete(work_of(item));
@@ -123,7 +122,7 @@ void *rocksdb_syncer_main(void *self) {
         pthread_mutex_unlock(&leaf->due_mutex);
         if (wanted.first != NULL) {
             sync_when_there_is_room(leaf);
-            complete_all(&wanted, atomic_load(&leaf->failed));
+            rocksdb_complete_all(&wanted, atomic_load(&leaf->failed));
         } else if (!rocksdb_leaf_sync(leaf)) {
             note_due(leaf);
         }
@@ -214,7 +213,7 @@ static void write_some(struct rocksdb_leaf *leaf, struct work_list *list) {
         write_group(leaf, &group);
         failed = atomic_load(&leaf->failed);
     }
-    complete_all(&group.list, failed);
+    rocksdb_complete_all(&group.list, failed);
 }
 
 static bool has_to_sync(const struct work_list *list) {

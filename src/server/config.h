@@ -128,6 +128,7 @@ struct config {
     uint32_t tracked_keys_max;
     uint32_t notify_flags;
     uint32_t background_latency_ms;
+    uint64_t bootstrap_bytes_per_s; /* 0: no limit */
     uint32_t moved_port_offset;
     enum config_answers answers_for;
     enum redis_mode redis_mode;

@@ -397,6 +397,7 @@ static struct front_options front_options_of(const struct node *node, const stru
         .latency_threshold_ms = config->latency_threshold_ms,
         .script_time_limit_ms = config->script_time_limit_ms,
         .tracked_keys_max = config->tracked_keys_max,
+        .bootstrap_bytes_per_s = config->bootstrap_bytes_per_s,
         .notify_flags = config->notify_flags,
     };
 }

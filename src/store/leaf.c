@@ -1,6 +1,8 @@
 #include "store/leaf.h"
 
 #include "base/codec.h"
+#include "base/mutant.h"
+#include "base/sort.h"
 #include "shared/storage.h"
 #include "store/patch.h"
 #include "store/seal.h"
@@ -121,6 +123,36 @@ bool leaf_batch_next_patch(const struct leaf_batch *batch, size_t *position, str
     };
     *position += sizeof(head) + head.steps_bytes;
     return true;
+}
+
+bool leaf_batch_visit_delete(void *batch, struct view key, struct view value) {
+    (void)value;
+    leaf_batch_delete(batch, LEAF_OBJECTS, key);
+    return true;
+}
+
+static int compare_keys(const void *a, const void *b) {
+    return view_compare(((const struct leaf_entry *)a)->key, ((const struct leaf_entry *)b)->key);
+}
+
+void leaf_batch_keep_unique(struct leaf_batch *batch) {
+    struct leaf_batch unique = {0};
+    struct arena arena;
+    arena_init(&arena);
+    struct leaf_entry *entries = ARENA_ARRAY(&arena, struct leaf_entry, batch->count + 1);
+    for (size_t position = 0, i = 0; leaf_batch_next(batch, &position, &entries[i]); i++) {
+    }
+    entries = sort_stable(entries, batch->count, sizeof(*entries), compare_keys, &arena);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const bool repeats = (i > 0 && view_equal(entries[i - 1].key, entries[i].key)) ||
+                             (i + 1 < batch->count && view_equal(entries[i].key, entries[i + 1].key));
+        if (!entries[i].is_delete && (!repeats || MUTANT(INGEST_OVERWRITES))) {
+            leaf_batch_put(&unique, entries[i].family, entries[i].key, entries[i].value);
+        }
+    }
+    arena_release(&arena);
+    leaf_batch_release(batch);
+    *batch = unique;
 }
 
 void leaf_run_init(struct leaf_run *run, enum leaf_family family, uint32_t records_most, size_t bytes_most) {

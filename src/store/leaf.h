@@ -89,11 +89,33 @@ void leaf_run_release(struct leaf_run *run);
 /* A visitor: false once the run is full. */
 bool leaf_run_visit(void *run, struct view key, struct view value);
 
+enum leaf_bulk_kind { LEAF_BULK_INGEST, LEAF_BULK_DROP };
+
+/* The keys [from, to) of LEAF_OBJECTS. */
+struct leaf_range {
+    uint8_t from[LEAF_PLACE_BYTES];
+    uint8_t to[LEAF_PLACE_BYTES];
+};
+
+/* See store/bulk.h. A drop deletes the ranges, and an ingestion leaves out the keys that the engine has in them. */
+struct leaf_bulk {
+    enum leaf_bulk_kind kind;
+    struct leaf_range ranges[2];
+    uint32_t range_count;
+    struct leaf_batch records; /* to ingest, with a deletion for each key to leave out */
+};
+
+/* A visitor that adds the key's deletion to a batch. */
+bool leaf_batch_visit_delete(void *batch, struct view key, struct view value);
+/* Sorts the batch, and keeps only the puts whose key occurs once in it. */
+void leaf_batch_keep_unique(struct leaf_batch *batch);
+
 enum leaf_completion_kind {
     LEAF_COMPLETION_GET,
     LEAF_COMPLETION_BATCH,
     LEAF_COMPLETION_SYNC,
     LEAF_COMPLETION_SCAN,
+    LEAF_COMPLETION_BULK,
 };
 
 struct leaf_completion {
@@ -120,6 +142,11 @@ struct leaf_port_operations {
     /* Makes durable the batches of this port that have completed. A completion follows, for which later batches do not
      * wait. Not for synchronous ports. */
     void (*sync)(struct leaf_port *port);
+    /* Whether a bulk change would run without waiting for disk space or compactions. NULL: always. */
+    bool (*accepts_bulk)(struct leaf_port *port, enum leaf_bulk_kind kind);
+    /* Makes the completed batches durable, and then the change, which is atomic. The engine borrows `bulk` until the
+     * completion, and leaves in it the records that it has ingested. Not for synchronous ports. */
+    void (*submit_bulk)(struct leaf_port *port, struct leaf_bulk *bulk, uint64_t token);
     /* The next completion, or false. */
     bool (*take)(struct leaf_port *port, struct leaf_completion *ret_completion);
     /* Blocks until take() has something; false when nothing is under way. Start-up, clean stop, tests, offline tools.

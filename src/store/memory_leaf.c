@@ -33,9 +33,10 @@ struct operation {
     enum leaf_family family;
     enum leaf_status status;
     size_t bytes;
-    struct buffer key;   /* get; scan: from */
-    struct buffer value; /* get; scan: to */
-    struct leaf_run run; /* scan */
+    struct buffer key;      /* get; scan: from */
+    struct buffer value;    /* get; scan: to */
+    struct leaf_run run;    /* scan */
+    struct leaf_bulk *bulk; /* until it is applied */
 };
 
 struct memory_port {
@@ -181,6 +182,33 @@ static void port_sync(struct leaf_port *port) {
     operation_new(port_of(port), LEAF_COMPLETION_SYNC, 0)->durability = DURABILITY_SYNC;
 }
 
+static void apply_bulk(struct memory_leaf *leaf, struct operation *operation) {
+    struct leaf_entry entry;
+    make_durable(leaf, operation->id);
+    for (size_t position = 0; leaf_batch_next(&operation->bulk->records, &position, &entry);) {
+        apply_entry(leaf, &entry);
+    }
+    operation->bulk = NULL;
+}
+
+/* Half of the changes apply at once, so a crash or a failure can come before or after the change. */
+static void port_submit_bulk(struct leaf_port *port, struct leaf_bulk *bulk, uint64_t token) {
+    struct operation *operation = operation_new(port_of(port), LEAF_COMPLETION_BULK, token);
+    struct memory_leaf *leaf = port_of(port)->leaf;
+    operation->bulk = bulk;
+    for (uint32_t i = 0; i < bulk->range_count; i++) {
+        const struct view to = view_of(bulk->ranges[i].to, LEAF_PLACE_BYTES);
+        memory_table_scan(&leaf->tables[LEAF_OBJECTS], view_of(bulk->ranges[i].from, LEAF_PLACE_BYTES), &to,
+                          leaf_batch_visit_delete, &bulk->records);
+    }
+    if (bulk->kind == LEAF_BULK_INGEST) {
+        leaf_batch_keep_unique(&bulk->records);
+    }
+    if (operation->id % 2 == 0 && !leaf->failed) {
+        apply_bulk(leaf, operation);
+    }
+}
+
 static bool port_take(struct leaf_port *port, struct leaf_completion *ret_completion) {
     struct memory_port *self = port_of(port);
     operation_free(self->taken);
@@ -263,7 +291,9 @@ static void complete_batches(struct memory_port *port, uint64_t id, enum leaf_st
 static void complete_sync(struct memory_port *port, struct operation *operation, enum leaf_status status) {
     struct memory_leaf *leaf = port->leaf;
     leaf->failed = leaf->failed || status != LEAF_DONE;
-    if (!leaf->failed) {
+    if (!leaf->failed && operation->bulk != NULL) {
+        apply_bulk(leaf, operation);
+    } else if (!leaf->failed) {
         make_durable(leaf, operation->id);
     }
     finish(port, operation, leaf->failed ? LEAF_FAILED : LEAF_DONE);
@@ -278,7 +308,7 @@ void memory_leaf_complete(struct leaf_port *port, uint64_t id, enum leaf_status 
                 complete_get(self, operation, status);
             } else if (operation->kind == LEAF_COMPLETION_SCAN) {
                 complete_scan(self, operation, status);
-            } else if (operation->kind == LEAF_COMPLETION_SYNC) {
+            } else if (operation->kind == LEAF_COMPLETION_SYNC || operation->kind == LEAF_COMPLETION_BULK) {
                 complete_sync(self, operation, status);
             } else {
                 complete_batches(self, id, status);
@@ -343,6 +373,7 @@ static const struct leaf_port_operations operations = {
     .get = port_get,
     .submit = port_submit,
     .sync = port_sync,
+    .submit_bulk = port_submit_bulk,
     .take = port_take,
     .wait = port_wait,
     .scan = port_scan,

@@ -26,6 +26,14 @@ void object_place_write(uint8_t to[PLACE_BYTES], struct partition partition, uin
     }
 }
 
+struct leaf_range object_range(struct partition partition, uint64_t first_hash, uint64_t last_hash) {
+    const struct partition next = {(uint16_t)(partition.value + 1)};
+    struct leaf_range range;
+    object_place_write(range.from, partition, first_hash);
+    object_place_write(range.to, last_hash == UINT64_MAX ? next : partition, last_hash + 1);
+    return range;
+}
+
 bool object_place_read(struct view leaf_key, struct partition *ret_partition, uint64_t *ret_hash,
                        struct view *ret_key) {
     if (leaf_key.size < PLACE_BYTES) {

@@ -76,6 +76,7 @@ static inline struct view object_entry_key(const struct object_entry *entry) {
 
 /* The place as it stands before the key in the leaf. */
 void object_place_write(uint8_t to[PLACE_BYTES], struct partition partition, uint64_t hash);
+struct leaf_range object_range(struct partition partition, uint64_t first_hash, uint64_t last_hash);
 /* False when the bytes are too short to be a leaf key. */
 bool object_place_read(struct view leaf_key, struct partition *ret_partition, uint64_t *ret_hash, struct view *ret_key);
 

@@ -13,6 +13,7 @@ struct scan {
     uint64_t hash_last;
     uint32_t records_most;
     size_t bytes_most;
+    bool is_held; /* until its partition is unlocked */
     bool is_disturbed;
     uint64_t disturbed_from; /* the least hash of the keys that have changed */
     size_t pattern_bytes;
@@ -45,24 +46,17 @@ void scans_release(struct scans *scans) {
     buffer_release(&scans->records);
 }
 
-/* The leaf keys that bound the scan; the end lies behind every key of the last place, since keys are longer. */
-static void scan_bounds(const struct scan *scan, uint8_t from[PLACE_BYTES], uint8_t to[PLACE_BYTES]) {
-    object_place_write(from, scan->partition, scan->hash_from);
-    if (scan->hash_last == UINT64_MAX) {
-        object_place_write(to, (struct partition){(uint16_t)(scan->partition.value + 1)}, 0);
-    } else {
-        object_place_write(to, scan->partition, scan->hash_last + 1);
-    }
-}
-
 static void scan_submit(struct scans *scans, struct scan *scan) {
-    uint8_t from[PLACE_BYTES];
-    uint8_t to[PLACE_BYTES];
     scan->is_disturbed = false;
-    scan_bounds(scan, from, to);
-    enum leaf_status status = scans->port->operations->scan_some(scans->port, scan->family, view_of(from, PLACE_BYTES),
-                                                                 view_of(to, PLACE_BYTES), scan->records_most,
-                                                                 scan->bytes_most, pattern_of(scan), scan->id);
+    scan->is_held =
+        scan->family == LEAF_OBJECTS && storage_holds_keys(scan->partition) && scans->is_locked[scan->partition.value];
+    if (scan->is_held) {
+        return;
+    }
+    const struct leaf_range range = object_range(scan->partition, scan->hash_from, scan->hash_last);
+    enum leaf_status status = scans->port->operations->scan_some(
+        scans->port, scan->family, view_of(range.from, PLACE_BYTES), view_of(range.to, PLACE_BYTES), scan->records_most,
+        scan->bytes_most, pattern_of(scan), scan->id);
     ENSURE(status == LEAF_PENDING);
 }
 
@@ -100,6 +94,19 @@ void scans_disturb(struct scans *scans, const struct record_name *name) {
         if (is_in_range && (!scan->is_disturbed || hash < scan->disturbed_from)) {
             scan->is_disturbed = true;
             scan->disturbed_from = hash;
+        }
+    }
+}
+
+void scans_set_locked(struct scans *scans, struct partition partition, bool is_locked) {
+    scans->is_locked[partition.value] = is_locked;
+    for (struct list_node *node = list_first(&scans->waiting); node != NULL; node = list_next(&scans->waiting, node)) {
+        struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
+        if (scan->is_held) {
+            scan_submit(scans, scan);
+        } else if (is_locked && scan->partition.value == partition.value) {
+            scan->is_disturbed = true;
+            scan->disturbed_from = 0;
         }
     }
 }
@@ -226,6 +233,8 @@ bool scans_complete(struct scans *scans, const struct leaf_completion *completio
     struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
     if (scan->is_disturbed && completion->status == LEAF_DONE &&
         (!completion->run->is_full || scan->disturbed_from <= run_last_hash(completion->run))) {
+        enum { SHORT_PAGE = 64 }; /* a hot key could disturb every reading of a longer page */
+        scan->records_most /= scan->records_most > SHORT_PAGE ? 2 : 1;
         scan_submit(scans, scan);
         return false;
     }
@@ -244,14 +253,12 @@ bool scans_direct(struct scans *scans, struct scan_result *ret_result) {
         return false;
     }
     struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
-    uint8_t from[PLACE_BYTES];
-    uint8_t to[PLACE_BYTES];
-    scan_bounds(scan, from, to);
+    const struct leaf_range range = object_range(scan->partition, scan->hash_from, scan->hash_last);
     leaf_run_release(&scans->direct);
     leaf_run_init(&scans->direct, scan->family, scan->records_most, scan->bytes_most);
     leaf_run_filter(&scans->direct, pattern_of(scan));
-    enum leaf_status status = scans->port->operations->scan(scans->port, scan->family, view_of(from, PLACE_BYTES),
-                                                            view_of(to, PLACE_BYTES), visit_direct, scans);
+    enum leaf_status status = scans->port->operations->scan(scans->port, scan->family, view_of(range.from, PLACE_BYTES),
+                                                            view_of(range.to, PLACE_BYTES), visit_direct, scans);
     answer(scans, scan, status, &scans->direct, ret_result);
     return true;
 }

@@ -19,6 +19,7 @@ struct scans {
     uint64_t next_id;
     struct leaf_run direct; /* what the answer borrows from */
     struct buffer records;  /* struct storage_scanned */
+    bool is_locked[PARTITION_COUNT_MOST];
 };
 
 struct scan_result {
@@ -40,6 +41,8 @@ static inline bool scans_are_waiting(const struct scans *scans) {
 }
 /* A record is about to change, or to be no dirty one any more. */
 void scans_disturb(struct scans *scans, const struct record_name *name);
+/* No scan of a partition's keys is answered while it is locked (store/bulk.h). */
+void scans_set_locked(struct scans *scans, struct partition partition, bool is_locked);
 /* The leaf's completion. False when the scan was disturbed and asked again. The result is valid until the next call. */
 bool scans_complete(struct scans *scans, const struct leaf_completion *completion, struct scan_result *ret_result);
 /* Above a synchronous leaf: does the next one that waits. */

@@ -1,6 +1,8 @@
 #include "store/store.h"
 
 #include "base/heap.h"
+#include "base/mutant.h"
+#include "store/bulk.h"
 #include "store/group_commit.h"
 #include "store/metadata.h"
 #include "store/object_buffer.h"
@@ -20,6 +22,7 @@ struct store {
     struct record_cache cache; /* an empty record there means that a reader thread has found the key absent */
     struct group_commit group;
     struct scans scans;
+    struct bulks bulks;
     struct buffer summary_entries; /* of this turn */
     uint64_t summary_checksum;
     struct buffer leaf_key;  /* scratch */
@@ -42,6 +45,7 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
     record_cache_init(&store->cache, port->synchronous ? 0 : options.buffer_bytes);
     group_commit_init(&store->group, port, options.pacing_bytes);
     scans_init(&store->scans, port, &store->objects, &store->cache);
+    bulks_init(&store->bulks, &store->group, &store->scans);
     buffer_init(&store->leaf_key);
     return store;
 }
@@ -53,6 +57,7 @@ void store_free(struct store *store) {
     object_buffer_release(&store->objects);
     record_cache_release(&store->cache);
     group_commit_release(&store->group);
+    bulks_release(&store->bulks);
     scans_release(&store->scans);
     buffer_release(&store->leaf_key);
     buffer_release(&store->summary_entries);
@@ -121,6 +126,10 @@ static enum storage_status read_missing(struct store *store, const struct record
     store->misses++;
     struct view value = {NULL, 0};
     struct view leaf_key = leaf_key_of(store, name->partition, name->key, name->hash);
+    if (!list_empty(&store->bulks.all) && bulks_defer_read(&store->bulks, name, leaf_key)) {
+        object_buffer_add(&store->objects, name)->reading = true;
+        return STORAGE_PENDING;
+    }
     enum leaf_status status = store->port->operations->get(store->port, name->family, leaf_key, name->family, &value);
     if (store->port->is_near && (status == LEAF_ABSENT || seal_take_off(value, ret_record))) {
         return status == LEAF_ABSENT ? STORAGE_ABSENT : STORAGE_FOUND;
@@ -297,6 +306,7 @@ static enum storage_status remove_record(void *self, enum storage_family of, str
     if (entry == NULL) {
         return STORAGE_ERROR;
     }
+    bulks_note_removal(&store->bulks, &name, object_entry_leaf_key(entry));
     group_commit_delete(&store->group, leaf_family_of(of), object_entry_leaf_key(entry), durability);
     record_cache_remove(&store->cache, &name);
     object_buffer_remove(&store->objects, entry, store->group.number);
@@ -341,6 +351,40 @@ static void evict(void *self, enum storage_family of, struct partition partition
 
 static void forget(void *self, enum storage_family of, struct partition partition) {
     each_cached(self, of, partition, evict);
+}
+
+static bool stage(void *self, struct partition partition, struct view key, struct view record) {
+    struct store *store = self;
+    const struct record_name name = name_of(store, STORAGE_OBJECTS, partition, key);
+    if (!mark_format(store, storage_holds_keys(partition) ? format_of_record(STORAGE_OBJECTS, record)
+                                                          : DATA_FORMAT_WITH_TREES)) {
+        return false;
+    }
+    bulk_stage(&store->bulks, &name, leaf_key_of(store, partition, key, name.hash), record);
+    return true;
+}
+
+/* A cached record or absence would let a read pass the lock. */
+static bool ingest(void *self, struct partition partition, uint64_t token) {
+    struct store *store = self;
+    const bool has_begun = bulk_ingest(&store->bulks, partition, token);
+    if (has_begun && !MUTANT(INGEST_KEEPS_CACHE)) {
+        forget(store, STORAGE_OBJECTS, partition);
+    }
+    return has_begun;
+}
+
+static enum storage_status drop(void *self, struct partition partition, bool with_nodes, uint64_t token) {
+    struct store *store = self;
+    if (!MUTANT(DROP_KEEPS_CACHE)) {
+        forget(store, STORAGE_OBJECTS, partition);
+    }
+    return bulk_drop(&store->bulks, partition, with_nodes, token) ? STORAGE_PENDING : STORAGE_ERROR;
+}
+
+static bool unstage(void *self, struct partition partition, struct storage_scanned *ret_record) {
+    struct store *store = self;
+    return bulk_unstage(&store->bulks, partition, ret_record);
 }
 
 static enum storage_status scan(void *self, enum storage_family of, struct partition partition, uint64_t hash_from,
@@ -557,6 +601,17 @@ static enum storage_status remove_direct(void *self, enum storage_family family,
     return submit_direct(store, durability);
 }
 
+/* The tree nodes are left to the sweep, because one collection can be too large to delete in a step. */
+static enum storage_status drop_direct(void *self, struct partition partition, bool with_nodes, uint64_t token) {
+    (void)with_nodes;
+    (void)token;
+    struct store *store = self;
+    const struct leaf_range range = object_range(partition, 0, UINT64_MAX);
+    (void)store->port->operations->scan(store->port, LEAF_OBJECTS, view_of(range.from, PLACE_BYTES),
+                                        view_of(range.to, PLACE_BYTES), leaf_batch_visit_delete, &store->group.batch);
+    return submit_direct(store, DURABILITY_NONE);
+}
+
 static enum storage_status barrier_direct(void *self, enum durability durability, uint64_t token) {
     (void)durability;
     (void)token;
@@ -645,7 +700,6 @@ struct storage store_storage(struct store *store) {
         .write = write_record,
         .remove = remove_record,
         .write_again = write_again,
-        .forget = forget,
         .evict = evict,
         .pin = store->port->synchronous ? NULL : pin,
         .unpin = unpin,
@@ -669,6 +723,7 @@ struct storage store_storage(struct store *store) {
         storage.read = read_direct;
         storage.write = write_direct;
         storage.remove = remove_direct;
+        storage.drop = drop_direct;
         storage.barrier = barrier_direct;
         storage.raise_doubt = raise_doubt_direct;
         storage.settle_doubt = settle_doubt_direct;
@@ -679,6 +734,11 @@ struct storage store_storage(struct store *store) {
         storage.condemn = condemn_direct;
         storage.remember_witness = remember_witness_direct;
         storage.remember_clock = remember_clock_direct;
+    } else {
+        storage.stage = stage;
+        storage.ingest = ingest;
+        storage.unstage = unstage;
+        storage.drop = drop;
     }
     return storage;
 }
@@ -757,7 +817,22 @@ static bool tell_scan(const struct scan_result *result, struct store_event *ret_
     return true;
 }
 
+/* Starts a read that has waited for a lock. Returns true if the engine has answered it at once. */
+static bool resume_read(struct store *store, struct store_event *ret_event) {
+    struct reader keys = reader_of(buffer_view(&store->bulks.resumed_reads));
+    struct leaf_completion read = {.token = LEAF_OBJECTS, .key = read_sized(&keys)};
+    read.status = store->port->operations->get(store->port, LEAF_OBJECTS, read.key, read.token, &read.value);
+    const bool is_answered = read.status != LEAF_PENDING && take_read(store, &read, ret_event);
+    buffer_consume(&store->bulks.resumed_reads, keys.position);
+    return is_answered;
+}
+
 bool store_next_event(struct store *store, struct store_event *ret_event) {
+    while (buffer_size(&store->bulks.resumed_reads) > 0) {
+        if (resume_read(store, ret_event)) {
+            return true;
+        }
+    }
     struct scan_result scanned;
     if (scans_direct(&store->scans, &scanned)) {
         return tell_scan(&scanned, ret_event);
@@ -782,6 +857,12 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
             }
             continue; /* it was disturbed, and is asked again */
         }
+        if (completion.kind == LEAF_COMPLETION_BULK) {
+            *ret_event = (struct store_event){.kind = STORE_EVENT_WRITTEN,
+                                              .status = completion.status == LEAF_DONE ? STORAGE_FOUND : STORAGE_ERROR,
+                                              .token = bulks_complete(&store->bulks, &completion)};
+            return true;
+        }
         if (completion.kind == LEAF_COMPLETION_SYNC) {
             group_commit_synced(&store->group, completion.status);
             continue;
@@ -797,6 +878,7 @@ void store_end_turn(struct store *store) {
     }
     buffer_clear(&store->summary_entries);
     settle(store, group_commit_end_turn(&store->group));
+    bulks_end_turn(&store->bulks);
     object_buffer_end_turn(&store->objects);
     record_cache_end_turn(&store->cache);
     store->turn_read_bytes = 0;

@@ -1,6 +1,8 @@
 #include "tree/tree.h"
 
+#include "base/hash.h"
 #include "tree/path.h"
+#include "tree/pointer.h"
 #include "tree/records.h"
 
 void tree_open(struct tree *tree, struct forest *forest, struct view root, tree_measure *measure, const void *context) {
@@ -41,4 +43,21 @@ bool tree_get(struct tree *tree, struct view key, struct view *ret_value) {
     }
     *ret_value = tree_stable_value(tree, leaf, entry.value);
     return true;
+}
+
+static uint64_t hash_link(struct tree_node_id id, uint16_t version) {
+    const uint64_t link[] = {id.value, version};
+    return hash64(view_of(link, sizeof(link)), 0);
+}
+
+uint64_t tree_link_checksum(struct tree_node_id id, struct view node) {
+    if (!node_is_root(node)) {
+        return node.size + id.value; /* only an empty root is valid */
+    }
+    uint64_t sum = id.value == 0 ? 0 : hash_link(id, node_version(node));
+    for (struct node_entry entry = {.end = NODE_HEADER_BYTES};
+         !node_has_level(node, 0) && node_read(node, entry.end, &entry);) {
+        sum -= hash_link(pointer_id(entry.value), pointer_version(entry.value));
+    }
+    return sum;
 }

@@ -66,6 +66,10 @@ struct tree_summary tree_remove_range(struct tree *tree, struct key_range range)
  * and only while there is no garbage. It stops early like forest_collect(). */
 void tree_reclaim(struct tree *trees, uint32_t count, uint32_t max);
 
+/* Summed over the roots and the stored nodes of a forest, this gives 0 if each pointer has its node in the right
+ * version, and no node is left over. The order does not matter. A root has the id 0. */
+uint64_t tree_link_checksum(struct tree_node_id id, struct view node);
+
 /* Reads only the nodes that straddle an end of the range. */
 struct tree_summary tree_summarise(struct tree *tree, struct key_range range);
 /* The sum of `count` over the entries below the key. */

@@ -144,12 +144,18 @@ bool message_next_partition(struct reader *list, struct partition *ret_partition
     return true;
 }
 
+enum { REQUEST_IS_MUTUAL = 1, REQUEST_HAS_KEYS = 2 };
+
 void message_encode_sync_request(struct buffer *buffer, const struct message_sync_request *message) {
     size_t begun = frame_begin(buffer, MESSAGE_SYNC_REQUEST);
     write_u64(buffer, message->id);
     write_u16(buffer, message->partition.value);
     write_digest(buffer, message->ring);
-    write_u8(buffer, message->is_mutual ? 1 : 0);
+    write_u8(buffer,
+             (message->is_mutual ? REQUEST_IS_MUTUAL : 0) | (message->bootstrap_keys != 0 ? REQUEST_HAS_KEYS : 0));
+    if (message->bootstrap_keys != 0) {
+        write_varint(buffer, message->bootstrap_keys);
+    }
     frame_end(buffer, begun);
 }
 
@@ -158,9 +164,11 @@ bool message_decode_sync_request(struct view body, struct message_sync_request *
     struct message_sync_request message = {.id = read_u64(&reader)};
     message.partition.value = read_u16(&reader);
     message.ring = read_digest(&reader);
-    const uint8_t is_mutual = read_u8(&reader);
-    message.is_mutual = is_mutual == 1;
-    if (!reader_finished(&reader) || message.id == 0 || is_mutual > 1) {
+    const uint8_t flags = read_u8(&reader);
+    message.is_mutual = (flags & REQUEST_IS_MUTUAL) != 0;
+    message.bootstrap_keys = (flags & REQUEST_HAS_KEYS) != 0 ? read_varint(&reader) : 0;
+    if (!reader_finished(&reader) || message.id == 0 ||
+        (flags & ~REQUEST_IS_MUTUAL) != (message.bootstrap_keys != 0 ? REQUEST_HAS_KEYS : 0)) {
         return false;
     }
     *ret_message = message;

@@ -50,7 +50,8 @@ struct message_sync_request {
     uint64_t id; /* not 0 */
     struct partition partition;
     struct digest ring;
-    bool is_mutual; /* the receiver should request a sync from the sender afterwards */
+    bool is_mutual;          /* the receiver should request a sync from the sender afterwards */
+    uint64_t bootstrap_keys; /* a source with that many keys should ask for a bootstrap; 0: never */
 };
 
 enum sync_outcome {

@@ -43,7 +43,7 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report) {
 }
 
 /* Gossip passes a record on unchanged, so its tagged fields are its own tail. Release 0.4.0 ignores that. */
-enum record_tag { RECORD_MAJORITY_LOSS = 1, RECORD_IS_CATCHING_UP = 2 };
+enum record_tag { RECORD_MAJORITY_LOSS = 1, RECORD_IS_CATCHING_UP = 2, RECORD_COPIED_MIB = 3 };
 
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {
     const struct message_report *report = &record->report;
@@ -58,7 +58,7 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_u64(buffer, record->condition.secret);
     write_u64(buffer, record->condition.secret_before);
     bool has_majorities = record->condition.majority_loss.found_ms != 0 || record->condition.is_catching_up;
-    bool has_health = has_majorities || !health_report_is_empty(&record->health);
+    bool has_health = has_majorities || report->copied_mib != 0 || !health_report_is_empty(&record->health);
     if (has_health || record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
         write_varint(buffer, record->condition.hints);
         loss_report_encode(buffer, record->condition.loss);
@@ -73,9 +73,13 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
         tagged_write_number(buffer, RECORD_IS_CATCHING_UP, record->condition.is_catching_up ? 1 : 0);
         buffer_release(&loss);
     }
+    if (report->copied_mib != 0) {
+        tagged_write_number(buffer, RECORD_COPIED_MIB, report->copied_mib);
+    }
 }
 
-static void read_condition(struct reader *reader, struct member_condition *condition, struct health_report *health) {
+static void read_condition(struct reader *reader, struct member_record *record) {
+    struct member_condition *condition = &record->condition;
     if (reader_left(reader) > 0) {
         condition->troubles = read_varint(reader);
         condition->secret = read_u64(reader);
@@ -86,11 +90,12 @@ static void read_condition(struct reader *reader, struct member_condition *condi
     uint64_t hints = read_varint(&tail);
     if (hints <= UINT32_MAX && loss_report_decode(&tail, &condition->loss)) {
         condition->hints = hints;
-        if (health_report_decode(&tail, health)) {
+        if (health_report_decode(&tail, &record->health)) {
             const struct view fields = read_bytes(&tail, reader_left(&tail));
             struct reader loss = reader_of(tagged_value(fields, RECORD_MAJORITY_LOSS));
             (void)loss_report_decode(&loss, &condition->majority_loss);
             condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
+            record->report.copied_mib = (uint32_t)tagged_number(fields, RECORD_COPIED_MIB);
         }
     }
 }
@@ -110,7 +115,7 @@ bool member_record_decode(struct view payload, struct member_record *ret_record)
     if (!read_addresses(&reader, &record.addresses) || reader.failed || !is_sane) {
         return false;
     }
-    read_condition(&reader, &record.condition, &record.health);
+    read_condition(&reader, &record);
     if (reader.failed) {
         return false;
     }

@@ -24,6 +24,7 @@ struct message_report {
     uint64_t clean;       /* REST: holds nothing that it is not to hold */
     uint32_t to_fill;     /* partitions that are not */
     uint32_t former;      /* partitions of which that is not so */
+    uint64_t copied_mib;  /* that its bootstrap has received in this phase */
     uint64_t all_drained; /* within a node, from its first shard: every awaited member has */
 };
 

@@ -173,10 +173,15 @@ static void disk_write_again(void *self, enum storage_family family, struct part
     (void)partition;
 }
 
-static void disk_forget(void *self, enum storage_family family, struct partition partition) {
-    (void)self;
-    (void)family;
-    (void)partition;
+static enum storage_status disk_drop(void *self, struct partition partition, bool with_nodes, uint64_t token) {
+    struct disk *disk = self;
+    (void)with_nodes;
+    for (size_t i = 0; i < disk->record_count; i++) {
+        if (disk->records[i].family == STORAGE_OBJECTS && disk->records[i].partition.value == partition.value) {
+            buffer_clear(&disk->records[i].bytes);
+        }
+    }
+    return disk_promise(disk, token, false);
 }
 
 static enum storage_status disk_scan(void *self, enum storage_family family, struct partition partition,
@@ -322,7 +327,7 @@ struct storage disk_storage(struct disk *disk) {
         .begin_atomic = disk_begin_atomic,
         .end_atomic = disk_end_atomic,
         .write_again = disk_write_again,
-        .forget = disk_forget,
+        .drop = disk_drop,
         .scan = disk_scan,
         .barrier = disk_barrier,
         .raise_doubt = disk_raise_doubt,

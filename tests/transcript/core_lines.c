@@ -401,7 +401,8 @@ static void print_fill(struct rig *rig, struct view body) {
     struct message_fill fill;
     assert_true(message_decode_fill(body, &fill));
     rig->last_pull = fill.pull;
-    print_format(&rig->log, "fill, from %llu on", (unsigned long long)fill.place_from);
+    print_format(&rig->log, "fill%s, from %llu on", storage_holds_nodes(fill.partition) ? " nodes" : "",
+                 (unsigned long long)fill.place_from);
 }
 
 static void print_parcel(struct rig *rig, struct view body) {

@@ -205,6 +205,7 @@ static const char *const released_figures[] = {
     "gramme_fence_heard",
     "gramme_fence_passed",
     "gramme_filling_bytes",
+    "gramme_filling_ingested",
     "gramme_filling_objects",
     "gramme_flush_dropped",
     "gramme_flush_floor_ms",

@@ -25,6 +25,7 @@ static void root_from(struct rig *rig, char peer, struct partition partition) {
     buffer_release(&frames);
 }
 
+/* Without an object, it is an empty batch of tree nodes. */
 static void parcel_from(struct rig *rig, char peer, const char *key, const char *object, uint64_t pull, bool is_end) {
     struct compressor compressor;
     struct buffer list;
@@ -32,9 +33,12 @@ static void parcel_from(struct rig *rig, char peer, const char *key, const char 
     compressor_init(&compressor);
     buffer_init(&list);
     buffer_init(&frames);
-    parcel_add(&list, &(struct parcel_object){rig_key_name(rig, key), notation_object_bytes(&rig->notation, object)});
+    if (object != NULL) {
+        parcel_add(&list,
+                   &(struct parcel_object){rig_key_name(rig, key), notation_object_bytes(&rig->notation, object)});
+    }
     struct message_parcel parcel = {
-        .partition = rig_partition(rig, key),
+        .partition = object != NULL ? rig_partition(rig, key) : storage_nodes_of(rig_partition(rig, key)),
         .pull = pull,
         .placement_mark = ring_placement_mark(rig->ring, rig_partition(rig, key)),
         .fence = LABEL_FIRST,
@@ -47,6 +51,7 @@ static void parcel_from(struct rig *rig, char peer, const char *key, const char 
     buffer_release(&frames);
     buffer_release(&list);
     compressor_release(&compressor);
+    pass_ms(rig, 1);
 }
 
 static void fill_from(struct rig *rig, char peer, const char *key) {
@@ -66,6 +71,8 @@ static void who_lacks_much_asks_on_for_parcel_after_parcel(void **state) {
     root_from(rig, 'C', rig_partition(rig, "k"));
     says_nothing(rig); /* nor with another one, while it is filled */
     pass_ms(rig, 100);
+    says(rig, "B: fill nodes, from 0 on");
+    parcel_from(rig, 'B', "k", NULL, rig->last_pull, true);
     says(rig, "B: fill, from 0 on");
     parcel_from(rig, 'B', "k", "b1=v", rig->last_pull + 1, false);
     parcel_from(rig, 'C', "k", "b1=v", rig->last_pull, false);
@@ -78,21 +85,6 @@ static void who_lacks_much_asks_on_for_parcel_after_parcel(void **state) {
     rig_free(rig);
 }
 
-/* So it goes at the pace of the disk. */
-static void now_and_then_it_waits_until_all_that_came_is_durable(void **state) {
-    (void)state;
-    struct rig *rig = rig_at_rest();
-    root_from(rig, 'B', rig_partition(rig, "k"));
-    pass_ms(rig, 100);
-    says(rig, "B: fill, from 0 on");
-    rig->shard->filling->unsynced = FILLING_SYNC_BYTES - 1;
-    parcel_from(rig, 'B', "k", "b1=v", rig->last_pull, false);
-    says(rig, "disk: write k b1=v");
-    disk_done(rig);
-    says(rig, "B: fill, from 500 on");
-    rig_free(rig);
-}
-
 static void several_partitions_are_filled_at_the_same_time(void **state) {
     (void)state;
     struct rig *rig = rig_at_rest();
@@ -102,7 +94,7 @@ static void several_partitions_are_filled_at_the_same_time(void **state) {
     pass_ms(rig, 100);
     uint32_t coming = 0;
     for (uint16_t index = 0; index < FILLING_PULLS + 1; index++) {
-        coming += rig->shard->filling->states[index] == FILLING_COMING ? 1 : 0;
+        coming += rig->shard->filling->partitions[index].state == FILLING_COMING ? 1 : 0;
         assert_true(filling_is_wanted(rig->shard, (struct partition){index})); /* and compared with nobody's */
     }
     assert_int_equal(coming, FILLING_PULLS);
@@ -113,7 +105,7 @@ static void a_parcel_that_does_not_come_leaves_the_rest_to_exchange(void **state
     (void)state;
     struct rig *rig = rig_at_rest();
     root_from(rig, 'B', rig_partition(rig, "k"));
-    pass_ms(rig, FILLING_PATIENCE_MS - 100);
+    pass_ms(rig, FILLING_ATTEMPTS_MAX * FILLING_PATIENCE_MS - 100);
     assert_true(filling_is_wanted(rig->shard, rig_partition(rig, "k")));
     pass_ms(rig, 300);
     assert_false(filling_is_wanted(rig->shard, rig_partition(rig, "k")));
@@ -141,7 +133,6 @@ static void an_owner_serves_what_it_has_but_not_just_after_its_start(void **stat
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_lacks_much_asks_on_for_parcel_after_parcel),
-        cmocka_unit_test(now_and_then_it_waits_until_all_that_came_is_durable),
         cmocka_unit_test(several_partitions_are_filled_at_the_same_time),
         cmocka_unit_test(a_parcel_that_does_not_come_leaves_the_rest_to_exchange),
         cmocka_unit_test(an_owner_serves_what_it_has_but_not_just_after_its_start),

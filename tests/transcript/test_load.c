@@ -133,18 +133,16 @@ static void rests_are_as_long_as_the_kind_of_work_and_the_load_ask(void **state)
     struct shard *shard = rig->shard;
     pass_ms(rig, 1100); /* a second in which nobody asked anything */
     assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 0);
-    assert_int_equal(load_rest_ns(shard, LOAD_FAREWELL, NS_PER_MS), 2 * NS_PER_MS);
+    assert_int_equal(load_rest_ns(shard, LOAD_REGION_SYNC, NS_PER_MS), 2 * NS_PER_MS);
     peer_puts(rig, 'B', "k", "b1=v", 0);
     disk_done(rig);
     pass_ms(rig, 1100); /* somebody did, by way of B */
-    assert_int_equal(load_rest_ns(shard, LOAD_SERVING, NS_PER_MS), 0);
-    assert_int_equal(load_rest_ns(shard, LOAD_FAREWELL, NS_PER_MS), 2 * NS_PER_MS);
-    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 15 * NS_PER_MS);
+    assert_int_equal(load_rest_ns(shard, LOAD_REGION_SYNC, NS_PER_MS), 2 * NS_PER_MS);
+    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 7 * NS_PER_MS);
     shard->load.share = LOAD_SHARE_WHOLE / 2;
-    assert_int_equal(load_rest_ns(shard, LOAD_SERVING, NS_PER_MS), NS_PER_MS);
-    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 31 * NS_PER_MS);
+    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 15 * NS_PER_MS);
     shard->load.share = 1;
-    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 31 * NS_PER_MS);
+    assert_int_equal(load_rest_ns(shard, LOAD_FILLING, NS_PER_MS), 15 * NS_PER_MS);
     /* Seed 12100357: after a process was paused for long, it rested many times as long. */
     assert_int_equal(load_rest_ns(shard, LOAD_FILLING, 100 * NS_PER_MS), LOAD_REST_MOST_MS * NS_PER_MS);
     assert_int_equal(load_rest_ns(shard, LOAD_FILLING, 20 * NS_PER_S), LOAD_REST_MOST_MS * NS_PER_MS);

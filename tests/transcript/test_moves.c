@@ -192,6 +192,7 @@ static void nobody_is_a_former_owner_at_rest(void **state) {
                 MEMBERSHIP_SETTLED); /* a wiped one, or one that crashed before it noted that it was clean */
     all_have_drained(rig);
     pass_ms(rig, 60000);
+    disk_done(rig);
     assert_int_equal(count_role(rig, ROLE_FORMER), 0);
     rig_free(rig);
 }
@@ -283,6 +284,14 @@ static void who_is_to_be_the_only_owner_must_have_met_the_others(void **state) {
 
 /* ---- 4: what a former owner coordinates while it deletes ---- */
 
+static struct partition first_dropping(const struct rig *rig) {
+    struct partition partition = {0};
+    while (rig->shard->farewell->handoffs[partition.value].state != HANDOFF_DROPPING) {
+        assert_true(++partition.value < ring_partition_count(rig->ring));
+    }
+    return partition;
+}
+
 static void a_former_owner_deletes_nothing_that_it_acknowledged_since(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 5, .read_quorum = 3, .write_quorum = 1});
@@ -290,10 +299,8 @@ static void a_former_owner_deletes_nothing_that_it_acknowledged_since(void **sta
     lend_log(rig);
     pass_ms(rig, 4000);
     adopts_move(rig, &chain, weight(rig, 'B', 50), MEMBERSHIP_DONE);
-    rig->holds_scans = true;
     all_have_drained(rig); /* nothing is held: it begins to delete at once */
-    assert_int_equal(rig->shard->farewell->state, FAREWELL_DELETING);
-    struct partition partition = rig->shard->farewell->partition;
+    struct partition partition = first_dropping(rig);
     struct rig_key *key = &rig->keys[rig->key_count++];
     (void)snprintf(key->alias, sizeof(key->alias), "f");
     for (int number = 0;; number++) {
@@ -307,7 +314,6 @@ static void a_former_owner_deletes_nothing_that_it_acknowledged_since(void **sta
     }
     rig_forget(rig);
     client(rig, "SET f v");
-    disk_done(rig);
     /* It stands in for nobody: what it took now it would delete. */
     says(rig, "client: -NOREPLICAS too few of the key's replicas are reachable; nothing was done");
     rig_free(rig);
@@ -322,17 +328,14 @@ static void another_version_does_not_end_a_farewell_for_ever(void **state) {
     lend_log(rig);
     pass_ms(rig, 4000);
     adopts_move(rig, &chain, weight(rig, 'B', 50), MEMBERSHIP_DONE);
-    rig->holds_scans = true;
     all_have_drained(rig);
-    assert_int_equal(rig->shard->farewell->state, FAREWELL_DELETING);
+    (void)first_dropping(rig);
     struct membership_event excuse = {.kind = MEMBERSHIP_EXCUSE};
     excuse.member.id = rig->ids['E' - 'A'];
     then(rig, &chain, &excuse, 1);
     adopts(rig, &chain);
-    rig->holds_scans = false;
-    scan_answers(rig, false, true);
-    all_have_drained(rig);
     for (int round = 0; round < 100; round++) {
+        disk_done(rig);
         all_have_drained(rig);
     }
     assert_int_equal(count_role(rig, ROLE_FORMER), 0);

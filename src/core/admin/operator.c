@@ -174,6 +174,8 @@ static void add_member(const struct shard *shard, struct buffer *text, struct me
     add_text(text, ",");
     add_number(text, "former", report->former);
     add_text(text, ",");
+    add_number(text, "copied-bytes", report->copied_mib << 20);
+    add_text(text, ",");
     add_number(text, "disk-percent", records_health_of(shard, index).disk_percent);
     add_region_of(shard, text, index);
     add_troubles(text, troubles_of(shard, index));

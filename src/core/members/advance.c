@@ -50,6 +50,7 @@ static struct message_report report_of_node(const struct shard *shard) {
         report.clean = least(report.clean, of->clean);
         report.to_fill += of->to_fill;
         report.former += of->former;
+        report.copied_mib += of->copied_mib;
     }
     report.drained = least(report.drained, roster_durable(shard));
     report.clean = least(report.clean, shard->roster->cleaned);

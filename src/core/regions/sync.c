@@ -327,7 +327,7 @@ static void on_scanned(struct shard *shard, const struct scan_page *result) {
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync *sync = find(shard, id);
     timers_cancel(&shard->timers, &syncs->alarm.timer);
-    continue_after(shard, load_rest_ns(shard, LOAD_FAREWELL, shard_now(shard).ns - syncs->scan_began.ns));
+    continue_after(shard, load_rest_ns(shard, LOAD_REGION_SYNC, shard_now(shard).ns - syncs->scan_began.ns));
     syncs->scan_began = (struct instant){0};
     if (sync == NULL) {
         return;

@@ -1,12 +1,12 @@
 /* Partition handoff: how a former replica gives up a partition. It begins once every member has drained the end of the
  * move, so that nothing is written here any more. Each partition goes through these states:
  *
- *      UNPROVEN --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> PROVEN
+ *      UNPROVEN --> SYNCING: a sync (sync_source.h) to each replica that reads ask --all succeed--> PROVEN --> DROPPING
  *         ^             | one fails
  *         +-------- FAILING, until the others have ended
  *
  * All syncs begin at once, because the replicas go on taking writes: the later a tree is compared, the more of its
- * segments differ and must be read. The shard then deletes one PROVEN partition at a time.
+ * segments differ and must be read. The store then drops the partitions' ranges (store/bulk.h).
  *
  * After any failure a partition starts again, with less to send.
  *
@@ -18,39 +18,26 @@
 #include "base/figure.h"
 #include "repair/sync_source.h"
 #include "ring/ring.h"
-#include "shared/alarm.h"
 
 struct shard;
 
 enum {
-    FAREWELL_PATIENCE_MS = 3000, /* after a scan that could not start, the handoff starts again */
-    FAREWELL_PAUSE_MS = 300,     /* after any failure */
-    FAREWELL_SCAN_BYTES = 1024 * 1024,
-    FAREWELL_DELETIONS_PER_TICK = 64,
+    FAREWELL_PAUSE_MS = 300,    /* after any failure */
+    FAREWELL_GATHER_MS = 30000, /* the longest that a drop waits for other partitions' syncs, to share their flush */
+    FAREWELL_WORK_MS = 2,       /* of drops in one tick */
 };
 
-enum farewell_state { FAREWELL_IDLE, FAREWELL_DELETING };
-
-enum handoff_state { HANDOFF_UNPROVEN, HANDOFF_SYNCING, HANDOFF_FAILING, HANDOFF_PROVEN };
+enum handoff_state { HANDOFF_UNPROVEN, HANDOFF_SYNCING, HANDOFF_FAILING, HANDOFF_PROVEN, HANDOFF_DROPPING };
 
 struct handoff {
     enum handoff_state state; /* FAILING: one sync has failed, and others are still running */
     uint32_t syncs;           /* that are running */
     uint64_t premises;        /* a hash of this copy and of the replicas' incarnations, when the syncs began */
-    struct instant retry_at;
+    struct instant due;       /* of the next attempt, or of the drop */
 };
 
 struct farewell {
     struct handoff *handoffs; /* by partition */
-    enum farewell_state state;
-    struct partition partition;
-    struct instant until; /* of the step, or of the pause */
-    struct instant step_began;
-    struct alarm rest;       /* between two steps */
-    uint32_t deletions_left; /* in this heartbeat */
-    bool has_failed;         /* a record could not be deleted */
-    bool is_scanning;
-    uint64_t next_hash;
     struct sync_counts synced;
 };
 

@@ -2,97 +2,100 @@
 
 #include "links/lane.h"
 #include "repair/exchange.h"
-#include "replica/replica_answers.h"
+#include "replica/label.h"
 #include "replica/trees.h"
-#include "shared/hash_tree.h"
+#include "replica/unsynced_batches.h"
 #include "shared/shard_state.h"
 
-static alarm_handler on_rested;
-static write_handler on_durable;
+struct fill_request {
+    struct alarm alarm;
+    struct member_index peer;
+    struct message_fill fill;
+};
+
+static alarm_handler advance;
 
 /* ---- what is wanted ---- */
 
 void filling_init(struct shard *shard) {
     struct filling *filling = shard->filling;
-    uint32_t partitions = ring_partition_count(shard->ring);
-    filling->states = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
-    filling->sources = ARENA_ARRAY(&shard->permanent, struct member_index, partitions);
-    memset(filling->states, FILLING_NOTHING, partitions);
-    for (uint32_t index = 0; index < FILLING_PULLS; index++) {
-        filling->pulls[index].rest.ring = on_rested;
-    }
-    buffer_init(&filling->unpacked);
+    const size_t bytes = ring_partition_count(shard->ring) * sizeof(*filling->partitions);
+    filling->partitions = memset(arena_take(&shard->permanent, bytes), 0, bytes);
+    filling->serves_from = instant_after_ms(shard_now(shard), FILLING_JUDGED_MS);
+    pool_init(&filling->request_pool, sizeof(struct fill_request), 64);
     compressor_init(&filling->compressor);
-    filling_server_init(shard);
+    filling_adopt(shard);
 }
 
 void filling_release(struct shard *shard) {
-    buffer_release(&shard->filling->unpacked);
+    for (uint32_t index = 0; index < FILLING_PULLS; index++) {
+        if (shard->filling->pulls[index].state != PULL_IDLE) {
+            ingestion_release(&shard->filling->pulls[index].ingestion);
+        }
+    }
     compressor_release(&shard->filling->compressor);
-    filling_server_release(shard);
+    pool_release(&shard->filling->request_pool);
 }
 
 void filling_adopt(struct shard *shard) {
     struct filling *filling = shard->filling;
-    memset(filling->states, FILLING_NOTHING, ring_partition_count(shard->ring));
+    for (struct partition at = {0}; at.value < ring_partition_count(shard->ring); at.value++) {
+        const bool is_new = replica_role(shard, at) != ROLE_HOLDER ||
+                            (replica_is_filling(shard, at) && filling->partitions[at.value].state != FILLING_NOTHING);
+        filling->partitions[at.value] = (struct filled_partition){.state = is_new ? FILLING_NEW : FILLING_NOTHING};
+    }
     filling->wanted = 0;
+    filling->bytes_received = 0;
     for (uint32_t index = 0; index < FILLING_PULLS; index++) {
-        filling->pulls[index].number = 0;
-        timers_cancel(&shard->timers, &filling->pulls[index].rest.timer);
+        filling->pulls[index].phase = PULL_ABANDONED;
     }
 }
 
-bool filling_is_wanted(const struct shard *shard, struct partition partition) {
-    uint8_t state = shard->filling->states[partition.value];
-    return state == FILLING_WANTED || state == FILLING_COMING;
-}
-
-/* The first segment of which nothing is here. */
-static bool first_gap(const struct hash_tree *tree, uint64_t *ret_place) {
-    static const struct digest nothing;
-    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        if (digest_equal(tree->segments[segment], nothing)) {
-            *ret_place = hash_tree_first_place(segment);
+bool filling_is_pulling(const struct shard *shard, struct partition partition) {
+    for (uint32_t index = 0; index < FILLING_PULLS; index++) {
+        const struct pull *pull = &shard->filling->pulls[index];
+        if (pull->state != PULL_IDLE && pull->ingestion.partition.value == partition.value) {
             return true;
         }
     }
     return false;
 }
 
-static void want(struct shard *shard, struct partition partition, struct member_index from) {
-    struct filling *filling = shard->filling;
-    filling->states[partition.value] = FILLING_WANTED;
-    filling->sources[partition.value] = from;
-    filling->wanted++;
+bool filling_is_wanted(const struct shard *shard, struct partition partition) {
+    return shard->filling->partitions[partition.value].state >= FILLING_WANTED;
 }
 
-/* However it went, what is left is exchange's; the last one calls for it. */
-static void want_no_more(struct shard *shard, struct partition partition) {
-    struct filling *filling = shard->filling;
-    filling->states[partition.value] = FILLING_OVER;
-    filling->wanted--;
-    if (filling->wanted == 0) {
+bool filling_is_over(const struct shard *shard, struct partition partition) {
+    return shard->filling->partitions[partition.value].attempts >= FILLING_ATTEMPTS_MAX;
+}
+
+/* A tree is unknown until an earlier drop of the partition has ended. */
+static bool want(struct shard *shard, struct partition partition, struct member_index from) {
+    if (trees_known(shard, partition) == NULL || filling_is_wanted(shard, partition) ||
+        filling_is_over(shard, partition)) {
+        return false;
+    }
+    shard->filling->partitions[partition.value].state = FILLING_WANTED;
+    shard->filling->partitions[partition.value].source = from;
+    shard->filling->wanted++;
+    return true;
+}
+
+static void want_no_more(struct shard *shard, struct filled_partition *filled) {
+    filled->state = FILLING_NOTHING;
+    if (--shard->filling->wanted == 0) {
         exchange_hurry(shard);
     }
 }
 
 void filling_begin(struct shard *shard, struct partition partition) {
-    uint64_t place;
-    const struct hash_tree *tree = trees_known(shard, partition);
-    if (tree != NULL && shard->filling->states[partition.value] == FILLING_NOTHING && first_gap(tree, &place)) {
-        want(shard, partition, shard->self);
+    if (shard->filling->partitions[partition.value].state == FILLING_NEW) {
+        (void)want(shard, partition, shard->self);
     }
 }
 
 bool filling_begin_from(struct shard *shard, struct partition partition, struct member_index peer) {
-    uint64_t place;
-    const struct hash_tree *tree = trees_known(shard, partition);
-    if (tree == NULL || filling_is_wanted(shard, partition) || !first_gap(tree, &place) ||
-        !ring_is_owner(shard->ring, partition, peer)) {
-        return false; /* an owner to come serves nobody: the two compare keys */
-    }
-    want(shard, partition, peer);
-    return true;
+    return ring_is_owner(shard->ring, partition, peer) && want(shard, partition, peer);
 }
 
 /* ---- pulling ---- */
@@ -101,7 +104,7 @@ bool filling_begin_from(struct shard *shard, struct partition partition, struct 
 static bool choose_source(const struct shard *shard, struct partition partition, struct member_index *ret_source) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     uint32_t owners = ring_replica_count(shard->ring);
-    struct member_index named = shard->filling->sources[partition.value];
+    struct member_index named = shard->filling->partitions[partition.value].source;
     bool is_any = member_index_equal(named, shard->self);
     for (uint32_t step = 0; step < owners; step++) {
         struct member_index owner = list[(partition.value + step) % owners];
@@ -115,178 +118,209 @@ static bool choose_source(const struct shard *shard, struct partition partition,
     return false;
 }
 
+static uint64_t bytes_per_tick(const struct shard *shard) {
+    const uint64_t rate = shard->filling->node_bytes_per_s;
+    return rate == 0 ? UINT64_MAX : rate / shard->options.shard_count / (1000 / HEARTBEAT_MS) + 1;
+}
+
+static struct partition range_of(const struct pull *pull) {
+    return pull->phase == PULL_NODES ? storage_nodes_of(pull->ingestion.partition) : pull->ingestion.partition;
+}
+
 static void ask(struct shard *shard, struct pull *pull) {
-    struct buffer *output = lane_output(shard, pull->peer, pull->partition, 0);
+    if (shard->filling->debt_bytes >= bytes_per_tick(shard)) {
+        pull->state = PULL_BLOCKED;
+        return;
+    }
+    struct buffer *output = lane_output(shard, pull->peer, pull->ingestion.partition, 0);
+    pull->state = PULL_ASKING;
     pull->asked = shard_now(shard);
-    if (output != NULL) {
-        struct message_fill message = {.partition = pull->partition, .pull = pull->number, .place_from = pull->place};
-        message_encode_fill(output, &message);
-    }
-}
-
-static bool pull_begin(struct shard *shard, struct pull *pull, struct partition partition, struct member_index peer) {
-    const struct hash_tree *tree = trees_known(shard, partition);
-    if (tree == NULL || !first_gap(tree, &pull->place)) {
-        want_no_more(shard, partition);
-        return false;
-    }
-    shard->filling->states[partition.value] = FILLING_COMING;
     pull->number = shard->next_request++;
-    pull->partition = partition;
-    pull->peer = peer;
-    pull->is_end = false;
-    pull->is_storing = false;
-    ask(shard, pull);
-    return true;
+    if (output != NULL) {
+        message_encode_fill(output, &(struct message_fill){range_of(pull), pull->number, pull->place});
+    }
 }
 
-/* The next partition of which somebody in reach has more. */
+/* A pull ends instead of waiting for room, because its unused tree nodes cannot be swept before that. */
+static bool lacks_room(const struct shard *shard) {
+    return shard->load.memory_is_short || shard->load.disk_is_full;
+}
+
 static void pull_next(struct shard *shard, struct pull *pull) {
     struct filling *filling = shard->filling;
     uint32_t partitions = ring_partition_count(shard->ring);
-    for (uint32_t step = 0; filling->wanted > 0 && step < partitions; step++) {
+    for (uint32_t step = 0; filling->wanted > 0 && !lacks_room(shard) && step < partitions; step++) {
         struct partition partition = {(uint16_t)((filling->next + step) % partitions)};
+        struct filled_partition *filled = &filling->partitions[partition.value];
         struct member_index source;
-        if (filling->states[partition.value] != FILLING_WANTED) {
+        if (filled->state != FILLING_WANTED || filling_is_pulling(shard, partition)) {
             continue;
         }
         if (choose_source(shard, partition, &source)) {
-            if (pull_begin(shard, pull, partition, source)) {
-                filling->next = (partition.value + 1u) % partitions;
-                return;
-            }
-        } else if (!member_index_equal(filling->sources[partition.value], shard->self)) {
-            want_no_more(shard, partition); /* whoever was to send it is out of reach */
+            *pull = (struct pull){.peer = source, .peer_run = peer_of(shard, source)->run, .alarm.ring = advance};
+            pull->phase = peer_of(shard, source)->version >= PROTOCOL_WITH_INGESTION ? PULL_NODES : PULL_KEYS;
+            ingestion_init(&pull->ingestion, partition, shard_wall(shard), &pull->alarm);
+            filled->state = FILLING_COMING;
+            filling->next = (partition.value + 1u) % partitions;
+            ask(shard, pull);
+            return;
+        }
+        if (!member_index_equal(filled->source, shard->self)) {
+            want_no_more(shard, filled); /* its source is unreachable */
         }
     }
 }
 
-static void pull_over(struct shard *shard, struct pull *pull) {
-    pull->number = 0;
-    want_no_more(shard, pull->partition);
-    pull_next(shard, pull);
+static void advance(struct shard *shard, struct alarm *alarm) {
+    struct pull *pull = CONTAINER_OF(alarm, struct pull, alarm);
+    struct filled_partition *filled = &shard->filling->partitions[pull->ingestion.partition.value];
+    pull->phase = lacks_room(shard) || pull->ingestion.has_failed ? PULL_ABANDONED : pull->phase;
+    const bool has_ended_range = pull->place == 0 || pull->phase == PULL_ABANDONED;
+    if (pull->ingestion.count > 0 && (has_ended_range || ingestion_is_due(shard, &pull->ingestion))) {
+        pull->state = ingestion_store_table(shard, &pull->ingestion) ? PULL_BUSY : PULL_BLOCKED;
+    } else if (pull->phase < PULL_COMPLETE) {
+        ask(shard, pull);
+    } else {
+        pull->state = PULL_IDLE;
+        ingestion_release(&pull->ingestion);
+        if (filled->state == FILLING_COMING) {
+            filled->attempts += pull->phase == PULL_COMPLETE ? FILLING_ATTEMPTS_MAX : 1;
+            want_no_more(shard, filled);
+        }
+        pull_next(shard, pull);
+    }
+}
+
+/* A source that has restarted may have lost writes, and then reuses the versions of tree nodes. */
+static bool is_source_alive(struct shard *shard, const struct pull *pull) {
+    return peer_is_reachable(shard, pull->peer, pull->ingestion.partition) &&
+           peer_of(shard, pull->peer)->run == pull->peer_run;
 }
 
 void filling_beat(struct shard *shard) {
+    uint64_t *debt = &shard->filling->debt_bytes;
+    *debt -= *debt < bytes_per_tick(shard) ? *debt : bytes_per_tick(shard);
     for (uint32_t index = 0; index < FILLING_PULLS; index++) {
         struct pull *pull = &shard->filling->pulls[index];
-        if (pull->number == 0) {
+        const bool has_timed_out = shard_now(shard).ns >= instant_after_ms(pull->asked, FILLING_PATIENCE_MS).ns;
+        if (pull->state == PULL_IDLE) {
             pull_next(shard, pull);
-        } else if (!timer_is_scheduled(&pull->rest.timer) &&
-                   shard_now(shard).ns >= pull->asked.ns + FILLING_PATIENCE_MS * NS_PER_MS) {
-            pull_over(shard, pull);
+        } else if (pull->state == PULL_ASKING && (pull->phase == PULL_ABANDONED || has_timed_out)) {
+            pull->phase =
+                ++pull->timeouts < FILLING_ATTEMPTS_MAX && is_source_alive(shard, pull) ? pull->phase : PULL_ABANDONED;
+            advance(shard, &pull->alarm);
+        } else if (pull->state == PULL_BLOCKED) {
+            advance(shard, &pull->alarm);
         }
     }
 }
 
-/* A number is given up with its pull: what comes or ends later is of none. */
-static struct pull *pull_find(const struct shard *shard, uint64_t number) {
-    for (uint32_t index = 0; number != 0 && index < FILLING_PULLS; index++) {
-        if (shard->filling->pulls[index].number == number) {
-            return &shard->filling->pulls[index];
-        }
-    }
-    return NULL;
+static bool awaits(struct shard *shard, const struct pull *pull, const struct peer *from,
+                   const struct message_parcel *parcel) {
+    return pull->state == PULL_ASKING && pull->number == parcel->pull && pull->phase != PULL_ABANDONED &&
+           member_index_equal(pull->peer, from->member) && is_source_alive(shard, pull) &&
+           range_of(pull).value == parcel->partition.value && (parcel->is_end || parcel->place_next > pull->place) &&
+           parcel->placement_mark <= ring_placement_mark(shard->ring, pull->ingestion.partition);
 }
 
-/* ---- a parcel ---- */
-
-static void take(struct shard *shard, const struct source *source, const struct message_parcel *parcel) {
-    struct reader list = reader_of(parcel->list);
-    struct parcel_object object;
-    while (parcel_next(&list, &object)) {
-        struct message_put put = {
-            .partition = parcel->partition,
-            .placement_mark = parcel->placement_mark,
-            .flags = PUT_REPAIR,
-            .fence = parcel->fence,
-            .key = object.key,
-            .object = object.object,
-        };
-        replica_put(shard, source, &put);
-    }
-}
-
-static bool is_awaited(const struct pull *pull, const struct source *source, const struct message_parcel *parcel) {
-    return member_index_equal(pull->peer, source->lane->peer->member) && !pull->is_storing &&
-           pull->partition.value == parcel->partition.value && (parcel->is_end || parcel->place_next > pull->place);
-}
-
-static void go_on(struct shard *shard, struct pull *pull) {
-    if (pull->is_end) {
-        pull_over(shard, pull);
-    } else {
-        ask(shard, pull);
-    }
-}
-
-static void on_rested(struct shard *shard, struct alarm *rest) {
-    go_on(shard, CONTAINER_OF(rest, struct pull, rest));
-}
-
-static void rest(struct shard *shard, struct pull *pull, uint64_t took_ns) {
-    uint64_t rest_ns = load_rest_ns(shard, LOAD_FILLING, took_ns);
-    if (rest_ns == 0) {
-        go_on(shard, pull);
-    } else {
-        timers_schedule(&shard->timers, &pull->rest.timer, instant_after_ns(shard_now(shard), rest_ns));
-    }
-}
-
-/* One waits for the disk now and then, and all others with it once that is slow: nothing is fetched faster than it can
- * be stored, nor a disk asked to sync each small parcel. */
-static void store(struct shard *shard, struct pull *pull, size_t bytes) {
-    struct storage *storage = &shard->options.storage;
-    shard->filling->unsynced += bytes;
-    if (shard->filling->unsynced < FILLING_SYNC_BYTES) {
-        rest(shard, pull, pull->work_ns);
-        return;
-    }
-    shard->filling->unsynced = 0;
-    pull->is_storing = true;
-    uint64_t token = write_token(shard, on_durable, pull->number);
-    enum storage_status status = storage->barrier(storage->self, DURABILITY_SYNC, token);
-    if (status != STORAGE_PENDING) {
-        on_durable(shard, pull->number, status == STORAGE_FOUND);
-    }
-}
-
-static void on_parcel(struct shard *shard, const struct source *source, struct view body) {
+void filling_on_parcel(struct shard *shard, const struct source *source, struct view body) {
     struct filling *filling = shard->filling;
+    const struct instant begun = shard_clock(shard);
     struct message_parcel parcel;
-    if (filling->wanted == 0 || !message_decode_parcel(body, &filling->compressor, &filling->unpacked, &parcel)) {
-        return;
+    struct buffer unpacked = {0};
+    const bool is_valid = source->lane != NULL && message_decode_parcel(body, &filling->compressor, &unpacked, &parcel);
+    for (struct pull *pull = filling->pulls; is_valid && pull < filling->pulls + FILLING_PULLS; pull++) {
+        if (awaits(shard, pull, source->lane->peer, &parcel)) {
+            ingestion_add(shard, &pull->ingestion, &parcel);
+            filling->bytes_received += parcel.list.size;
+            filling->debt_bytes += parcel.list.size;
+            pull->place = parcel.is_end ? 0 : parcel.place_next;
+            pull->phase += parcel.is_end ? 1 : 0;
+            pull->state = PULL_BUSY;
+            const uint64_t rest_ns = load_rest_ns(shard, LOAD_FILLING, shard_clock(shard).ns - begun.ns);
+            timers_schedule(&shard->timers, &pull->alarm.timer, instant_after_ns(shard_now(shard), rest_ns));
+        }
     }
-    struct pull *pull = pull_find(shard, parcel.pull);
-    if (pull == NULL || !is_awaited(pull, source, &parcel)) {
-        return; /* it was given up, or is another's */
-    }
-    struct instant begun = shard_clock(shard);
-    take(shard, source, &parcel);
-    pull->work_ns = shard_clock(shard).ns - begun.ns;
-    pull->place = parcel.place_next;
-    pull->is_end = parcel.is_end;
-    store(shard, pull, parcel.list.size);
+    buffer_release(&unpacked);
 }
 
-/* A store that has failed says so itself, and takes nothing more. */
-static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
-    (void)is_durable;
-    struct pull *pull = pull_find(shard, id);
-    if (pull != NULL && pull->is_storing) {
-        pull->is_storing = false;
-        rest(shard, pull, pull->work_ns);
+/* ---- at the source, which keeps no state between two batches ---- */
+
+static bool may_serve(const struct shard *shard, const struct fill_request *request) {
+    const struct partition partition = storage_keys_of(request->fill.partition);
+    return request->fill.partition.value <= storage_nodes_of(partition).value &&
+           partition.value < ring_partition_count(shard->ring) && replica_role(shard, partition) == ROLE_HOLDER &&
+           ring_is_owner(shard->ring, partition, shard->self) &&
+           ring_is_holder(shard->ring, partition, request->peer) && peer_is_reachable(shard, request->peer, partition);
+}
+
+static void send_parcel(struct shard *shard, const struct fill_request *request, const struct scan_page *page) {
+    struct filling *filling = shard->filling;
+    const struct partition partition = storage_keys_of(request->fill.partition);
+    struct view latest = VIEW("");
+    struct buffer list = {0};
+    for (uint32_t index = 0; index < page->count; index++) {
+        const struct storage_scanned *at = &page->records[index];
+        struct parcel_object item = {at->key, at->record};
+        if (storage_holds_nodes(request->fill.partition)) {
+            parcel_add(&list, &item);
+        } else if (replica_scanned_object(shard, at, &item.object)) {
+            parcel_add(&list, &item);
+            latest = unsynced_batches_later_key(shard, latest, at->key);
+            filling->objects_sent++;
+        }
+    }
+    const struct message_parcel parcel = {
+        .partition = request->fill.partition,
+        .pull = request->fill.pull,
+        .placement_mark = ring_placement_mark(shard->ring, partition),
+        .fence = label_of(shard, partition, LABEL_FIRST),
+        .is_end = page->is_end,
+        .place_next = page->is_end ? UINT64_MAX : page->next_hash,
+        .list = buffer_view(&list),
+    };
+    /* It takes the connection for large messages, so that no client's request waits behind it. */
+    struct buffer *output = key_lane_output(shard, latest, request->peer, partition, BULK_BYTES + parcel.list.size);
+    const size_t before = output == NULL ? 0 : buffer_size(output);
+    if (output != NULL && message_encode_parcel(output, &parcel, &filling->compressor)) {
+        filling->bytes_sent += buffer_size(output) - before;
+    }
+    buffer_release(&list);
+}
+
+static void on_scanned(struct shard *shard, const struct scan_page *page) {
+    struct fill_request *request = (struct fill_request *)(uintptr_t)page->id;
+    if (page->status == STORAGE_FOUND && may_serve(shard, request)) {
+        send_parcel(shard, request, page);
+    }
+    pool_give(&shard->filling->request_pool, request);
+    shard->filling->request_count--;
+}
+
+static void serve(struct shard *shard, struct alarm *alarm) {
+    struct fill_request *request = CONTAINER_OF(alarm, struct fill_request, alarm);
+    /* Release 0.4.0 merges each batch in one step, so it gets small ones. */
+    const uint32_t pages = peer_of(shard, request->peer)->version >= PROTOCOL_WITH_INGESTION ? 4 : 1;
+    const struct scan_range range = {STORAGE_OBJECTS,
+                                     request->fill.partition,
+                                     request->fill.place_from,
+                                     UINT64_MAX,
+                                     pages * shard->options.scan_records,
+                                     FILLING_SCAN_BYTES};
+    if (!may_serve(shard, request) || !scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
+        on_scanned(shard, &(struct scan_page){.id = (uintptr_t)request, .status = STORAGE_ERROR});
     }
 }
 
-void filling_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
-    if (source->lane == NULL) {
-        return; /* shards of one node share no partition */
-    }
-    if (kind == MESSAGE_FILL) {
-        filling_on_fill(shard, source, body);
-    } else {
-        on_parcel(shard, source, body);
+void filling_on_fill(struct shard *shard, const struct source *source, struct view body) {
+    struct filling *filling = shard->filling;
+    struct message_fill fill;
+    if (source->lane != NULL && message_decode_fill(body, &fill) && filling->request_count < FILLING_REQUESTS_MOST) {
+        struct fill_request *request = pool_take(&filling->request_pool);
+        *request = (struct fill_request){.alarm.ring = serve, .peer = source->lane->peer->member, .fill = fill};
+        filling->request_count++;
+        timers_schedule(&shard->timers, &request->alarm.timer,
+                        filling->serves_from.ns > shard_now(shard).ns ? filling->serves_from : shard_now(shard));
     }
 }
 
@@ -295,6 +329,7 @@ void filling_receive(struct shard *shard, const struct source *source, uint8_t k
 void filling_figures(const struct shard *shard, const struct figure_list *list) {
     const struct filling *filling = shard->filling;
     figure_level(list, VIEW("gramme_partitions_wanted"), filling->wanted);
+    figure_count(list, VIEW("gramme_filling_ingested"), shard->replica->ingested);
     figure_count(list, VIEW("gramme_filling_objects"), filling->objects_sent);
     figure_count(list, VIEW("gramme_filling_bytes"), filling->bytes_sent);
 }

@@ -190,6 +190,7 @@ void moves_beat(struct shard *shard, uint64_t oldest) {
     uint64_t version = roster_version(shard);
     shard->advance->own.drained = drained(shard, oldest);
     shard->advance->own.to_fill = moves->to_fill - moves->filled + shipping_partitions_to_fill(shard);
+    shard->advance->own.copied_mib = shard->filling->bytes_received >> 20;
     shard->advance->own.former = replica_former_count(shard);
     if (moves->barrier != 0) {
         return;

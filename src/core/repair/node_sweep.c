@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "base/sort.h"
+#include "repair/filling.h"
 #include "replica/collection_work.h"
 #include "replica/replica.h"
 #include "replica/staging.h"
@@ -38,6 +39,9 @@ static bool choose_partition(struct shard *shard) {
     do {
         partition->value = (uint16_t)((partition->value + 1U) % ring_partition_count(shard->ring));
     } while (!nodes->has_orphans[partition->value]);
+    if (filling_is_pulling(shard, *partition) && !MUTANT(SWEEP_IGNORES_BOOTSTRAP)) {
+        return false; /* its headers arrive after their nodes */
+    }
     nodes->has_orphans[partition->value] = false;
     nodes->orphaned--;
     enter(shard, SWEEP_PROBING);

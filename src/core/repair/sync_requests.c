@@ -101,6 +101,13 @@ void sync_requests_clear(struct shard *shard) {
     }
 }
 
+static uint64_t bootstrap_keys(struct shard *shard, const struct sync_request *request) {
+    const struct hash_tree *tree = trees_known(shard, request->partition);
+    const bool may_bootstrap = tree != NULL && !filling_is_over(shard, request->partition) &&
+                               peer_of(shard, request->peer)->version >= PROTOCOL_WITH_INGESTION;
+    return may_bootstrap ? 2 * trees_all_keys(tree) + HASH_TREE_SEGMENTS : 0;
+}
+
 static bool send_request(struct shard *shard, struct sync_request *request) {
     struct buffer *output = lane_output(shard, request->peer, request->partition, 0);
     if (output == NULL) {
@@ -112,6 +119,7 @@ static bool send_request(struct shard *shard, struct sync_request *request) {
                                             .partition = request->partition,
                                             .ring = ring_digest(shard->ring),
                                             .is_mutual = (request->flags & REQUEST_MUTUAL) != 0,
+                                            .bootstrap_keys = bootstrap_keys(shard, request),
                                         });
     shard->exchange->bytes_sent += buffer_size(output) - before;
     request->sent_at = shard_now(shard);
@@ -218,7 +226,12 @@ static void on_question(struct shard *shard, const struct source *source, struct
         sync_answers_refuse(shard, source, question.id, SYNC_DECLINED);
     } else if (question.question == SYNC_COMPARE) {
         shard->exchange->trees_sent += digest_equal(tree->sum, question.root) ? 0 : 1;
-        sync_answers_compare(shard, source, &question, tree);
+        /* A source that sees many empty segments would ask for another bootstrap instead of sending them. */
+        struct hash_tree shown = *tree;
+        for (size_t i = 0; i < HASH_TREE_SEGMENTS && filling_is_over(shard, question.partition); i++) {
+            shown.segments[i].low += shown.segments[i].low == 0 ? 1 : 0;
+        }
+        sync_answers_compare(shard, source, &question, &shown);
     } else if (question.question == SYNC_LIST) {
         sync_answers_list(shard, source, &question);
     }
@@ -317,6 +330,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
         .id = request.id,
         .asker = *source,
         .is_mutual = request.is_mutual,
+        .bootstrap_keys = request.bootstrap_keys,
     };
     if (digest_equal(request.ring, ring_digest(shard->ring)) &&
         exchange_is_comparable(shard, order.target, order.partition)) {

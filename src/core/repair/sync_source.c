@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "links/lane.h"
 #include "members/roster.h"
-#include "repair/filling.h"
 #include "repair/recovery.h"
 #include "replica/horizons.h"
 #include "replica/informed.h"
@@ -19,6 +18,7 @@ enum {
     STANDSTILL_MS_MAX = 10000,  /* an answer can queue behind those of the other syncs */
     UNSTORED_OBJECTS_MAX = 256, /* a sync with that many scans no further */
     RESENT_PER_TICK = 16,
+    FEW_SEGMENTS = 8,
 };
 
 /* In the states up to LISTING, the target owes an answer. */
@@ -242,7 +242,8 @@ static void scan_next(struct shard *shard) {
     }
 }
 
-/* Only a replica that reads ask serves a bootstrap. */
+/* Clients soon write to every segment of an empty replica, so its number of keys counts too. Only a replica that reads
+ * ask serves a bootstrap. */
 static bool should_bootstrap(const struct shard *shard, const struct sync *sync) {
     const struct hash_tree *tree = trees_known(shard, sync->order.partition);
     uint32_t lacking = 0;
@@ -253,7 +254,9 @@ static bool should_bootstrap(const struct shard *shard, const struct sync *sync)
             lacking += segment_set_has(&sync->walk.occupied, segment) ? 0 : 1;
         }
     }
-    return filling_is_worthwhile(lacking, occupied) && ring_is_owner(shard->ring, sync->order.partition, shard->self);
+    const uint64_t keys = sync->order.bootstrap_keys;
+    return ((lacking > FEW_SEGMENTS && lacking * 2 >= occupied) || (keys != 0 && trees_all_keys(tree) >= keys)) &&
+           ring_is_owner(shard->ring, sync->order.partition, shard->self);
 }
 
 static void take_segments(struct shard *shard, struct sync *sync, struct view hashes) {

@@ -43,6 +43,7 @@ struct sync_order {
     /* These are for `on_end`. */
     uint64_t id;
     struct source asker;
+    uint64_t bootstrap_keys; /* as in the SYNC_REQUEST */
     bool is_mutual;
 };
 

@@ -82,6 +82,8 @@ struct cache_index {
 void cache_index_init(struct shard *shard);
 void cache_index_release(struct shard *shard);
 void cache_index_follow_table(struct shard *shard);
+/* For keys that were deleted as a range, which the index cannot list. */
+void cache_index_rebuild(struct shard *shard);
 /* Adjusts the implicit budgets to what the store holds now. */
 void cache_index_share_memory(struct shard *shard);
 

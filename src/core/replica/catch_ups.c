@@ -249,6 +249,14 @@ void catch_ups_begin(struct shard *shard, struct partition partition, struct vie
     }
 }
 
+void catch_ups_abandon_partition(struct shard *shard, struct partition partition) {
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&shard->catch_ups->by_key, &cursor)) != NULL;) {
+        struct job *job = CONTAINER_OF(node, struct job, by_key);
+        job->is_abandoned = job->is_abandoned || job->partition.value == partition.value;
+    }
+}
+
 void catch_ups_abandon(struct shard *shard, struct view key) {
     for (struct job *job = first_job_of_key(shard, key); job != NULL;
          job = next_job_of_key(map_next(&job->by_key), key)) {

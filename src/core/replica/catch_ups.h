@@ -48,6 +48,7 @@ void catch_ups_begin(struct shard *shard, struct partition partition, struct vie
                      const struct collection_merge *merge, enum catch_up_urgency urgency);
 /* The key's record is being deleted or has lost data, so what its catch-ups have merged no longer counts. */
 void catch_ups_abandon(struct shard *shard, struct view key);
+void catch_ups_abandon_partition(struct shard *shard, struct partition partition);
 /* Whether a catch-up of the key has been fetching for longer than a client should wait. Whatever is parked on the key
  * runs again when that becomes true. */
 bool catch_ups_are_slow(const struct shard *shard, struct view key);

@@ -216,6 +216,7 @@ void horizons_adopt(struct shard *shard, struct partition partition, struct hori
     struct horizons *horizons = shard->horizons;
     struct hybrid_time times[LIMIT_KEYSPACES] = {{0}};
     horizon_report_apply(report, horizons->table, times);
+    horizons->adoptions[partition.value] += report.greatest.value != 0 ? 1 : 0;
     for (size_t i = 0; i < horizons->table->count; i++) {
         raise_to(&horizons->keyspaces[i].partitions[partition.value].least, times[i]);
         raise_greatest(shard, &horizons->keyspaces[i], times[i]);

@@ -36,6 +36,7 @@ struct horizons {
     struct keyspace_horizons *keyspaces; /* in the order of the table */
     struct arena memory;
     struct hybrid_time greatest, shared; /* of all keyspaces */
+    uint32_t adoptions[PARTITION_COUNT_MOST];
 };
 
 void horizons_init(struct shard *shard);

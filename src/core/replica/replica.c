@@ -79,21 +79,8 @@ static bool has_missed_a_move(const struct shard *shard, uint64_t before) {
     return ring_committed(shard->ring) > before && ring_joint(shard->ring) > before;
 }
 
-/* Whoever is to hold a partition begins with nothing of it: no record that it deleted, as a former owner, on its disk
- * alone, which had lost it, while memory still had it. (Found by a seed.) */
-static void forget_what_was_left(struct shard *shard) {
-    struct storage *storage = &shard->options.storage;
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        struct partition partition = {(uint16_t)index};
-        if (ring_is_holder(shard->ring, partition, shard->self) && shard->replica->roles[index] == ROLE_FALLBACK) {
-            storage->forget(storage->self, STORAGE_OBJECTS, partition);
-        }
-    }
-}
-
 void replica_adopt(struct shard *shard, uint64_t before, const bool *was_filled) {
     heads_clear(shard);
-    forget_what_was_left(shard);
     for (uint32_t index = 0; has_missed_a_move(shard, before) && index < ring_partition_count(shard->ring); index++) {
         if (shard->replica->roles[index] == ROLE_HOLDER) {
             replica_lost(shard, (struct partition){(uint16_t)index});
@@ -401,9 +388,19 @@ static void index_written(struct shard *shard, struct partition partition, struc
     }
 }
 
+static void encode_record(struct shard *shard, enum storage_family family, const struct copy *copy,
+                          const struct object *object) {
+    buffer_clear(&shard->record);
+    if (family == STORAGE_HINTS) {
+        hint_record_encode(&shard->record, &copy->hint_for, &copy->record.local, object);
+    } else {
+        record_encode(&shard->record, &copy->record.local, object);
+    }
+}
+
 static enum storage_status write_record(struct shard *shard, struct partition partition, struct view key,
                                         const struct copy *copy, const struct object *object,
-                                        enum durability durability, struct waiting_write *waiting) {
+                                        enum durability durability, struct waiting_write *waiting, bool is_ingested) {
     struct storage *storage = &shard->options.storage;
     enum storage_family family = replica_family(shard, partition);
     bool is_new = copy->stored.size == 0;
@@ -419,12 +416,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     count_new_cache_key(shard, partition, key, copy);
     change_times_note(shard->change_times, key, shard_now(shard));
     trees_expect(shard, partition, key);
-    buffer_clear(&shard->record);
-    if (family == STORAGE_HINTS) {
-        hint_record_encode(&shard->record, &copy->hint_for, &copy->record.local, object);
-    } else {
-        record_encode(&shard->record, &copy->record.local, object);
-    }
+    encode_record(shard, family, copy, object);
     if (waiting != NULL) {
         waiting->bytes = buffer_size(&shard->record);
         progress_disk_owes(shard, waiting->bytes);
@@ -437,8 +429,10 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         trees_stored(shard, partition, object_greatest_time(object));
         due_stored(shard, partition, trees_place(shard, key), key, object);
     }
-    enum storage_status status = storage->write(storage->self, family, partition, key, buffer_view(&shard->record),
-                                                durability, (uint64_t)(uintptr_t)waiting);
+    enum storage_status status =
+        is_ingested ? STORAGE_FOUND
+                    : storage->write(storage->self, family, partition, key, buffer_view(&shard->record), durability,
+                                     (uint64_t)(uintptr_t)waiting);
     note_refusal(shard, status);
     if (status == STORAGE_PENDING && waiting != NULL && object->collection != NULL &&
         object->collection->generation != 0) {
@@ -463,16 +457,38 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     return status;
 }
 
+void replica_note_ingested(struct shard *shard, struct partition partition, struct view key, struct view record) {
+    static const struct copy missing;
+    struct copy copy = {0};
+    const bool is_valid =
+        record_decode(record, &copy.record) && object_decode(copy.record.object_bytes, &shard->scratch, &copy.object);
+    ENSURE(is_valid);
+    shard->replica->ingested++;
+    copy.stored = copy.record.object_bytes;
+    copy.was = object_life(&copy.object);
+    if (copy_is_left(shard, key, &copy)) {
+        replica_trace_stored(shard, key, &copy.object, true);
+    }
+    if (!copy.is_flushed) {
+        (void)write_record(shard, partition, key, &missing, &copy.object, DURABILITY_NONE, NULL, true);
+        return;
+    }
+    /* A flush has come during the ingestion, so the flushed values must not be announced as new ones. */
+    trees_changed(shard, partition, key,
+                  &(struct tree_change){.after = trees_entry(shard, key, copy.stored), .is = copy.was});
+    (void)replica_drop_flushed(shard, STORAGE_OBJECTS, partition, key, record);
+}
+
 enum storage_status replica_store(struct shard *shard, struct partition partition, struct view key,
                                   const struct copy *copy, const struct object *object, enum durability durability,
                                   struct waiting_write *waiting) {
     if (!horizons_concern(shard->horizons, object) || replica_family(shard, partition) == STORAGE_HINTS) {
-        return write_record(shard, partition, key, copy, object, durability, waiting);
+        return write_record(shard, partition, key, copy, object, durability, waiting, false);
     }
     struct object judged = *object;
     judged.lifetime = replica_lifetime_of(shard, partition, key, copy, object);
     if (!lifetime_is_over(judged.lifetime)) {
-        return write_record(shard, partition, key, copy, &judged, durability, waiting);
+        return write_record(shard, partition, key, copy, &judged, durability, waiting, false);
     }
     buffer_clear(&shard->record);
     record_encode(&shard->record, &copy->record.local, &judged); /* for replica_written() */

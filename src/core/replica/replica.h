@@ -40,7 +40,7 @@ struct replica {
     uint64_t *refreshed;      /* by partition: the round of exchange in which its disk was last written from memory */
     uint32_t *new_cache_keys; /* by partition: how often a key of a cache was stored that this replica lacked */
     bool *lists_only_early_keys; /* by partition: a second sync is running (missed_evictions.h) */
-    uint64_t puts, reads, refusals, damaged;
+    uint64_t puts, reads, refusals, damaged, ingested;
     uint32_t tree_writes[TREE_WRITE_COUNTERS]; /* by hash of key */
 };
 
@@ -158,6 +158,9 @@ bool replica_scanned_object(const struct shard *shard, const struct storage_scan
  * says what it is for. */
 struct message_put replica_put_message(const struct shard *shard, const struct ring *ring, struct partition partition,
                                        struct view key, struct view object);
+
+/* Does all that the write of a new key does, except for writing it. */
+void replica_note_ingested(struct shard *shard, struct partition partition, struct view key, struct view record);
 
 /* For people and for monitoring. */
 void replica_figures(const struct shard *shard, const struct figure_list *list);

@@ -20,6 +20,22 @@ static void set_state(struct trees *trees, uint32_t partition, enum tree_state s
     trees->count[state]++;
 }
 
+static struct buffer *summary_entries(const struct shard *shard, uint32_t partition) {
+    return shard->trees->suspensions[partition] > 0 ? NULL : shard->options.storage.summary_entries;
+}
+
+void trees_suspend_summary(struct shard *shard, struct partition partition) {
+    if (!MUTANT(INGEST_KEEPS_SUMMARY)) {
+        summary_log_tree(summary_entries(shard, partition.value), partition, NULL);
+    }
+    shard->trees->suspensions[partition.value]++;
+}
+
+void trees_resume_summary(struct shard *shard, struct partition partition) {
+    shard->trees->suspensions[partition.value]--;
+    summary_log_tree(summary_entries(shard, partition.value), partition, trees_known(shard, partition));
+}
+
 /* A tree that this shard will not maintain must not reach a later start. */
 static void take_kept(struct shard *shard, struct partition partition) {
     struct trees *trees = shard->trees;
@@ -72,6 +88,8 @@ void trees_init(struct shard *shard) {
     memset(trees->changed, 0, sizeof(*trees->changed) * partitions);
     trees->newest = ARENA_ARRAY(&shard->permanent, struct hybrid_time, partitions);
     memset(trees->newest, 0, sizeof(*trees->newest) * partitions);
+    trees->suspensions = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
+    memset(trees->suspensions, 0, sizeof(*trees->suspensions) * partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;
@@ -124,11 +142,16 @@ struct key_count trees_expired_keys(const struct shard *shard, struct partition 
                                                                                         : (struct key_count){0};
 }
 
-uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition) {
-    uint64_t keys = 1;
+uint64_t trees_all_keys(const struct hash_tree *tree) {
+    uint64_t keys = 0;
     for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
-        keys += trees_known(shard, partition)->counts[database].keys;
+        keys += tree->counts[database].keys;
     }
+    return keys;
+}
+
+uint32_t trees_segments_per_scan(const struct shard *shard, struct partition partition) {
+    const uint64_t keys = trees_all_keys(trees_known(shard, partition)) + 1;
     return (uint32_t)((uint64_t)shard->options.scan_records * HASH_TREE_SEGMENTS / 2 / keys);
 }
 
@@ -158,7 +181,7 @@ void trees_changed(struct shard *shard, struct partition partition, struct view 
     if (trees->states[partition.value] != TREE_IN_DOUBT && !is_frozen) {
         apply(trees->of[partition.value], key, place, change);
         if (!MUTANT(SUMMARY_MISSES_WRITES)) {
-            summary_log_change(shard->options.storage.summary_entries, partition, key, place, change);
+            summary_log_change(summary_entries(shard, partition.value), partition, key, place, change);
         }
     }
     due_changed(shard, partition, place, key, change);
@@ -266,7 +289,7 @@ static void scan_ended(struct shard *shard) {
     if (is_first) {
         trees->built++;
         *tree = trees->next;
-        summary_log_tree(shard->options.storage.summary_entries, (struct partition){(uint16_t)trees->building}, tree);
+        summary_log_tree(summary_entries(shard, trees->building), (struct partition){(uint16_t)trees->building}, tree);
     } else {
         trees->scrubbed++;
     }

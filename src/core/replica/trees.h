@@ -35,6 +35,7 @@ struct trees {
     enum tree_state *states;     /* by partition */
     struct instant *changed;     /* by partition: when it was last written */
     struct hybrid_time *newest;  /* by partition: the greatest timestamp that this process has stored */
+    uint32_t *suspensions;       /* by partition: see trees_suspend_summary() */
     uint32_t owned;              /* trees that there are */
     uint32_t count[TREE_STATES]; /* of those owned */
     uint32_t turns;              /* how often one became known, or unknown */
@@ -81,6 +82,12 @@ void trees_let_go(struct shard *shard, struct partition partition);
 
 /* Data of the partition was lost: its tree is built anew, before the others. */
 void trees_doubt(struct shard *shard, struct partition partition);
+
+uint64_t trees_all_keys(const struct hash_tree *tree);
+
+/* Between these two calls the disk may have records that the tree lacks, so the next start would rebuild the tree. */
+void trees_suspend_summary(struct shard *shard, struct partition partition);
+void trees_resume_summary(struct shard *shard, struct partition partition);
 
 void trees_beat(struct shard *shard);
 

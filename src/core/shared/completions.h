@@ -31,7 +31,7 @@ struct scan_page {
 typedef void write_handler(struct shard *shard, uint64_t id, bool is_durable);
 typedef void scan_handler(struct shard *shard, const struct scan_page *page);
 
-enum { COMPLETION_ID_BITS = 56, COMPLETION_HANDLERS_MAX = 32 };
+enum { COMPLETION_ID_BITS = 56, COMPLETION_HANDLERS_MAX = 48 };
 
 /* The handlers that have been used so far. A token with 0 in its upper byte is the address of a `waiting_write`. */
 struct completions {

@@ -47,9 +47,8 @@ enum {
 
 /* A step takes one in so many parts of the time, its rest the others. */
 enum load_steps {
-    LOAD_SERVING = 1, /* parcels to others: they rest */
-    LOAD_FAREWELL = 3,
-    LOAD_FILLING = 16, /* of each partition that is filled, so a half for all (repair/filling.h) */
+    LOAD_REGION_SYNC = 3,
+    LOAD_FILLING = 8, /* of each partition that is filled, so a half for all (repair/filling.h) */
 };
 
 struct load {

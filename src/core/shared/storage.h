@@ -40,6 +40,11 @@ static inline struct partition storage_votes_of(struct partition partition) {
     return (struct partition){(uint16_t)(partition.value + 3 * PARTITION_COUNT_MOST)};
 }
 
+/* The inverse of the three functions above. */
+static inline struct partition storage_keys_of(struct partition partition) {
+    return (struct partition){(uint16_t)(partition.value % PARTITION_COUNT_MOST)};
+}
+
 static inline bool storage_holds_votes(struct partition partition) {
     return partition.value / PARTITION_COUNT_MOST == 3;
 }
@@ -127,10 +132,6 @@ struct storage {
     /* Writes again what memory has of the partition, because the disk has something else. No event follows. */
     void (*write_again)(void *self, enum storage_family family, struct partition partition);
 
-    /* Drops the partition's cached records. A scan that emptied the partition has missed those that the disk had lost.
-     */
-    void (*forget)(void *self, enum storage_family family, struct partition partition);
-
     /* Drops the record from memory unless it is still being written, so that the next read() checks the disk. This ends
      * what read() has shown of it. NULL: memory keeps no records. */
     void (*evict)(void *self, enum storage_family family, struct partition partition, struct view key);
@@ -147,6 +148,19 @@ struct storage {
     enum storage_status (*scan)(void *self, enum storage_family family, struct partition partition, uint64_t hash_from,
                                 uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern,
                                 uint64_t token);
+
+    /* Collects a STORAGE_OBJECTS record for one ingestion (store/bulk.h), which has either keys or new tree nodes. NULL
+     * for a store in memory, where a write costs no more. */
+    bool (*stage)(void *self, struct partition partition, struct view key, struct view record);
+    /* Durably stores the staged records whose keys are missing. shard_storage_written() follows, unless this returns
+     * false because the store cannot do it now. */
+    bool (*ingest)(void *self, struct partition partition, uint64_t token);
+    /* Returns the next ingested key, and must be called until there is none. Before ingest(), it discards the records.
+     */
+    bool (*unstage)(void *self, struct partition partition, struct storage_scanned *ret_record);
+    /* Durably deletes the partition's keys, and may delete its tree nodes if `with_nodes` is set. Answers as write().
+     */
+    enum storage_status (*drop)(void *self, struct partition partition, bool with_nodes, uint64_t token);
 
     /* As a write of nothing: answers when everything written before is as durable as asked. Later writes do not wait
      * for its sync, and may be answered before it. */

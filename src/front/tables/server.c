@@ -19,8 +19,8 @@ static const struct command config_table[] = {
     {"set", run_config_set, -4, ADMIN_FLAGS | COMMAND_SECRET, GROUP_SERVER, NO_KEYS,
      "request_policy:all_nodes response_policy:all_succeeded", "2.0.0", "Changes settings of this node at run time",
      COST_CONSTANT,
-     "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len`, `latency-monitor-threshold` "
-     "and `tracking-table-max-keys` until the node stops. "
+     "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len`, `latency-monitor-threshold`, "
+     "`bootstrap-rate-limit` and `tracking-table-max-keys` until the node stops. "
      "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads the certificates. "
      "`maxmemory` and `maxmemory-policy` change the default keyspace on all nodes, for good. "
      "`notify-keyspace-events` changes on all nodes too. "

@@ -69,7 +69,7 @@ static struct store_snapshot **find_place(struct snapshots *snapshots, uint64_t 
     return place;
 }
 
-/* Tables change only under the flush mutex, so the three cursors see the same batches. */
+/* The WAL goes into tables only under the flush mutex, so the three cursors see the same batches. */
 static struct store_snapshot *open_snapshot(struct rocksdb_leaf *leaf, uint64_t id) {
     struct store_snapshot *snapshot = heap_take_zeroed(sizeof(*snapshot));
     pthread_mutex_lock(&leaf->flush_mutex);

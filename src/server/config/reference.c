@@ -249,6 +249,10 @@ static const struct description resources[] = {
                             "that keeps making progress, for example on a slow disk, may take several times as long."},
     {"background-latency-ms", .text = "When more than 1% of requests take longer than this, the node slows down "
                                       "background work such as anti-entropy and hinted handoff."},
+    {"bootstrap-rate-limit",
+     .text = "The most bytes a second, before compression, that this node copies when it receives partitions or "
+             "refills an empty disk. 0 means no limit. Repairs by anti-entropy "
+             "do not count. `CONFIG SET` takes a number without a unit."},
     {0},
 };
 

@@ -376,6 +376,7 @@ static const struct setting settings[] = {
     {"notify-keyspace-events", .read = read_events, .show = show_events, .place = {PLACE(config.notify_flags)},
      .is_live = true},
     {"background-latency-ms", TIME(config.background_latency_ms, UNIT_MS, 1, 60000, 50)},
+    {"bootstrap-rate-limit", SIZE(config.bootstrap_bytes_per_s, 0, 0), .is_live = true},
     {"moved-port-offset", NUMBER(config.moved_port_offset, 0, 60000, 0)},
     {"answers-for", CHOICE(config.answers_for, answers_for_names, CONFIG_ANSWERS_FOR_NODE),
      .hint = "SCAN, KEYS, DBSIZE, RANDOMKEY and PUBSUB cover only the node that is asked, so clearing a cache by "

@@ -108,10 +108,28 @@ static void few_deletions_or_continuing_ones_cause_no_flush(void **state) {
     close_store(&store);
 }
 
+static void a_dropped_range_frees_its_files(void **state) {
+    (void)state;
+    struct filled_store store;
+    struct leaf_bulk drop = {.kind = LEAF_BULK_DROP, .ranges = {{"key:", "key;"}}, .range_count = 1};
+    for (uint32_t value_bytes = 4096; value_bytes <= LARGE_VALUE_BYTES; value_bytes *= 16) {
+        fill(&store, LEAF_OBJECTS, value_bytes);
+        store.port->operations->submit_bulk(store.port, &drop, 1);
+        assert_int_equal(leaf_await(store.port).status, LEAF_DONE);
+        for (int polls = 0; rocksdb_leaf_file_bytes(store.leaf) > DATA_BYTES / 4; polls++) {
+            assert_true(polls < POLLS_MAX);
+            rocksdb_leaf_reclaim_space(store.leaf);
+            room_pause();
+        }
+        close_store(&store);
+    }
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleted_objects_hints_and_large_values_free_their_files),
         cmocka_unit_test(few_deletions_or_continuing_ones_cause_no_flush),
+        cmocka_unit_test(a_dropped_range_frees_its_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -551,23 +551,18 @@ static void the_buffer_keeps_to_its_budget_and_keeps_what_is_used(void **state) 
     rig_free(&rig);
 }
 
-/* What is dirty is to go to the disk, and stays. */
-static void what_is_forgotten_is_read_from_the_disk_again(void **state) {
+static void a_drop_waits_for_unwritten_records_and_hides_cached_ones(void **state) {
     (void)state;
-    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 1 << 20);
+    struct rig rig = rig_new(MEMORY_LEAF_SIMULATED_FAST, 1 << 20);
     struct view record;
     write_at(&rig, VIEW("k"), VIEW("v1"), DURABILITY_SYNC, 1);
     store_end_turn(rig.store);
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, (struct partition){(uint16_t)(somewhere.value + 1)});
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, somewhere);
-    reads_as(&rig, VIEW("k"), VIEW("v1"));
+    assert_int_equal(rig.storage.drop(rig.storage.self, somewhere, true, 2), STORAGE_ERROR);
     memory_leaf_complete_all(rig.leaf);
     gives(&rig, STORAGE_FOUND, 1);
     store_end_turn(rig.store);
     reads_as(&rig, VIEW("k"), VIEW("v1"));
-    rig.storage.forget(rig.storage.self, STORAGE_HINTS, somewhere);
-    reads_as(&rig, VIEW("k"), VIEW("v1"));
-    rig.storage.forget(rig.storage.self, STORAGE_OBJECTS, somewhere);
+    assert_int_equal(rig.storage.drop(rig.storage.self, somewhere, true, 2), STORAGE_PENDING);
     assert_int_equal(read_at(&rig, VIEW("k"), &record), STORAGE_PENDING);
     rig_free(&rig);
 }
@@ -634,7 +629,7 @@ int main(void) {
         cmocka_unit_test(later_barriers_do_not_put_off_the_sync_of_an_earlier_one),
         cmocka_unit_test(a_failed_sync_ends_acknowledgements_for_good),
         cmocka_unit_test(the_buffer_keeps_to_its_budget_and_keeps_what_is_used),
-        cmocka_unit_test(what_is_forgotten_is_read_from_the_disk_again),
+        cmocka_unit_test(a_drop_waits_for_unwritten_records_and_hides_cached_ones),
         cmocka_unit_test(above_a_synchronous_leaf_everything_is_done_at_once),
         cmocka_unit_test(the_backlog_limit_never_splits_an_atomic_batch),
     };

@@ -52,10 +52,10 @@ static void sync_requests_come_back(void **state) {
     (void)state;
     struct buffer frames = {0};
     struct message_sync_request read;
-    message_encode_sync_request(&frames, &(struct message_sync_request){7, {900}, {1, 2}, true});
+    message_encode_sync_request(&frames, &(struct message_sync_request){7, {900}, {1, 2}, true, 300});
     struct view body = body_of(&frames, MESSAGE_SYNC_REQUEST);
     assert_true(message_decode_sync_request(body, &read));
-    assert_true(read.id == 7 && read.partition.value == 900 && read.is_mutual);
+    assert_true(read.id == 7 && read.partition.value == 900 && read.is_mutual && read.bootstrap_keys == 300);
     assert_true(digest_equal(read.ring, (struct digest){1, 2}));
     for (size_t size = 0; size < body.size; size++) {
         assert_false(message_decode_sync_request(view_slice(body, 0, size), &read));

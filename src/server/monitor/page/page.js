@@ -175,11 +175,12 @@ const PHASES = /** @type {Record<string, string>} */ ({
 function showMove(state) {
     const {cluster} = state;
     const left = cluster.members.reduce((sum, member) => sum + member['to-fill'] + member.former, 0);
-    const [most, since] = known.most.get(cluster.phase) ?? [left, Date.now()];
+    const copied = cluster.members.reduce((sum, member) => sum + member['copied-bytes'], 0);
+    const [most, since, before] = known.most.get(cluster.phase) ?? [left, Date.now(), copied];
     if (cluster.phase === 'rest') {
         known.most.clear();
     } else {
-        known.most.set(cluster.phase, left > most ? [left, Date.now()] : [most, since]);
+        known.most.set(cluster.phase, left > most ? [left, Date.now(), copied] : [most, since, before]);
     }
     const done = most === 0 ? 0 : (most - left) / most;
     const rest_ms = done > 0.02 ? (Date.now() - since) * (1 - done) / done : 0;
@@ -189,6 +190,7 @@ function showMove(state) {
     setText(at('move-words'), [
         PHASES[cluster.phase] ?? cluster.phase,
         left > 0 ? `${number(left)} of ${number(most)} partitions are left${rest_ms > 0 ? `, about ${duration(rest_ms)}` : ''}.` : '',
+        copied > before ? `Copied ${size(copied)} at ${size((copied - before) * 1000 / (Date.now() - since))}/s.` : '',
         waited !== undefined ? `Waiting for ${waited.client}${waited.reachable ? '' : ', which is unreachable'}.` : '',
     ].filter(Boolean).join(' '));
 }
