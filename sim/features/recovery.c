@@ -16,7 +16,7 @@ enum { TELLERS = 3, KEEPERS = 2, ACCOUNTS = 8, NOTES = 6, ARN_SIZE = 128, PATIEN
 enum { COUNTER, LAST_TRANSFER, FIRST_NOTE, OWN_ITEMS = FIRST_NOTE + NOTES, ITEMS = ACCOUNTS + TELLERS * OWN_ITEMS };
 
 #define ABSENT INT64_MIN
-#define ITEM   "'TableName':'ledger','Key':{'k':{'N':'%u'},'s':{'N':'0'}}"
+#define ITEM   "'TableName':'wallet','Key':{'k':{'N':'%u'},'s':{'N':'0'}}"
 #define IS_OLD "'ConditionExpression':'attribute_not_exists(n) OR n < :n',"
 #define NUMBER "'ExpressionAttributeValues':{':n':{'N':'%d'}}"
 #define SET    "'UpdateExpression':'SET n = :n'," NUMBER
@@ -198,7 +198,7 @@ static const char *check_copy(const struct keeper *keeper) {
 static void ask_create(struct keeper *keeper) {
     api_client_write(
         &keeper->client, "CreateTable",
-        "{'TableName':'ledger','BillingMode':'PAY_PER_REQUEST','Tags':[{'Key':'gramme:buckets','Value':'%u'}],"
+        "{'TableName':'wallet','BillingMode':'PAY_PER_REQUEST','Tags':[{'Key':'gramme:buckets','Value':'%u'}],"
         "'AttributeDefinitions':[{'AttributeName':'k','AttributeType':'N'},"
         "{'AttributeName':'s','AttributeType':'N'},{'AttributeName':'n','AttributeType':'N'}],"
         "'KeySchema':[{'AttributeName':'k','KeyType':'HASH'},{'AttributeName':'s','KeyType':'RANGE'}],"
@@ -214,9 +214,9 @@ static void ask_restore(struct keeper *keeper) {
     if (keeper->arn[0] != '\0') {
         api_client_write(client, operation, "'BackupArn':'%s'}", keeper->arn);
     } else if (keeper->time_ms == 0) {
-        api_client_write(client, operation, "'SourceTableName':'ledger','UseLatestRestorableTime':true}");
+        api_client_write(client, operation, "'SourceTableName':'wallet','UseLatestRestorableTime':true}");
     } else {
-        api_client_write(client, operation, "'SourceTableName':'ledger','RestoreDateTime':%" PRIu64 "e-3}",
+        api_client_write(client, operation, "'SourceTableName':'wallet','RestoreDateTime':%" PRIu64 "e-3}",
                          keeper->time_ms);
     }
 }
@@ -234,19 +234,19 @@ static void keeper_ask(struct api_client *client) {
         break;
     case TAG:
         api_client_write(client, "TagResource",
-                         "{'ResourceArn':'arn:aws:dynamodb:us-east-1:000000000000:table/ledger','Tags':["
+                         "{'ResourceArn':'arn:aws:dynamodb:us-east-1:000000000000:table/wallet','Tags':["
                          "{'Key':'gramme:buckets','Value':'auto'},{'Key':'gramme:split-bytes','Value':'20'}]}");
         break;
     case SWITCH:
         if (!is_resting(keeper->ledger)) {
             api_client_write(client, "UpdateContinuousBackups",
-                             "{'TableName':'ledger','PointInTimeRecoverySpecification':{"
+                             "{'TableName':'wallet','PointInTimeRecoverySpecification':{"
                              "'PointInTimeRecoveryEnabled':%s,'RecoveryPeriodInDays':1}}",
                              draw(keeper->ledger, 8) != 0 ? "true" : "false");
         }
         break;
     case BACK_UP:
-        api_client_write(client, "CreateBackup", "{'TableName':'ledger','BackupName':'daily'}");
+        api_client_write(client, "CreateBackup", "{'TableName':'wallet','BackupName':'daily'}");
         break;
     case RESTORE:
         ask_restore(keeper);
