@@ -25,6 +25,7 @@ struct backfill {
     struct view first;           /* of the scanned rows */
     struct view end;             /* empty: that of the items in each bucket's range */
     struct bucket_state *states;
+    bool is_merging;
     size_t first_targets[INDEXES_MAX];
 };
 
@@ -94,6 +95,7 @@ static bool set_targets(struct backfill *backfill) {
             copy->targets[copy->target_count++] =
                 (struct copy_target){.key = is_used ? bucket_key(table, index, bucket, copy->task->arena) : VIEW(""),
                                      .takes_stale_rows = is_primary && table_is_complete(table),
+                                     .stages = is_used && !is_primary,
                                      .pass = is_primary ? passes[table->origin.stage] : COPY_PASS_FIRST};
         }
         has_targets = has_targets || is_used;
@@ -102,6 +104,9 @@ static bool set_targets(struct backfill *backfill) {
 }
 
 static bool is_built(const struct backfill *backfill) {
+    if (backfill->is_merging) {
+        return copy_has_merged(&backfill->copy);
+    }
     for (uint32_t bucket = 0; bucket < table_buckets(backfill->table); bucket++) {
         if (backfill->states[bucket].built_version < backfill->table->rebuilt_in) {
             return false;
@@ -170,8 +175,8 @@ static bool run_batches(struct tables *tables, struct backfill *backfill, bool h
         arena_reset(task->arena);
         backfill->copy.bytes_max = bytes;
         tables->batch_bytes += bytes;
-        goes_on =
-            bytes > 0 && (is_in_charge || task_moment(task).now.ns < takeover.ns) && advance(backfill, has_targets);
+        goes_on = bytes > 0 && (is_in_charge || task_moment(task).now.ns < takeover.ns) &&
+                  (backfill->is_merging ? copy_batch(&backfill->copy) : advance(backfill, has_targets));
         tables->batch_bytes -= bytes;
         wanted = bytes * BATCH_GROWTH;
     }
@@ -211,5 +216,10 @@ bool backfill_table(struct tables *tables, struct task *task, const struct table
         return false;
     }
     const bool has_targets = set_targets(&backfill);
-    return copy_open(&backfill.copy) && run_batches(tables, &backfill, has_targets) && copy_close(&backfill.copy);
+    if (!copy_open(&backfill.copy) || !run_batches(tables, &backfill, has_targets)) {
+        return false;
+    }
+    copy_begin_merge(&backfill.copy);
+    backfill.is_merging = true;
+    return run_batches(tables, &backfill, has_targets) && copy_close(&backfill.copy);
 }

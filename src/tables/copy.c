@@ -1,6 +1,7 @@
 #include "tables/copy.h"
 
 #include "base/sort.h"
+#include "items/text.h"
 #include "tables/catalogue.h"
 
 enum { PROTOCOL_WITH_COPIES = 12 };
@@ -8,6 +9,8 @@ enum { PROTOCOL_WITH_COPIES = 12 };
 enum { WAVE_BUCKETS = 8, STEP_ROWS = 256, STEP_BYTES = 48 * 1024 };
 /* Sorting more would stall the shard. */
 enum { TARGET_ROWS_MAX = 32 * 1024 };
+/* A merge writes in order if a bucket's part of its batch holds a piece from each staged batch. */
+enum { PIECE_BYTES = 8 * 1024 };
 
 struct wave {
     struct row_copy *copy;
@@ -112,6 +115,36 @@ static void take_page(void *self, const struct submission *read, const struct re
     copy->task->batch_bytes = arena_bytes(&copy->memory);
 }
 
+/* The removal of the piece sorts after its rows, and so is written after them. */
+static void unpack_piece(struct row_copy *copy, size_t target, struct row piece, struct arena *scratch) {
+    (void)scratch;
+    for (struct reader rows = reader_of(piece.value); reader_left(&rows) > 0;) {
+        const struct view name = read_sized(&rows);
+        copy_add(copy, target, (struct row){name, read_sized(&rows)});
+    }
+    copy_add(copy, target, (struct row){piece.name, VIEW("")});
+}
+
+void copy_begin_merge(struct row_copy *copy) {
+    const struct view end = row_prefix_end(PIECE_ROWS, copy->task->arena);
+    copy->sources = ARENA_ARRAY(copy->task->arena, struct copy_source, copy->target_count);
+    copy->source_count = copy->target_count;
+    copy->derive = unpack_piece;
+    for (size_t i = 0; i < copy->target_count; i++) {
+        struct copy_target *target = &copy->targets[i];
+        copy->sources[i] = (struct copy_source){target->key, target->stages ? PIECE_ROWS : VIEW(""), end};
+        target->stages = false;
+    }
+}
+
+bool copy_has_merged(const struct row_copy *copy) {
+    size_t count = 0;
+    while (count < copy->source_count && copy->sources[count].first.size == 0) {
+        count++;
+    }
+    return count == copy->source_count;
+}
+
 static bool scan(struct row_copy *copy, struct wave *wave) {
     do {
         clear_wave(copy->task, wave);
@@ -138,16 +171,36 @@ static int compare_rows(const void *a, const void *b) {
     return view_compare(((const struct row *)a)->name, ((const struct row *)b)->name);
 }
 
+static void add_rows(struct copy_target *target, size_t bytes_max, struct buffer *rows) {
+    for (size_t taken = 0; target->count > 0 && taken < STEP_ROWS && buffer_size(rows) < bytes_max; taken++) {
+        rows_add_change(rows, target->rows->name, target->rows->value);
+        target->rows++;
+        target->count--;
+    }
+}
+
+static void add_pieces(struct copy_target *target, struct buffer *rows, struct arena *arena) {
+    while (target->count > 0 && buffer_size(rows) < STEP_BYTES) {
+        const struct view first = target->rows->name;
+        struct buffer piece = {0};
+        add_rows(target, PIECE_BYTES, &piece);
+        const struct digest digest = hash128(buffer_view(&piece)); /* another shard's piece may begin with that row */
+        rows_add_change(rows, FORMAT(arena, "%%%", PIECE_ROWS, first, view_of(&digest, sizeof(digest))),
+                        buffer_view(&piece));
+        buffer_release(&piece);
+    }
+}
+
 static struct operation take_rows(struct copy_target *target, struct arena *arena) {
     struct buffer rows = {0};
     if (!target->is_sorted) {
         const struct row *sorted = sort_stable(target->rows, target->count, sizeof(*sorted), compare_rows, arena);
         memmove(target->rows, sorted, target->count * sizeof(*sorted));
     }
-    for (size_t taken = 0; target->count > 0 && taken < STEP_ROWS && buffer_size(&rows) < STEP_BYTES; taken++) {
-        rows_add_change(&rows, target->rows->name, target->rows->value);
-        target->rows++;
-        target->count--;
+    if (target->stages) {
+        add_pieces(target, &rows, arena);
+    } else {
+        add_rows(target, STEP_BYTES, &rows);
     }
     target->is_sorted = target->count > 0;
     const struct operation operation =

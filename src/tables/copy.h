@@ -8,6 +8,10 @@
  * row nor a marker. A closed target ignores copied rows, and needs no markers. Every step can therefore be repeated or
  * come late, and several shards may run one copy.
  *
+ * If the target's order differs from the source's, each batch would be scattered over the target's whole tree. The
+ * batches are then *staged*: the target stores them in sorted pieces, each in one row that is named after its first.
+ * A second copy reads the pieces in that order, which merges the batches, and replaces them with their rows.
+ *
  * Before its first batch, the caller must open the targets, and have the sources add all changes to their outboxes. The
  * targets are complete once those have delivered what they had at the end of the scan. */
 #ifndef GRAMME_TABLES_COPY_H
@@ -22,11 +26,12 @@ struct copy_source {
     struct view end;
 };
 
-/* Set only the first three members. A target without a key is not used. */
+/* Set only the first four members. A target without a key is not used. */
 struct copy_target {
     struct view key;
     bool takes_stale_rows; /* they do no harm there, so it is neither opened nor closed */
     enum copy_pass pass;
+    bool stages;
     struct row *rows; /* that have yet to be written */
     size_t count;
     bool is_sorted;
@@ -49,6 +54,9 @@ bool copy_open(const struct row_copy *copy);
 bool copy_close(const struct row_copy *copy);
 /* Advances the sources, with names in the task's arena. After a failure, the copy must not be used again. */
 bool copy_batch(struct row_copy *copy);
+/* Turns a copy whose sources have all been scanned into the second one, with sources in the task's arena. */
+void copy_begin_merge(struct row_copy *copy);
+bool copy_has_merged(const struct row_copy *copy);
 
 void copy_add(struct row_copy *copy, size_t target, struct row row);
 

@@ -12,6 +12,7 @@
  *     delivered          'D', source bucket                                the next sequence that it will take
  *     copy               'C'                                               odd while open, else even (tables/copy.h)
  *     marker             'M', the name of a removed or undone row          1, or the time of the undone change
+ *     piece              'M~', the name of its first row, digest           staged rows (tables/copy.h)
  *     dirty              'T', the name of a row to copy again              1 (tables/split.h)
  *     stream shard       'Q', time at which the stream began, opening time tables/shards.h
  *     state              'S'                                               tables/bucket.h
@@ -40,6 +41,7 @@ enum row_kind {
 
 #define STATE_ROW   VIEW("S")
 #define COPY_ROW    VIEW("C")
+#define PIECE_ROWS  VIEW("M~") /* among the markers, so that the end of a copy drops any that are left */
 #define ROW_PRESENT VIEW("\1") /* the value of a row whose name says everything */
 
 /* ---- keys of the store ---- */

@@ -54,7 +54,7 @@ static void undo_changes(const struct row *rows, const struct row_page *markers,
     }
 }
 
-/* Existing rows are only counted, because they can be large. */
+/* Existing rows are only counted, because they can be large. An empty value removes a merged piece. */
 static void add_rows(const struct program_call *call, enum copy_pass pass, struct reader reader,
                      struct buffer *changes) {
     struct row *rows = NULL;
@@ -79,7 +79,8 @@ static void add_rows(const struct program_call *call, enum copy_pass pass, struc
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        if ((pages[i].total == 0 || MUTANT(COPY_OVERWRITES)) && pages[count + i].total == 0) {
+        if ((pages[i].total == 0 || rows[i].value.size == 0 || MUTANT(COPY_OVERWRITES)) &&
+            pages[count + i].total == 0) {
             rows_add_change(changes, rows[i].name, rows[i].value);
         }
     }
