@@ -31,7 +31,7 @@ endforeach()
 # Those that drive a layer from within.
 foreach(name store-bench collection-bench)
     if(TARGET ${name} AND TARGET gramme_rocksdb AND NOT GRAMME_PURE_ONLY)
-        target_link_libraries(${name} PRIVATE gramme_rocksdb)
+        target_link_libraries(${name} PRIVATE gramme_rocksdb simulated_disk)
     endif()
 endforeach()
 
@@ -42,5 +42,5 @@ if(TARGET gossip-bench)
 endif()
 
 if(TARGET scale-bench)
-    target_link_libraries(scale-bench PRIVATE gramme_node gramme_store)
+    target_link_libraries(scale-bench PRIVATE gramme_node simulated_disk)
 endif()

@@ -10,7 +10,7 @@
 #include "sim/disk_watch.h"
 #include "sim/network.h"
 #include "sim/world.h"
-#include "store/memory_leaf.h"
+#include "sim/memory_leaf.h"
 #include "store/store.h"
 #include "wire/member_record.h"
 

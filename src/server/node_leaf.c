@@ -1,10 +1,11 @@
 #include "server/node_leaf.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "server/folder.h"
 #include "server/log.h"
-#include "store/memory_leaf.h"
+#include "store/memory_engine.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -28,7 +29,7 @@ struct node_leaf {
     struct leaf_port *ports[LIMIT_SHARDS];
     struct waker wakers[LIMIT_SHARDS];
     struct rocksdb_leaf *rocksdb; /* or else */
-    struct memory_leaf *memory[LIMIT_SHARDS];
+    struct memory_engine *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
     uint32_t looks; /* calls of node_leaf_look() */
     uint64_t opened_ms;
@@ -110,8 +111,9 @@ static bool open_rocksdb(struct node_leaf *leaf, const char *data) {
 
 static void open_memory(struct node_leaf *leaf) {
     for (uint32_t shard = 0; shard < leaf->shard_count; shard++) {
-        leaf->memory[shard] = memory_leaf_new(MEMORY_LEAF_SYNCHRONOUS);
-        leaf->ports[shard] = memory_leaf_open_port(leaf->memory[shard]);
+        leaf->memory[shard] = heap_take(sizeof(*leaf->memory[shard]));
+        memory_engine_init(leaf->memory[shard]);
+        leaf->ports[shard] = &leaf->memory[shard]->port;
     }
 }
 
@@ -140,8 +142,8 @@ bool node_leaf_close(struct node_leaf *leaf) {
         if (leaf->rocksdb != NULL) {
             rocksdb_leaf_close_port(leaf->ports[shard]);
         } else {
-            memory_leaf_close_port(leaf->ports[shard]);
-            memory_leaf_free(leaf->memory[shard]);
+            memory_engine_release(leaf->memory[shard]);
+            heap_give(leaf->memory[shard]);
         }
     }
     if (leaf->rocksdb != NULL) {

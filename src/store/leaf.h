@@ -1,5 +1,5 @@
 /* The leaf: where bytes rest. get, batch, scan, sync, checkpoint and nothing about Gramme's meaning. Two of them:
- * memory (store/memory_leaf.h) and RocksDB (rocksdb/rocksdb_leaf.h). A leaf is shared by the shards of a node; each
+ * memory (store/memory_engine.h) and RocksDB (rocksdb/rocksdb_leaf.h). A leaf is shared by the shards of a node; each
  * shard has a port of its own, used by its thread alone, and completions return through that port. */
 #ifndef GRAMME_STORE_LEAF_H
 #define GRAMME_STORE_LEAF_H

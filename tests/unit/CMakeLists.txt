@@ -26,6 +26,9 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
     if(layer MATCHES "^(version|orset|types|front)$")
         target_link_libraries(${layer}_tests PRIVATE old_elements)
     endif()
+    if(layer MATCHES "^(store|api|rocksdb)$")
+        target_link_libraries(${layer}_tests PRIVATE simulated_disk)
+    endif()
     if(layer STREQUAL api) # a whole node without a front end
         target_link_libraries(api_tests PRIVATE gramme_core gramme_store)
     endif()

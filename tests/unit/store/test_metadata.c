@@ -1,5 +1,5 @@
 /* What a node finds out about its store when it starts. */
-#include "store/memory_leaf.h"
+#include "sim/memory_leaf.h"
 #include "store/seal.h"
 #include "store/store.h"
 

@@ -1,13 +1,12 @@
 /* A leaf in memory, of one of two kinds.
  *
- * Synchronous: for `storage memory`. Answers everything at once and keeps each record once; a leaf for each shard, used
- * by its thread alone. Nothing outlives the process.
+ * Synchronous: its one port is that of the product's engine (store/memory_engine.h), and needs no closing.
  *
  * Simulated: a disk for the simulator, shared by the shards of a node. Batches apply in order of submission to an image
  * that gets are answered from; whoever drives it decides when each operation completes and how, which batches a crash
  * leaves behind, and which bytes rot. */
-#ifndef GRAMME_STORE_MEMORY_LEAF_H
-#define GRAMME_STORE_MEMORY_LEAF_H
+#ifndef GRAMME_SIM_MEMORY_LEAF_H
+#define GRAMME_SIM_MEMORY_LEAF_H
 
 #include "store/leaf.h"
 

@@ -1,13 +1,13 @@
-#include "store/memory_leaf.h"
+#include "sim/memory_leaf.h"
 
 #include "base/heap.h"
 #include "base/list.h"
-#include "store/memory_table.h"
+#include "store/memory_engine.h"
 #include "store/summary_log.h"
 
 struct memory_leaf {
     enum memory_leaf_kind kind;
-    struct memory_table tables[LEAF_FAMILY_COUNT];
+    struct memory_engine engine;
     struct list ports;
     struct list unsynced; /* struct applied, in order of submission */
     size_t unsynced_count;
@@ -53,17 +53,9 @@ static struct memory_port *port_of(struct leaf_port *port) {
     return CONTAINER_OF(port, struct memory_port, port);
 }
 
-static void apply_entry(struct memory_leaf *leaf, const struct leaf_entry *entry) {
-    if (entry->is_delete) {
-        memory_table_delete(&leaf->tables[entry->family], entry->key);
-    } else {
-        memory_table_put(&leaf->tables[entry->family], entry->key, entry->value);
-    }
-}
-
 static void note_undo(const struct memory_leaf *leaf, struct leaf_batch *undo, const struct leaf_entry *entry) {
     struct view before;
-    if (memory_table_get(&leaf->tables[entry->family], entry->key, &before)) {
+    if (memory_table_get(&leaf->engine.tables[entry->family], entry->key, &before)) {
         leaf_batch_put(undo, entry->family, entry->key, before);
     } else {
         leaf_batch_delete(undo, entry->family, entry->key);
@@ -86,7 +78,7 @@ static void take_back(struct memory_leaf *leaf, struct applied *applied) {
         count++;
     }
     while (count > 0) {
-        apply_entry(leaf, &entries[--count]);
+        memory_engine_apply(&leaf->engine, &entries[--count]);
     }
     heap_give(entries);
     buffer_truncate(&leaf->summary_log, applied->summary_log_bytes);
@@ -131,7 +123,7 @@ static enum leaf_status port_get(struct leaf_port *port, enum leaf_family family
                                  struct view *ret_value) {
     struct memory_port *self = port_of(port);
     if (self->leaf->kind != MEMORY_LEAF_SIMULATED) {
-        return memory_table_get(&self->leaf->tables[family], key, ret_value) ? LEAF_DONE : LEAF_ABSENT;
+        return memory_table_get(&self->leaf->engine.tables[family], key, ret_value) ? LEAF_DONE : LEAF_ABSENT;
     }
     struct operation *operation = operation_new(self, LEAF_COMPLETION_GET, token);
     operation->family = family;
@@ -148,7 +140,7 @@ static void apply_simulated(struct memory_leaf *leaf, const struct leaf_batch *b
     struct leaf_entry entry;
     for (size_t position = 0; leaf_batch_next(batch, &position, &entry);) {
         note_undo(leaf, &applied->undo, &entry);
-        apply_entry(leaf, &entry);
+        memory_engine_apply(&leaf->engine, &entry);
     }
     list_push_back(&leaf->unsynced, &applied->link);
     leaf->unsynced_count++;
@@ -158,14 +150,6 @@ static enum leaf_status port_submit(struct leaf_port *port, struct leaf_batch *b
                                     uint64_t token) {
     struct memory_port *self = port_of(port);
     struct memory_leaf *leaf = self->leaf;
-    if (leaf->kind == MEMORY_LEAF_SYNCHRONOUS) {
-        struct leaf_entry entry;
-        for (size_t position = 0; leaf_batch_next(batch, &position, &entry);) {
-            apply_entry(leaf, &entry);
-        }
-        leaf_batch_clear(batch);
-        return LEAF_DONE;
-    }
     struct operation *operation = operation_new(self, LEAF_COMPLETION_BATCH, token);
     operation->durability = durability;
     operation->bytes = buffer_size(&batch->entries);
@@ -186,7 +170,7 @@ static void apply_bulk(struct memory_leaf *leaf, struct operation *operation) {
     struct leaf_entry entry;
     make_durable(leaf, operation->id);
     for (size_t position = 0; leaf_batch_next(&operation->bulk->records, &position, &entry);) {
-        apply_entry(leaf, &entry);
+        memory_engine_apply(&leaf->engine, &entry);
     }
     operation->bulk = NULL;
 }
@@ -198,7 +182,7 @@ static void port_submit_bulk(struct leaf_port *port, struct leaf_bulk *bulk, uin
     operation->bulk = bulk;
     for (uint32_t i = 0; i < bulk->range_count; i++) {
         const struct view to = view_of(bulk->ranges[i].to, LEAF_PLACE_BYTES);
-        memory_table_scan(&leaf->tables[LEAF_OBJECTS], view_of(bulk->ranges[i].from, LEAF_PLACE_BYTES), &to,
+        memory_table_scan(&leaf->engine.tables[LEAF_OBJECTS], view_of(bulk->ranges[i].from, LEAF_PLACE_BYTES), &to,
                           leaf_batch_visit_delete, &bulk->records);
     }
     if (bulk->kind == LEAF_BULK_INGEST) {
@@ -250,7 +234,7 @@ bool memory_leaf_next_operation(struct leaf_port *port, struct memory_leaf_opera
 static void complete_get(struct memory_port *port, struct operation *operation, enum leaf_status status) {
     struct view value;
     if (status == LEAF_DONE &&
-        memory_table_get(&port->leaf->tables[operation->family], buffer_view(&operation->key), &value)) {
+        memory_table_get(&port->leaf->engine.tables[operation->family], buffer_view(&operation->key), &value)) {
         buffer_append_view(&operation->value, value);
     } else if (status == LEAF_DONE) {
         status = LEAF_ABSENT;
@@ -261,8 +245,8 @@ static void complete_get(struct memory_port *port, struct operation *operation, 
 static void complete_scan(struct memory_port *port, struct operation *operation, enum leaf_status status) {
     struct view to = buffer_view(&operation->value);
     if (status == LEAF_DONE) {
-        memory_table_scan(&port->leaf->tables[operation->family], buffer_view(&operation->key), &to, leaf_run_visit,
-                          &operation->run);
+        memory_table_scan(&port->leaf->engine.tables[operation->family], buffer_view(&operation->key), &to,
+                          leaf_run_visit, &operation->run);
     }
     finish(port, operation, status);
 }
@@ -341,7 +325,7 @@ static bool port_wait(struct leaf_port *port) {
 
 static enum leaf_status port_scan(struct leaf_port *port, enum leaf_family family, struct view from, struct view to,
                                   bool (*visit)(void *self, struct view key, struct view value), void *self) {
-    memory_table_scan(&port_of(port)->leaf->tables[family], from, &to, visit, self);
+    memory_table_scan(&port_of(port)->leaf->engine.tables[family], from, &to, visit, self);
     return LEAF_DONE;
 }
 
@@ -358,7 +342,7 @@ static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family 
 }
 
 static void port_expect(struct leaf_port *port, enum leaf_family family, struct partition partition, uint64_t hash) {
-    memory_table_expect(&port_of(port)->leaf->tables[family], partition.value, hash);
+    memory_table_expect(&port_of(port)->leaf->engine.tables[family], partition.value, hash);
 }
 
 static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
@@ -383,26 +367,21 @@ static const struct leaf_port_operations operations = {
     .take_summary_log = port_take_summary_log,
 };
 
-static void init_tables(struct memory_leaf *leaf) {
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        memory_table_init(&leaf->tables[i], i == LEAF_METADATA ? MEMORY_TABLE_NAMES : MEMORY_TABLE_PLACES);
-    }
-}
-
 struct memory_leaf *memory_leaf_new(enum memory_leaf_kind kind) {
     struct memory_leaf *leaf = heap_take_zeroed(sizeof(*leaf));
     leaf->kind = kind;
-    init_tables(leaf);
+    memory_engine_init(&leaf->engine);
     list_init(&leaf->ports);
     list_init(&leaf->unsynced);
     return leaf;
 }
 
 struct leaf_port *memory_leaf_open_port(struct memory_leaf *leaf) {
-    ENSURE(leaf->kind != MEMORY_LEAF_SYNCHRONOUS || list_empty(&leaf->ports));
+    if (leaf->kind == MEMORY_LEAF_SYNCHRONOUS) {
+        return &leaf->engine.port;
+    }
     struct memory_port *port = heap_take_zeroed(sizeof(*port));
     port->port.operations = &operations;
-    port->port.synchronous = leaf->kind == MEMORY_LEAF_SYNCHRONOUS;
     port->leaf = leaf;
     list_init(&port->untold);
     list_init(&port->told);
@@ -418,6 +397,7 @@ static void free_operations(struct list *list) {
 }
 
 void memory_leaf_close_port(struct leaf_port *port) {
+    ENSURE(!port->synchronous);
     struct memory_port *self = port_of(port);
     free_operations(&self->untold);
     free_operations(&self->told);
@@ -440,11 +420,9 @@ void memory_leaf_crash(struct memory_leaf *leaf, size_t keep) {
 
 void memory_leaf_wipe(struct memory_leaf *leaf) {
     memory_leaf_crash(leaf, 0);
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        memory_table_release(&leaf->tables[i]);
-    }
+    memory_engine_release(&leaf->engine);
     buffer_clear(&leaf->summary_log);
-    init_tables(leaf);
+    memory_engine_init(&leaf->engine);
 }
 
 static bool copy_record(void *self, struct view key, struct view value) {
@@ -457,7 +435,7 @@ void memory_leaf_copy(struct memory_leaf *leaf, const struct memory_leaf *from) 
     memory_leaf_wipe(leaf);
     buffer_append_view(&leaf->summary_log, buffer_view(&from->summary_log));
     for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        memory_table_scan(&from->tables[i], (struct view){0}, NULL, copy_record, &leaf->tables[i]);
+        memory_table_scan(&from->engine.tables[i], (struct view){0}, NULL, copy_record, &leaf->engine.tables[i]);
     }
 }
 
@@ -466,23 +444,17 @@ void memory_leaf_free(struct memory_leaf *leaf) {
         return;
     }
     memory_leaf_crash(leaf, SIZE_MAX);
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        memory_table_release(&leaf->tables[i]);
-    }
+    memory_engine_release(&leaf->engine);
     buffer_release(&leaf->summary_log);
     heap_give(leaf);
 }
 
 size_t memory_leaf_record_count(const struct memory_leaf *leaf, enum leaf_family family) {
-    return leaf->tables[family].size;
+    return leaf->engine.tables[family].size;
 }
 
 size_t memory_leaf_bytes(const struct memory_leaf *leaf) {
-    size_t bytes = 0;
-    for (size_t i = 0; i < LEAF_FAMILY_COUNT; i++) {
-        bytes += leaf->tables[i].bytes + leaf->tables[i].bucket_count * sizeof(void *);
-    }
-    return bytes;
+    return memory_engine_bytes(&leaf->engine);
 }
 
 bool memory_leaf_durable(const struct memory_leaf *leaf, enum leaf_family family, struct view key,
@@ -498,7 +470,7 @@ bool memory_leaf_durable(const struct memory_leaf *leaf, enum leaf_family family
             }
         }
     }
-    return memory_table_get(&leaf->tables[family], key, ret_value);
+    return memory_table_get(&leaf->engine.tables[family], key, ret_value);
 }
 
 size_t memory_leaf_unsynced_count(const struct memory_leaf *leaf) {
@@ -513,14 +485,14 @@ void memory_leaf_sync(struct memory_leaf *leaf) {
 
 void memory_leaf_corrupt(struct memory_leaf *leaf, enum leaf_family family, struct view key, uint64_t bit) {
     struct view value;
-    bool found = memory_table_get(&leaf->tables[family], key, &value);
+    bool found = memory_table_get(&leaf->engine.tables[family], key, &value);
     ENSURE(found && value.size > 0);
     struct buffer damaged;
     buffer_init(&damaged);
     buffer_append_view(&damaged, value);
     bit %= 8 * value.size;
     damaged.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
-    memory_table_put(&leaf->tables[family], key, buffer_view(&damaged));
+    memory_table_put(&leaf->engine.tables[family], key, buffer_view(&damaged));
     buffer_release(&damaged);
 }
 
@@ -530,10 +502,10 @@ struct buffer *memory_leaf_summary_log(struct memory_leaf *leaf) {
 }
 
 void memory_leaf_forget(struct memory_leaf *leaf, enum leaf_family family, struct view key) {
-    memory_table_delete(&leaf->tables[family], key);
+    memory_table_delete(&leaf->engine.tables[family], key);
 }
 
 void memory_leaf_each(const struct memory_leaf *leaf, enum leaf_family family,
                       bool (*visit)(void *self, struct view key, struct view value), void *self) {
-    memory_table_scan(&leaf->tables[family], view_of(NULL, 0), NULL, visit, self);
+    memory_table_scan(&leaf->engine.tables[family], view_of(NULL, 0), NULL, visit, self);
 }
