@@ -404,6 +404,15 @@ static enum storage_status barrier(void *self, enum durability durability, uint6
     return group_commit_barrier(&store->group, durability, token);
 }
 
+/* Only the next start reads metadata, and a synchronous engine ends with the process. */
+static bool stores_metadata(const struct store *store) {
+    return !store->group.failed && !store->port->synchronous;
+}
+
+static enum storage_status status_without_write(const struct store *store) {
+    return store->group.failed ? STORAGE_ERROR : STORAGE_FOUND;
+}
+
 static void put_number(struct store *store, const struct metadata_number *number, enum durability durability) {
     uint8_t *to =
         group_commit_put(&store->group, LEAF_METADATA, metadata_number_key(number), sizeof(number->value), durability);
@@ -411,8 +420,8 @@ static void put_number(struct store *store, const struct metadata_number *number
 }
 
 static enum storage_status remember_aside(struct store *store, const struct metadata_number *number, uint64_t token) {
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     put_number(store, number, DURABILITY_NONE);
     return group_commit_ask_aside(&store->group, token);
@@ -444,7 +453,10 @@ static enum storage_status remember_keyspaces(void *self, struct view table, uin
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     struct keyspace_table decoded;
     bool needs_mark = keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
-    if (store->group.failed || (needs_mark && !mark_format(store, DATA_FORMAT_WITH_TREES))) {
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
+    }
+    if (needs_mark && !mark_format(store, DATA_FORMAT_WITH_TREES)) {
         return STORAGE_ERROR;
     }
     metadata_keyspaces_key(key, store->options.shard_index);
@@ -456,8 +468,8 @@ static enum storage_status remember_membership(void *self, enum storage_membersh
                                                uint64_t token) {
     struct store *store = self;
     struct view name = metadata_membership_key(which);
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, name, SEAL_BYTES + record.size, DURABILITY_SYNC);
     seal_write(to, record, hash64(name, 0));
@@ -467,8 +479,8 @@ static enum storage_status remember_membership(void *self, enum storage_membersh
 static enum storage_status condemn(void *self) {
     struct store *store = self;
     struct view name = metadata_rolled_back_key();
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, name, SEAL_BYTES, DURABILITY_SYNC);
     seal_write(to, (struct view){0}, hash64(name, 0));
@@ -478,8 +490,8 @@ static enum storage_status condemn(void *self) {
 static enum storage_status remember_witness(void *self, struct view list) {
     struct store *store = self;
     uint8_t key[METADATA_SHARD_KEY_BYTES];
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     metadata_witness_key(key, store->options.shard_index);
     put_record(store, key, list);
@@ -508,8 +520,8 @@ static enum storage_status remember_flush(void *self, const struct floors *floor
     struct store *store = self;
     struct metadata_number flush;
     struct metadata_floors rest;
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     metadata_flush_write(&flush, store->options.shard_index, floors_least(floors));
     metadata_floors_write(&rest, store->options.shard_index, floors);
@@ -524,8 +536,8 @@ static enum storage_status remember_flush(void *self, const struct floors *floor
 static enum storage_status raise_doubt(void *self) {
     struct store *store = self;
     struct metadata_doubt doubt;
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     metadata_doubt_raise(&doubt, store->options.shard_index);
     uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, metadata_doubt_key(&doubt), sizeof(doubt.value),
@@ -537,8 +549,8 @@ static enum storage_status raise_doubt(void *self) {
 static enum storage_status settle_doubt(void *self) {
     struct store *store = self;
     struct metadata_doubt doubt;
-    if (store->group.failed) {
-        return STORAGE_ERROR;
+    if (!stores_metadata(store)) {
+        return status_without_write(store);
     }
     metadata_doubt_write(&doubt, store->options.shard_index);
     group_commit_delete(&store->group, LEAF_METADATA, metadata_doubt_key(&doubt), DURABILITY_SYNC);
@@ -615,80 +627,7 @@ static enum storage_status drop_direct(void *self, struct partition partition, b
 static enum storage_status barrier_direct(void *self, enum durability durability, uint64_t token) {
     (void)durability;
     (void)token;
-    struct store *store = self;
-    return store->group.failed ? STORAGE_ERROR : STORAGE_FOUND;
-}
-
-static enum storage_status remember_direct(struct store *store, const struct metadata_number *number) {
-    leaf_batch_put(&store->group.batch, LEAF_METADATA, metadata_number_key(number),
-                   view_of(number->value, sizeof(number->value)));
-    return submit_direct(store, DURABILITY_SYNC);
-}
-
-static enum storage_status remember_clock_direct(void *self, struct hybrid_time bound, uint64_t token) {
-    (void)token;
-    struct store *store = self;
-    struct metadata_number clock;
-    metadata_clock_write(&clock, store->options.shard_index, bound);
-    return remember_direct(store, &clock);
-}
-
-static enum storage_status remember_fence_direct(void *self, uint64_t number, uint64_t token) {
-    (void)token;
-    struct store *store = self;
-    struct metadata_number fence;
-    metadata_fence_write(&fence, store->options.shard_index, number);
-    return remember_direct(store, &fence);
-}
-
-static enum storage_status remember_flush_direct(void *self, const struct floors *floors, uint64_t token) {
-    (void)token;
-    struct store *store = self;
-    struct metadata_number flush;
-    struct metadata_floors rest;
-    metadata_flush_write(&flush, store->options.shard_index, floors_least(floors));
-    metadata_floors_write(&rest, store->options.shard_index, floors);
-    leaf_batch_put(&store->group.batch, LEAF_METADATA, metadata_floors_key(&rest), metadata_floors_value(&rest));
-    return remember_direct(store, &flush);
-}
-
-/* Memory that is the leaf ends with the process. */
-static enum storage_status remember_keyspaces_direct(void *self, struct view table, uint64_t token) {
-    (void)self;
-    (void)table;
-    (void)token;
-    return STORAGE_FOUND;
-}
-
-static enum storage_status remember_membership_direct(void *self, enum storage_membership which, struct view record,
-                                                      uint64_t token) {
-    (void)self;
-    (void)which;
-    (void)record;
-    (void)token;
-    return STORAGE_FOUND;
-}
-
-static enum storage_status condemn_direct(void *self) {
-    (void)self;
-    return STORAGE_FOUND;
-}
-
-static enum storage_status remember_witness_direct(void *self, struct view list) {
-    (void)self;
-    (void)list;
-    return STORAGE_FOUND;
-}
-
-/* What lies in memory alone is new at each start. */
-static enum storage_status raise_doubt_direct(void *self) {
-    (void)self;
-    return STORAGE_FOUND;
-}
-
-static enum storage_status settle_doubt_direct(void *self) {
-    (void)self;
-    return STORAGE_FOUND;
+    return status_without_write(self);
 }
 
 struct storage store_storage(struct store *store) {
@@ -725,15 +664,6 @@ struct storage store_storage(struct store *store) {
         storage.remove = remove_direct;
         storage.drop = drop_direct;
         storage.barrier = barrier_direct;
-        storage.raise_doubt = raise_doubt_direct;
-        storage.settle_doubt = settle_doubt_direct;
-        storage.remember_fence = remember_fence_direct;
-        storage.remember_flush = remember_flush_direct;
-        storage.remember_keyspaces = remember_keyspaces_direct;
-        storage.remember_membership = remember_membership_direct;
-        storage.condemn = condemn_direct;
-        storage.remember_witness = remember_witness_direct;
-        storage.remember_clock = remember_clock_direct;
     } else {
         storage.stage = stage;
         storage.ingest = ingest;
