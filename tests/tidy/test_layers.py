@@ -50,7 +50,7 @@ DEPENDS = {
     "regions": ["replica", "queues"],
     "consensus": ["replica", "members"],
     "repair": ["regions", "consensus"],
-    "admin": ["members"],
+    "admin": ["members", "http"],
     "apply": ["types"],
     "coordinator": ["apply", "regions", "consensus"],
     "routing": ["coordinator"],

@@ -1,6 +1,8 @@
 #include "admin/operator.h"
 
+#include "base/ascii.h"
 #include "base/mutant.h"
+#include "http/json.h"
 #include "links/addresses.h"
 #include "links/lane.h"
 #include "members/advance.h"
@@ -16,46 +18,20 @@
 #include "members/users.h"
 #include "shared/shard_state.h"
 
-/* ---- JSON: names and values here have nothing in them that would have to be escaped ---- */
-
-static void add_text(struct buffer *text, const char *bytes) {
-    buffer_append_view(text, view_of_string(bytes));
+static void add_string(struct json *json, const char *name, const char *value) {
+    json_text(json, view_of_string(name), view_of_string(value));
 }
 
-static void add_number(struct buffer *text, const char *name, uint64_t number) {
-    char digits[24];
-    size_t at = sizeof(digits);
-    do {
-        digits[--at] = (char)('0' + number % 10);
-        number /= 10;
-    } while (number > 0);
-    add_text(text, "\"");
-    add_text(text, name);
-    add_text(text, "\":");
-    buffer_append(text, digits + at, sizeof(digits) - at);
+/* For ids and digests. */
+static void add_hexadecimal(struct json *json, const char *name, const void *bytes, size_t size) {
+    char text[NODE_ID_TEXT_SIZE];
+    ENSURE(2 * size <= sizeof(text));
+    hex_encode(view_of(bytes, size), text);
+    json_text(json, view_of_string(name), view_of(text, 2 * size));
 }
 
-static void add_view(struct buffer *text, const char *name, struct view value) {
-    add_text(text, "\"");
-    add_text(text, name);
-    add_text(text, "\":\"");
-    for (size_t i = 0; i < value.size; i++) {
-        if (value.data[i] == '"' || value.data[i] == '\\') {
-            buffer_append_byte(text, '\\');
-        }
-        buffer_append_byte(text, value.data[i]);
-    }
-    add_text(text, "\"");
-}
-
-static void add_string(struct buffer *text, const char *name, const char *value) {
-    add_view(text, name, view_of_string(value));
-}
-
-static void add_bool(struct buffer *text, const char *name, bool value) {
-    add_text(text, "\"");
-    add_text(text, name);
-    add_text(text, value ? "\":true" : "\":false");
+static void add_id(struct json *json, const char *name, struct node_id id) {
+    add_hexadecimal(json, name, id.bytes, sizeof(id.bytes));
 }
 
 /* ---- what there is ---- */
@@ -97,89 +73,61 @@ static const char *state_text(const struct ring *ring, struct member_index membe
     return is_read ? "member" : "leaving";
 }
 
-static void add_troubles(struct buffer *text, uint64_t troubles) {
-    const char *separator = "\"";
-    add_text(text, ",\"troubles\":[");
+static void add_troubles(struct json *json, uint64_t troubles) {
+    json_begin(json, VIEW("troubles"), '[');
     for (uint32_t nth = 0; nth < TROUBLE_COUNT; nth++) {
         if ((troubles >> nth & 1) != 0) {
-            add_text(text, separator);
-            add_text(text, finding_name(nth));
-            add_text(text, "\"");
-            separator = ",\"";
+            json_text(json, JSON_NO_NAME, view_of_string(finding_name(nth)));
         }
     }
-    add_text(text, "]");
+    json_end(json, ']');
 }
 
-static void add_finding(void *text, const struct finding *finding) {
-    struct view written = buffer_view(text);
+static void add_finding(void *json, const struct finding *finding) {
     struct buffer sentence;
     buffer_init(&sentence);
     finding_explain(finding, &sentence);
-    add_text(text, written.data[written.size - 1] == '[' ? "{" : ",{");
-    add_string(text, "name", finding_name(finding->kind));
-    add_text(text, ",");
-    add_string(text, "severity", severity_name(finding_severity(finding->kind)));
-    add_text(text, ",");
-    add_view(text, "member", finding->member);
-    add_text(text, ",");
-    add_view(text, "peer", finding->peer);
-    add_text(text, ",");
-    add_view(text, "text", buffer_view(&sentence));
-    add_text(text, "}");
+    json_begin(json, JSON_NO_NAME, '{');
+    add_string(json, "name", finding_name(finding->kind));
+    add_string(json, "severity", severity_name(finding_severity(finding->kind)));
+    json_text(json, VIEW("member"), finding->member);
+    json_text(json, VIEW("peer"), finding->peer);
+    json_text(json, VIEW("text"), buffer_view(&sentence));
+    json_end(json, '}');
     buffer_release(&sentence);
 }
 
-static void add_region_of(const struct shard *shard, struct buffer *text, struct member_index member) {
+static void add_region_of(const struct shard *shard, struct json *json, struct member_index member) {
     if (ring_has_regions(shard->ring)) {
-        add_text(text, ",");
-        add_string(text, "region", ring_region_name(shard->ring, ring_region_of(shard->ring, member)));
+        add_string(json, "region", ring_region_name(shard->ring, ring_region_of(shard->ring, member)));
     }
 }
 
-static void add_member(const struct shard *shard, struct buffer *text, struct member_index index) {
+static void add_member(const struct shard *shard, struct json *json, struct member_index index) {
     const struct member *member = ring_member(shard->ring, index);
     const struct message_report *report = &shard->advance->of[index.value];
-    char id[NODE_ID_TEXT_SIZE];
-    node_id_to_text(member->id, id);
-    add_text(text, "{");
-    add_string(text, "id", id);
-    add_text(text, ",");
-    add_string(text, "client", addresses_client(shard, index));
-    add_text(text, ",");
-    add_string(text, "peer", addresses_peer(shard, index));
-    add_text(text, ",");
-    add_string(text, "zone", member->zone);
-    add_text(text, ",");
-    add_number(text, "weight", member->weight);
-    add_text(text, ",");
-    add_string(text, "state", state_text(shard->ring, index));
-    add_text(text, ",");
-    add_bool(text, "reachable", peer_is_alive(shard, index));
-    add_text(text, ",");
+    json_begin(json, JSON_NO_NAME, '{');
+    add_id(json, "id", member->id);
+    add_string(json, "client", addresses_client(shard, index));
+    add_string(json, "peer", addresses_peer(shard, index));
+    add_string(json, "zone", member->zone);
+    json_number(json, VIEW("weight"), member->weight);
+    add_string(json, "state", state_text(shard->ring, index));
+    json_bool(json, VIEW("reachable"), peer_is_alive(shard, index));
     struct release release = peer_release(shard, index);
-    add_string(text, "version", release_name(&release));
-    add_text(text, ",");
-    add_number(text, "first-owned", ring_first_owned_count(shard->ring, index));
-    add_text(text, ",");
-    add_number(text, "replicas", ring_replica_owned_count(shard->ring, index));
-    add_text(text, ",");
-    add_number(text, "drained", report->drained);
-    add_text(text, ",");
-    add_number(text, "filled", report->filled);
-    add_text(text, ",");
-    add_number(text, "clean", report->clean);
-    add_text(text, ",");
-    add_number(text, "to-fill", report->to_fill);
-    add_text(text, ",");
-    add_number(text, "former", report->former);
-    add_text(text, ",");
-    add_number(text, "copied-bytes", report->copied_mib << 20);
-    add_text(text, ",");
-    add_number(text, "disk-percent", records_health_of(shard, index).disk_percent);
-    add_region_of(shard, text, index);
-    add_troubles(text, troubles_of(shard, index));
-    add_text(text, "}");
+    add_string(json, "version", release_name(&release));
+    json_number(json, VIEW("first-owned"), ring_first_owned_count(shard->ring, index));
+    json_number(json, VIEW("replicas"), ring_replica_owned_count(shard->ring, index));
+    json_number(json, VIEW("drained"), report->drained);
+    json_number(json, VIEW("filled"), report->filled);
+    json_number(json, VIEW("clean"), report->clean);
+    json_number(json, VIEW("to-fill"), report->to_fill);
+    json_number(json, VIEW("former"), report->former);
+    json_number(json, VIEW("copied-bytes"), report->copied_mib << 20);
+    json_number(json, VIEW("disk-percent"), records_health_of(shard, index).disk_percent);
+    add_region_of(shard, json, index);
+    add_troubles(json, troubles_of(shard, index));
+    json_end(json, '}');
 }
 
 /* ---- regions ---- */
@@ -197,57 +145,47 @@ static const char *region_state_text(const struct ring *ring, struct region regi
     return "dead";
 }
 
-static void add_regions(const struct shard *shard, struct buffer *text) {
-    const char *opening = "{";
-    add_text(text, ",\"regions\":[");
+static void add_regions(const struct shard *shard, struct json *json) {
+    json_begin(json, VIEW("regions"), '[');
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         struct region_members members = region_members_of(shard, region);
         if (members.present == 0) {
             continue;
         }
-        add_text(text, opening);
-        add_string(text, "name", ring_region_name(shard->ring, region));
-        add_text(text, ",");
-        add_string(text, "state", region_state_text(shard->ring, region));
-        add_text(text, ",");
-        add_number(text, "replicas", ring_region_configured_replicas(shard->ring, region));
-        add_text(text, ",");
-        add_number(text, "members", members.present);
-        add_text(text, ",");
-        add_number(text, "reachable", members.reachable);
-        add_text(text, "}");
-        opening = ",{";
+        json_begin(json, JSON_NO_NAME, '{');
+        add_string(json, "name", ring_region_name(shard->ring, region));
+        add_string(json, "state", region_state_text(shard->ring, region));
+        json_number(json, VIEW("replicas"), ring_region_configured_replicas(shard->ring, region));
+        json_number(json, VIEW("members"), members.present);
+        json_number(json, VIEW("reachable"), members.reachable);
+        json_end(json, '}');
     }
-    add_text(text, "]");
+    json_end(json, ']');
 }
 
-static void add_figure(struct buffer *text, const char *name, uint64_t value) {
+static void add_figure(struct json *json, const char *name, uint64_t value) {
     if (value == REGION_FIGURE_UNKNOWN) {
-        add_text(text, ",\"");
-        add_text(text, name);
-        add_text(text, "\":null");
+        json_as_is(json, view_of_string(name), VIEW("null"));
     } else {
-        add_text(text, ",");
-        add_number(text, name, value);
+        json_number(json, view_of_string(name), value);
     }
 }
 
-static void add_region_links(const struct shard *shard, struct buffer *text) {
+static void add_region_links(const struct shard *shard, struct json *json) {
     const struct region_links links = region_links_of(shard);
-    add_text(text, ",\"region-links\":[");
+    json_begin(json, VIEW("region-links"), '[');
     for (const struct region_link *link = links.items; link < links.items + links.count; link++) {
-        add_text(text, link == links.items ? "{" : ",{");
-        add_string(text, "from", ring_region_name(shard->ring, link->from));
-        add_text(text, ",");
-        add_string(text, "to", ring_region_name(shard->ring, link->to));
-        add_figure(text, "round-trip-us", link->round_trip_us);
-        add_figure(text, "lag-ms", link->lag_ms);
-        add_figure(text, "last-lag-ms", link->last_lag_ms);
-        add_figure(text, "backlog-bytes", link->backlog_bytes);
-        add_figure(text, "bytes-per-second", link->bytes_per_s);
-        add_text(text, "}");
+        json_begin(json, JSON_NO_NAME, '{');
+        add_string(json, "from", ring_region_name(shard->ring, link->from));
+        add_string(json, "to", ring_region_name(shard->ring, link->to));
+        add_figure(json, "round-trip-us", link->round_trip_us);
+        add_figure(json, "lag-ms", link->lag_ms);
+        add_figure(json, "last-lag-ms", link->last_lag_ms);
+        add_figure(json, "backlog-bytes", link->backlog_bytes);
+        add_figure(json, "bytes-per-second", link->bytes_per_s);
+        json_end(json, '}');
     }
-    add_text(text, "]");
+    json_end(json, ']');
 }
 
 /* ---- what is staged ---- */
@@ -271,111 +209,80 @@ static const char *change_text(const struct membership_event *event) {
     }
 }
 
-static void add_record(struct buffer *text, const struct member *member, bool has_record) {
-    char id[NODE_ID_TEXT_SIZE];
-    node_id_to_text(member->id, id);
-    add_string(text, "id", id);
-    add_text(text, ",");
-    add_number(text, "weight", member->weight);
+static void add_record(struct json *json, const struct member *member, bool has_record) {
+    add_id(json, "id", member->id);
+    json_number(json, VIEW("weight"), member->weight);
     if (has_record) {
-        add_text(text, ",");
-        add_string(text, "client", member->client_address);
-        add_text(text, ",");
-        add_string(text, "peer", member->peer_address);
-        add_text(text, ",");
-        add_string(text, "zone", member->zone);
+        add_string(json, "client", member->client_address);
+        add_string(json, "peer", member->peer_address);
+        add_string(json, "zone", member->zone);
     }
 }
 
-static void add_staged(const struct shard *shard, struct buffer *text) {
+static void add_staged(const struct shard *shard, struct json *json) {
     const struct membership *list = &shard->stage->list;
-    char id[NODE_ID_TEXT_SIZE];
-    char digest[NODE_ID_TEXT_SIZE];
-    struct node_id bytes = {{0}};
-    uint64_t value = htobe64(stage_digest(shard));
-    memcpy(bytes.bytes, &value, sizeof(value));
-    node_id_to_text(bytes, digest);
-    digest[16] = '\0';
-    add_string(text, "digest", digest);
-    add_text(text, ",\"staged\":[");
+    const uint64_t digest = htobe64(stage_digest(shard));
+    add_hexadecimal(json, "digest", &digest, sizeof(digest));
+    json_begin(json, VIEW("staged"), '[');
     for (size_t index = 0; index < list->count; index++) {
         const struct membership_event *event = &list->events[index];
-        add_text(text, index == 0 ? "{" : ",{");
-        add_string(text, "change", change_text(event));
-        add_text(text, ",");
+        json_begin(json, JSON_NO_NAME, '{');
+        add_string(json, "change", change_text(event));
         if (event->kind == MEMBERSHIP_REGION) {
-            add_string(text, "name", event->member.zone);
-            add_text(text, ",");
+            add_string(json, "name", event->member.zone);
         }
         if (membership_sets_replicas(event->kind)) {
-            add_number(text, "replicas", event->replica_count);
+            json_number(json, VIEW("replicas"), event->replica_count);
         } else {
-            add_record(text, &event->member, event->kind == MEMBERSHIP_JOIN);
+            add_record(json, &event->member, event->kind == MEMBERSHIP_JOIN);
         }
         if (membership_replaces(event)) {
-            node_id_to_text(event->replaces, id);
-            add_text(text, ",");
-            add_string(text, "replaces", id);
+            add_id(json, "replaces", event->replaces);
         }
-        add_text(text, "}");
+        json_end(json, '}');
     }
-    add_text(text, "],\"waiting\":[");
+    json_end(json, ']');
+    json_begin(json, VIEW("waiting"), '[');
     for (uint32_t index = 0; index < shard->stage->seeker_count; index++) {
-        add_text(text, index == 0 ? "{" : ",{");
-        add_record(text, &shard->stage->seekers[index].member, true);
-        add_text(text, "}");
+        json_begin(json, JSON_NO_NAME, '{');
+        add_record(json, &shard->stage->seekers[index].member, true);
+        json_end(json, '}');
     }
-    add_text(text, "]");
+    json_end(json, ']');
 }
 
 void members_describe(const struct shard *shard, struct buffer *text) {
     struct member_index waited;
-    char id[NODE_ID_TEXT_SIZE];
-    char digest[NODE_ID_TEXT_SIZE];
     struct digest ring = ring_digest(shard->ring);
-    struct node_id bytes;
-    memcpy(bytes.bytes, &ring.low, sizeof(ring.low));
-    memcpy(bytes.bytes + sizeof(ring.low), &ring.high, sizeof(ring.high));
-    node_id_to_text(bytes, digest);
-    add_text(text, "{");
-    add_string(text, "ring", digest);
-    add_text(text, ",");
-    add_number(text, "version", roster_version(shard));
-    add_text(text, ",");
-    add_string(text, "phase", phase_text(ring_phase(shard->ring)));
-    add_text(text, ",");
-    add_bool(text, "settled", advance_is_over(shard));
-    add_text(text, ",");
-    add_number(text, "partitions", ring_partition_count(shard->ring));
-    add_text(text, ",");
-    add_number(text, "replicas", ring_configured_replica_count(shard->ring));
-    add_text(text, ",");
-    add_number(text, "replicas-at-birth", ring_options_at_birth(shard->ring).replica_count);
-    add_text(text, ",");
-    add_number(text, "zone-violations", ring_zone_violation_count(shard->ring));
+    struct json *json = &(struct json){.output = text};
+    json_begin(json, JSON_NO_NAME, '{');
+    add_hexadecimal(json, "ring", (uint64_t[]){ring.low, ring.high}, sizeof(ring));
+    json_number(json, VIEW("version"), roster_version(shard));
+    add_string(json, "phase", phase_text(ring_phase(shard->ring)));
+    json_bool(json, VIEW("settled"), advance_is_over(shard));
+    json_number(json, VIEW("partitions"), ring_partition_count(shard->ring));
+    json_number(json, VIEW("replicas"), ring_configured_replica_count(shard->ring));
+    json_number(json, VIEW("replicas-at-birth"), ring_options_at_birth(shard->ring).replica_count);
+    json_number(json, VIEW("zone-violations"), ring_zone_violation_count(shard->ring));
     if (ring_phase(shard->ring) != RING_REST && advance_waits_for(shard, &waited)) {
-        node_id_to_text(ring_member(shard->ring, waited)->id, id);
-        add_text(text, ",");
-        add_string(text, "waits-for", id);
+        add_id(json, "waits-for", ring_member(shard->ring, waited)->id);
     }
-    node_id_to_text(ring_member(shard->ring, shard->self)->id, id);
-    add_text(text, ",");
-    add_string(text, "self", id);
-    add_text(text, ",");
-    add_staged(shard, text);
+    add_id(json, "self", ring_member(shard->ring, shard->self)->id);
+    add_staged(shard, json);
     if (ring_has_regions(shard->ring)) {
-        add_region_of(shard, text, shard->self);
-        add_regions(shard, text);
-        add_region_links(shard, text);
+        add_region_of(shard, json, shard->self);
+        add_regions(shard, json);
+        add_region_links(shard, json);
     }
-    add_text(text, ",\"members\":[");
+    json_begin(json, VIEW("members"), '[');
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
-        add_text(text, nth == 0 ? "" : ",");
-        add_member(shard, text, ring_nth_by_id(shard->ring, nth));
+        add_member(shard, json, ring_nth_by_id(shard->ring, nth));
     }
-    add_text(text, "],\"findings\":[");
-    findings_each(shard, add_finding, text);
-    add_text(text, "]}");
+    json_end(json, ']');
+    json_begin(json, VIEW("findings"), '[');
+    findings_each(shard, add_finding, json);
+    json_end(json, ']');
+    json_end(json, '}');
 }
 
 static void answer_text(struct shard *shard, const struct origin *origin, struct buffer *text) {
