@@ -3,8 +3,7 @@
 
 file(GLOB model_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/models/collections/*.c)
 set(model_mutant_sources ${mutant_sources})
-list(FILTER model_mutant_sources INCLUDE REGEX "/src/(base|orset)/")
+list(FILTER model_mutant_sources INCLUDE REGEX "/src/(base|orset)/|/sim/mutants.c$")
 
 add_executable(collection-model EXCLUDE_FROM_ALL ${model_sources} ${model_mutant_sources})
-target_compile_definitions(collection-model PRIVATE GRAMME_MUTANTS)
-target_link_libraries(collection-model PRIVATE gramme_orset)
+target_link_libraries(collection-model PRIVATE gramme_orset mutant_switches)

@@ -5,6 +5,11 @@
 # archives for what is left, and no archive holds one, so none can find its way into what is shipped. Which files those
 # are is found out here: `scripts/test mutants` configures anew.
 
+add_library(mutant_switches INTERFACE)
+target_compile_definitions(mutant_switches INTERFACE GRAMME_MUTANTS)
+target_compile_options(mutant_switches INTERFACE -include sim/mutants.h)
+target_include_directories(mutant_switches INTERFACE ${GRAMME_LAYER_INCLUDES}/sim)
+
 set(mutant_sources)
 get_property(sources GLOBAL PROPERTY GRAMME_SOURCES) # of all layers so far: the pure ones, and the simulator
 foreach(source ${sources})
@@ -16,8 +21,7 @@ endforeach()
 
 if(TARGET gramme-sim)
     add_executable(gramme-sim-mutant EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sim/main.c ${mutant_sources})
-    target_compile_definitions(gramme-sim-mutant PRIVATE GRAMME_MUTANTS)
     # These files take longer to optimise fully than all searches for their bugs take to run.
     target_compile_options(gramme-sim-mutant PRIVATE $<$<CONFIG:Release>:-O1>)
-    target_link_libraries(gramme-sim-mutant PRIVATE gramme_sim)
+    target_link_libraries(gramme-sim-mutant PRIVATE gramme_sim mutant_switches)
 endif()

@@ -1,4 +1,4 @@
-/* The runs in which the simulator looks for each planted bug (base/mutant.h). */
+/* The runs in which the simulator looks for each planted bug (sim/mutants.h). */
 #ifndef GRAMME_SIM_MUTANT_RUNS_H
 #define GRAMME_SIM_MUTANT_RUNS_H
 

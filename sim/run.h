@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "base/view.h"
 #include "sim/excuses.h"
+#include "sim/mutants.h"
 #include "sim/nemesis.h"
 
 /* Which keys are hashes, sets and sorted sets. Drawn from the seed: none in half of them, all in a quarter. */

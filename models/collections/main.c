@@ -7,7 +7,7 @@
 
 #include "world.h"
 
-#include "base/mutant.h"
+#include "sim/mutants.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "base/mutant.h"
+#include "sim/mutants.h"
 
 #include <stddef.h>
 #include <string.h>
