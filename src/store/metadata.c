@@ -16,74 +16,35 @@ static uint64_t place_of(struct view key) {
     return hash64(key, 0);
 }
 
-static void shard_key_write(uint8_t to[METADATA_SHARD_KEY_BYTES], const char name[6], uint32_t shard_index) {
+struct view metadata_shard_key(uint8_t to[METADATA_SHARD_KEY_BYTES], const char name[6], uint32_t shard_index) {
     ENSURE(shard_index <= UINT16_MAX);
     memcpy(to, name, METADATA_SHARD_KEY_BYTES - 2);
     to[METADATA_SHARD_KEY_BYTES - 2] = (uint8_t)(shard_index >> 8);
     to[METADATA_SHARD_KEY_BYTES - 1] = (uint8_t)shard_index;
-}
-
-static void number_write(struct metadata_number *to, const char name[6], uint32_t shard_index, uint64_t number) {
-    shard_key_write(to->key, name, shard_index);
-    uint64_t value = htole64(number);
-    seal_write(to->value, view_of(&value, sizeof(value)), place_of(metadata_number_key(to)));
-}
-
-void metadata_clock_write(struct metadata_number *clock, uint32_t shard_index, struct hybrid_time bound) {
-    number_write(clock, "clock", shard_index, bound.value);
-}
-
-void metadata_fence_write(struct metadata_number *fence, uint32_t shard_index, uint64_t fence_number) {
-    number_write(fence, "fence", shard_index, fence_number);
-}
-
-void metadata_flush_write(struct metadata_number *flush, uint32_t shard_index, struct hybrid_time least) {
-    number_write(flush, "flush", shard_index, least.value);
-}
-
-void metadata_floors_write(struct metadata_floors *to, uint32_t shard_index, const struct floors *floors) {
-    struct buffer rest;
-    buffer_init(&rest);
-    floors_encode_rest(&rest, floors);
-    shard_key_write(to->key, "floor", shard_index);
-    to->value_bytes = SEAL_BYTES + buffer_size(&rest);
-    ENSURE(to->value_bytes <= sizeof(to->value));
-    seal_write(to->value, buffer_view(&rest), place_of(metadata_floors_key(to)));
-    buffer_release(&rest);
-}
-
-void metadata_keyspaces_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
-    shard_key_write(to, "keysp", shard_index);
-}
-
-void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
-    shard_key_write(to, "peers", shard_index);
-}
-
-void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
-    shard_key_write(to, "evict", shard_index);
-}
-
-void metadata_horizon_list_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
-    shard_key_write(to, "hrzns", shard_index);
-}
-
-void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index) {
-    shard_key_write(to, "cause", shard_index);
-}
-
-void metadata_doubt_write(struct metadata_doubt *doubt, uint32_t shard_index) {
-    shard_key_write(doubt->key, "doubt", shard_index);
+    return view_of(to, METADATA_SHARD_KEY_BYTES);
 }
 
 void metadata_doubt_raise(struct metadata_doubt *doubt, uint32_t shard_index) {
-    static const uint8_t all[1] = {1};
-    metadata_doubt_write(doubt, shard_index);
-    seal_write(doubt->value, view_of(all, sizeof(all)), place_of(metadata_doubt_key(doubt)));
+    const struct view key = metadata_shard_key(doubt->key, "doubt", shard_index);
+    seal_write(doubt->value, METADATA_DOUBTS_ALL, place_of(key));
 }
 
 static void put_sealed(struct leaf_batch *batch, struct view key, struct view record) {
     seal_write(leaf_batch_put_room(batch, LEAF_METADATA, key, SEAL_BYTES + record.size), record, place_of(key));
+}
+
+static void put_for_shards(struct leaf_batch *batch, const char name[6], uint32_t shard_count, struct view record) {
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    for (uint32_t shard = 0; shard < shard_count; shard++) {
+        put_sealed(batch, metadata_shard_key(key, name, shard), record);
+    }
+}
+
+static void delete_for_shards(struct leaf_batch *batch, const char name[6], uint32_t first, uint32_t end) {
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    for (uint32_t shard = first; shard < end; shard++) {
+        leaf_batch_delete(batch, LEAF_METADATA, metadata_shard_key(key, name, shard));
+    }
 }
 
 static struct view identity_write(uint8_t to[IDENTITY_BYTES], struct node_id node, struct cluster_id cluster) {
@@ -287,20 +248,15 @@ static enum leaf_status submit_and_wait(struct leaf_port *port, struct leaf_batc
 /* A new store, and one that was new and is not filled yet, may lack anything; one that did not stop cleanly, what was
  * not synced. A doubt outlives clean stops, until every shard has settled its own. */
 static void put_doubts(struct leaf_batch *batch, struct survey *survey, const struct store_opening *opening) {
-    struct metadata_doubt doubt;
     struct store_birth *birth = &survey->birth;
     uint32_t shard_count = opening->shard_count;
     birth->doubts_all = birth->doubts_all || birth->is_new || opening->accepts_older_data;
     birth->doubts_unsynced = birth->doubts_all || survey->doubtful_shards > 0 || !birth->was_clean;
-    for (uint32_t shard = 0; birth->doubts_unsynced && shard < shard_count; shard++) {
-        uint8_t which = birth->doubts_all ? 1 : 0;
-        metadata_doubt_write(&doubt, shard);
-        put_sealed(batch, metadata_doubt_key(&doubt), view_of(&which, sizeof(which)));
+    if (birth->doubts_unsynced) {
+        const uint8_t which = birth->doubts_all ? 1 : 0;
+        put_for_shards(batch, "doubt", shard_count, view_of(&which, sizeof(which)));
     }
-    for (uint32_t shard = shard_count; shard < survey->doubtful_shards; shard++) {
-        metadata_doubt_write(&doubt, shard);
-        leaf_batch_delete(batch, LEAF_METADATA, metadata_doubt_key(&doubt));
-    }
+    delete_for_shards(batch, "doubt", shard_count, survey->doubtful_shards);
 }
 
 /* Versions before 0.3.0 record neither the configured keyspaces nor the keys that are in doubt. */
@@ -318,17 +274,10 @@ static void put_refill_cause(struct survey *survey, const struct store_opening *
     } else if (survey->cause_shards == 0) {
         birth->refill_cause = last_run_kept_records(survey) ? REFILL_DAMAGE : REFILL_NEW_STORE;
     }
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
     uint8_t cause = (uint8_t)birth->refill_cause;
     uint32_t stored_shards = birth->doubts_all && birth->refill_cause != REFILL_DAMAGE ? opening->shard_count : 0;
-    for (uint32_t shard = 0; shard < stored_shards; shard++) {
-        metadata_cause_key(key, shard);
-        put_sealed(&survey->changes, view_of(key, sizeof(key)), view_of(&cause, sizeof(cause)));
-    }
-    for (uint32_t shard = stored_shards; shard < survey->cause_shards; shard++) {
-        metadata_cause_key(key, shard);
-        leaf_batch_delete(&survey->changes, LEAF_METADATA, view_of(key, sizeof(key)));
-    }
+    put_for_shards(&survey->changes, "cause", stored_shards, view_of(&cause, sizeof(cause)));
+    delete_for_shards(&survey->changes, "cause", stored_shards, survey->cause_shards);
 }
 
 /* A crash loses writes only in keyspaces that the stored tables do not sync (members/keyspaces.h). Those keys stay in
@@ -357,7 +306,6 @@ static void find_unsynced_keys(struct survey *survey, const struct keyspace_tabl
 static void put_keyspaces(struct survey *survey, const struct store_opening *opening) {
     struct keyspace_table default_table;
     struct buffer record;
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
     keyspace_table_init(&default_table);
     const struct keyspace_table *configured =
         opening->configured_keyspaces != NULL ? opening->configured_keyspaces : &default_table;
@@ -368,14 +316,8 @@ static void put_keyspaces(struct survey *survey, const struct store_opening *ope
     put_sealed(&survey->changes, VIEW("unsynced"), buffer_view(&record));
     buffer_clear(&record);
     keyspace_table_encode(&record, survey->birth.keyspaces.version > 0 ? &survey->birth.keyspaces : configured);
-    for (uint32_t shard = 0; shard < opening->shard_count; shard++) {
-        metadata_keyspaces_key(key, shard);
-        put_sealed(&survey->changes, view_of(key, sizeof(key)), buffer_view(&record));
-    }
-    for (uint32_t shard = opening->shard_count; shard < survey->keyspace_shards; shard++) {
-        metadata_keyspaces_key(key, shard);
-        leaf_batch_delete(&survey->changes, LEAF_METADATA, view_of(key, sizeof(key)));
-    }
+    put_for_shards(&survey->changes, "keysp", opening->shard_count, buffer_view(&record));
+    delete_for_shards(&survey->changes, "keysp", opening->shard_count, survey->keyspace_shards);
     buffer_release(&record);
 }
 
@@ -448,11 +390,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     put_keyspaces(survey, opening);
     load_summaries(port, survey, opening);
     put_lineage(survey, opening); /* last, because the steps above need to know which run came before this one */
-    for (uint32_t shard = opening->shard_count; shard < survey->witness_shards; shard++) {
-        uint8_t key[METADATA_SHARD_KEY_BYTES];
-        metadata_witness_key(key, shard);
-        leaf_batch_delete(changes, LEAF_METADATA, view_of(key, sizeof(key))); /* nobody would keep it up */
-    }
+    delete_for_shards(changes, "peers", opening->shard_count, survey->witness_shards); /* nobody would keep it up */
     if (survey->birth.was_clean) {
         leaf_batch_delete(changes, LEAF_METADATA, VIEW("clean"));
     }
@@ -508,11 +446,6 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
     struct survey survey = {.identity = identity_write(identity, opening->node, opening->cluster)};
     leaf_batch_init(&survey.changes);
     unsynced_keys_init_none(&survey.last_run_keys);
-    buffer_init(&survey.birth.witnessed);
-    buffer_init(&survey.birth.membership);
-    buffer_init(&survey.birth.promise);
-    buffer_init(&survey.birth.data_loss);
-    buffer_init(&survey.birth.exclusion);
     enum leaf_status status = survey_and_make(port, &survey, opening);
     leaf_batch_release(&survey.changes);
     if (status == LEAF_DONE) {

@@ -7,6 +7,7 @@
  *                          (members/keyspaces.h)
  *      "flush" | shard     the floor of the last flush of all databases (members/flush.h)
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
+ *      "evict" | shard     the greatest eviction horizon; "hrzns" | shard has their list (replica/horizons.h)
  *      "peers" | shard     what other members told of their stores (members/witness.h)
  *      "doubt" | shard     present while the shard may lack data: 1 any of it, 0 what was not synced
  *      "cause" | shard     beside a doubt of all data: its enum refill_cause, one byte. Without it the cause is damage
@@ -37,33 +38,13 @@
 
 enum {
     METADATA_SHARD_KEY_BYTES = 7,
-    METADATA_NUMBER_VALUE_BYTES = SEAL_BYTES + 8,
     METADATA_DOUBT_VALUE_BYTES = SEAL_BYTES + 1,
-    METADATA_FLOORS_VALUE_MOST = SEAL_BYTES + 2 + 8 * DATABASE_COUNT,
 };
 
-struct metadata_number {
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
-    uint8_t value[METADATA_NUMBER_VALUE_BYTES];
-};
+#define METADATA_DOUBTS_ALL VIEW("\1")
 
-struct metadata_floors {
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
-    uint8_t value[METADATA_FLOORS_VALUE_MOST];
-    size_t value_bytes;
-};
-
-void metadata_clock_write(struct metadata_number *clock, uint32_t shard_index, struct hybrid_time bound);
-void metadata_flush_write(struct metadata_number *flush, uint32_t shard_index, struct hybrid_time least);
-void metadata_floors_write(struct metadata_floors *to, uint32_t shard_index, const struct floors *floors);
-void metadata_fence_write(struct metadata_number *fence, uint32_t shard_index, uint64_t fence_number);
-
-/* The key of a shard's table of keyspaces, and of what it witnessed; the values are sealed like all others. */
-void metadata_keyspaces_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
-void metadata_witness_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
-void metadata_horizon_list_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
-void metadata_horizon_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
-void metadata_cause_key(uint8_t to[METADATA_SHARD_KEY_BYTES], uint32_t shard_index);
+/* Writes the key of a shard's record with one of the five-letter names above, and returns it. */
+struct view metadata_shard_key(uint8_t to[METADATA_SHARD_KEY_BYTES], const char name[6], uint32_t shard_index);
 
 static inline struct view metadata_membership_key(enum storage_membership which) {
     const struct view keys[STORAGE_MEMBERSHIP_COUNT] = {
@@ -83,24 +64,11 @@ struct metadata_doubt {
     uint8_t value[METADATA_DOUBT_VALUE_BYTES];
 };
 
-/* The key alone, to end a doubt; with the value that doubts all that the shard holds. */
-void metadata_doubt_write(struct metadata_doubt *doubt, uint32_t shard_index);
+/* The sealed record that doubts all that the shard holds. */
 void metadata_doubt_raise(struct metadata_doubt *doubt, uint32_t shard_index);
 
 static inline struct view metadata_doubt_key(const struct metadata_doubt *doubt) {
     return view_of(doubt->key, sizeof(doubt->key));
-}
-
-static inline struct view metadata_floors_key(const struct metadata_floors *floors) {
-    return view_of(floors->key, sizeof(floors->key));
-}
-
-static inline struct view metadata_floors_value(const struct metadata_floors *floors) {
-    return view_of(floors->value, floors->value_bytes);
-}
-
-static inline struct view metadata_number_key(const struct metadata_number *number) {
-    return view_of(number->key, sizeof(number->key));
 }
 
 struct leaf_port;

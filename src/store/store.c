@@ -413,44 +413,40 @@ static enum storage_status status_without_write(const struct store *store) {
     return store->group.failed ? STORAGE_ERROR : STORAGE_FOUND;
 }
 
-static void put_number(struct store *store, const struct metadata_number *number, enum durability durability) {
-    uint8_t *to =
-        group_commit_put(&store->group, LEAF_METADATA, metadata_number_key(number), sizeof(number->value), durability);
-    memcpy(to, number->value, sizeof(number->value));
+/* With DURABILITY_NONE, the record becomes as durable as its caller asks next. */
+static void put_metadata(struct store *store, struct view key, struct view record, enum durability durability) {
+    uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, key, SEAL_BYTES + record.size, durability);
+    seal_write(to, record, hash64(key, 0));
 }
 
-static enum storage_status remember_aside(struct store *store, const struct metadata_number *number, uint64_t token) {
+static void put_for_shard(struct store *store, const char name[6], struct view record, enum durability durability) {
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    put_metadata(store, metadata_shard_key(key, name, store->options.shard_index), record, durability);
+}
+
+static void put_number(struct store *store, const char name[6], uint64_t number, enum durability durability) {
+    number = htole64(number);
+    put_for_shard(store, name, view_of(&number, sizeof(number)), durability);
+}
+
+static enum storage_status remember_aside(struct store *store, const char name[6], uint64_t number, uint64_t token) {
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    put_number(store, number, DURABILITY_NONE);
+    put_number(store, name, number, DURABILITY_NONE);
     return group_commit_ask_aside(&store->group, token);
 }
 
 static enum storage_status remember_clock(void *self, struct hybrid_time bound, uint64_t token) {
-    struct store *store = self;
-    struct metadata_number clock;
-    metadata_clock_write(&clock, store->options.shard_index, bound);
-    return remember_aside(store, &clock, token);
+    return remember_aside(self, "clock", bound.value, token);
 }
 
 static enum storage_status remember_fence(void *self, uint64_t number, uint64_t token) {
-    struct store *store = self;
-    struct metadata_number fence;
-    metadata_fence_write(&fence, store->options.shard_index, number);
-    return remember_aside(store, &fence, token);
-}
-
-/* As durable as its caller asks next. */
-static void put_record(struct store *store, const uint8_t key[METADATA_SHARD_KEY_BYTES], struct view record) {
-    struct view name = view_of(key, METADATA_SHARD_KEY_BYTES);
-    uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, name, SEAL_BYTES + record.size, DURABILITY_NONE);
-    seal_write(to, record, hash64(name, 0));
+    return remember_aside(self, "fence", number, token);
 }
 
 static enum storage_status remember_keyspaces(void *self, struct view table, uint64_t token) {
     struct store *store = self;
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
     struct keyspace_table decoded;
     bool needs_mark = keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
     if (!stores_metadata(store)) {
@@ -459,42 +455,35 @@ static enum storage_status remember_keyspaces(void *self, struct view table, uin
     if (needs_mark && !mark_format(store, DATA_FORMAT_WITH_TREES)) {
         return STORAGE_ERROR;
     }
-    metadata_keyspaces_key(key, store->options.shard_index);
-    put_record(store, key, table);
+    put_for_shard(store, "keysp", table, DURABILITY_NONE);
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
 static enum storage_status remember_membership(void *self, enum storage_membership which, struct view record,
                                                uint64_t token) {
     struct store *store = self;
-    struct view name = metadata_membership_key(which);
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, name, SEAL_BYTES + record.size, DURABILITY_SYNC);
-    seal_write(to, record, hash64(name, 0));
+    put_metadata(store, metadata_membership_key(which), record, DURABILITY_SYNC);
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
 static enum storage_status condemn(void *self) {
     struct store *store = self;
-    struct view name = metadata_rolled_back_key();
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, name, SEAL_BYTES, DURABILITY_SYNC);
-    seal_write(to, (struct view){0}, hash64(name, 0));
+    put_metadata(store, metadata_rolled_back_key(), (struct view){0}, DURABILITY_SYNC);
     return group_commit_ask(&store->group, DURABILITY_SYNC, 0);
 }
 
 static enum storage_status remember_witness(void *self, struct view list) {
     struct store *store = self;
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    metadata_witness_key(key, store->options.shard_index);
-    put_record(store, key, list);
+    put_for_shard(store, "peers", list, DURABILITY_NONE);
     return group_commit_ask(&store->group, DURABILITY_INTERVAL, 0);
 }
 
@@ -505,58 +494,44 @@ static size_t memory_bytes(void *self) {
 
 static void remember_horizons(void *self, struct hybrid_time greatest, struct view list) {
     struct store *store = self;
-    const uint64_t number = htole64(greatest.value);
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
-    if (!store->group.failed) {
-        metadata_horizon_list_key(key, store->options.shard_index);
-        put_record(store, key, list);
-        metadata_horizon_key(key, store->options.shard_index);
-        put_record(store, key, view_of(&number, sizeof(number)));
+    if (stores_metadata(store)) {
+        put_for_shard(store, "hrzns", list, DURABILITY_NONE);
+        put_number(store, "evict", greatest.value, DURABILITY_NONE);
     }
 }
 
 /* One batch, so both or none. */
 static enum storage_status remember_flush(void *self, const struct floors *floors, uint64_t token) {
     struct store *store = self;
-    struct metadata_number flush;
-    struct metadata_floors rest;
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    metadata_flush_write(&flush, store->options.shard_index, floors_least(floors));
-    metadata_floors_write(&rest, store->options.shard_index, floors);
-    struct view value = metadata_floors_value(&rest);
-    uint8_t *to =
-        group_commit_put(&store->group, LEAF_METADATA, metadata_floors_key(&rest), value.size, DURABILITY_SYNC);
-    memcpy(to, value.data, value.size);
-    put_number(store, &flush, DURABILITY_SYNC);
+    struct buffer rest = {0};
+    floors_encode_rest(&rest, floors);
+    put_for_shard(store, "floor", buffer_view(&rest), DURABILITY_SYNC);
+    buffer_release(&rest);
+    put_number(store, "flush", floors_least(floors).value, DURABILITY_SYNC);
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
 static enum storage_status raise_doubt(void *self) {
     struct store *store = self;
-    struct metadata_doubt doubt;
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    metadata_doubt_raise(&doubt, store->options.shard_index);
-    uint8_t *to = group_commit_put(&store->group, LEAF_METADATA, metadata_doubt_key(&doubt), sizeof(doubt.value),
-                                   DURABILITY_SYNC);
-    memcpy(to, doubt.value, sizeof(doubt.value));
+    put_for_shard(store, "doubt", METADATA_DOUBTS_ALL, DURABILITY_SYNC);
     return STORAGE_PENDING;
 }
 
 static enum storage_status settle_doubt(void *self) {
     struct store *store = self;
-    struct metadata_doubt doubt;
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    metadata_doubt_write(&doubt, store->options.shard_index);
-    group_commit_delete(&store->group, LEAF_METADATA, metadata_doubt_key(&doubt), DURABILITY_SYNC);
-    uint8_t cause[METADATA_SHARD_KEY_BYTES];
-    metadata_cause_key(cause, store->options.shard_index);
-    group_commit_delete(&store->group, LEAF_METADATA, view_of(cause, sizeof(cause)), DURABILITY_SYNC);
+    uint8_t key[METADATA_SHARD_KEY_BYTES];
+    const uint32_t shard = store->options.shard_index;
+    group_commit_delete(&store->group, LEAF_METADATA, metadata_shard_key(key, "doubt", shard), DURABILITY_SYNC);
+    group_commit_delete(&store->group, LEAF_METADATA, metadata_shard_key(key, "cause", shard), DURABILITY_SYNC);
     return STORAGE_PENDING;
 }
 
