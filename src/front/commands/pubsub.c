@@ -1,66 +1,34 @@
 /* PUBSUB: who listens to what, in the whole cluster or, for clients that ask every node, at this one. */
+#include "base/name_index.h"
 #include "base/pattern.h"
 #include "front/commands/commands.h"
 #include "front/threads.h"
 
 /* A channel of some thread, and those of the same name in others. */
 struct told {
-    struct map_node node;
     struct view name;
     uint64_t count;
 };
 
 struct told_channels {
-    struct map by_name;
+    struct name_index by_name;
     struct told *channels;
     uint32_t count;
 };
 
-static uint64_t hash_of(struct view name) {
-    return hash64(name, 0);
-}
-
-static struct told *find(const struct told_channels *told, struct view name) {
-    for (struct map_node *node = map_first(&told->by_name, hash_of(name)); node != NULL; node = map_next(node)) {
-        struct told *channel = CONTAINER_OF(node, struct told, node);
-        if (view_equal(channel->name, name)) {
-            return channel;
-        }
-    }
-    return NULL;
-}
-
 static void add(struct told_channels *told, struct view name, uint32_t count) {
-    struct told *channel = find(told, name);
-    if (channel == NULL) {
-        channel = &told->channels[told->count++];
-        *channel = (struct told){.name = name};
-        map_insert(&told->by_name, &channel->node, hash_of(name));
+    const uint32_t place = name_index_add(&told->by_name, name);
+    if (place == told->count) {
+        told->channels = arena_grow(told->by_name.arena, told->channels, told->count, sizeof(*told->channels));
+        told->channels[told->count++] = (struct told){.name = name};
     }
-    channel->count += count;
+    told->channels[place].count += count;
 }
 
-static uint32_t count_told(const struct answer *answer) {
-    struct reader answers = pending_pieces(answer->pending);
-    struct view of_thread;
-    uint32_t count = 0;
-    while (threads_read(&answers, &of_thread)) {
-        struct reader list = reader_of(of_thread);
-        while (reader_left(&list) > 0 && !list.failed) {
-            (void)read_sized(&list);
-            (void)read_u32(&list);
-            count++;
-        }
-    }
-    return count;
-}
-
-/* To be released. */
 static struct told_channels read_told(const struct answer *answer) {
-    struct told_channels told = {.channels = ARENA_ARRAY(answer->arena, struct told, (size_t)count_told(answer) + 1)};
+    struct told_channels told = {.by_name = name_index_new(0, answer->wall.ms, answer->arena)};
     struct reader answers = pending_pieces(answer->pending);
     struct view of_thread;
-    map_init(&told.by_name, 64);
     while (threads_read(&answers, &of_thread)) {
         struct reader list = reader_of(of_thread);
         while (reader_left(&list) > 0 && !list.failed) {
@@ -102,7 +70,6 @@ static void finish_channels(struct answer *answer) {
         return;
     }
     struct told_channels told = read_told(answer);
-    map_release(&told.by_name);
     if (!apply_complex_pattern(answer, &told)) {
         answer_limit_error(answer, VIEW(PATTERN_TOO_COMPLEX));
         return;
@@ -128,11 +95,10 @@ static void finish_counts(struct answer *answer) {
     resp_write_array(answer->reply, 2 * count);
     while (reader_left(&asked) > 0) {
         struct view name = read_sized(&asked);
-        const struct told *channel = find(&told, name);
+        const uint32_t place = name_index_find(&told.by_name, name);
         resp_write_bulk(answer->reply, name);
-        resp_write_integer(answer->reply, channel == NULL ? 0 : (int64_t)channel->count);
+        resp_write_integer(answer->reply, place < told.count ? (int64_t)told.channels[place].count : 0);
     }
-    map_release(&told.by_name);
 }
 
 static void finish_patterns(struct answer *answer) {
@@ -141,7 +107,6 @@ static void finish_patterns(struct answer *answer) {
     }
     struct told_channels told = read_told(answer);
     resp_write_integer(answer->reply, told.count);
-    map_release(&told.by_name);
 }
 
 /* Of this node's threads, and of all. */
