@@ -188,7 +188,7 @@ static void write_record(struct bench *bench, struct replica *replica, struct vi
 
 /* ---- commands ---- */
 
-static struct view decimal_text(struct bench *bench, struct view prefix, uint64_t number) {
+static struct view numbered_text(struct bench *bench, struct view prefix, uint64_t number) {
     uint8_t *text = arena_take(&bench->arena, prefix.size + DECIMAL_BYTES_MOST);
     memcpy(text, prefix.data, prefix.size);
     return view_of(text, (size_t)(decimal_store(text + prefix.size, number) - text));
@@ -198,14 +198,14 @@ static struct view argument_of(struct bench *bench, struct view word) {
     const uint64_t least_value = UINT64_C(1000000000000000);
     switch (word.data[0]) {
     case 'N':
-        return decimal_text(bench, VIEW("member:"),
-                            bench->filled < bench->elements ? bench->filled : rng_below(&bench->rng, bench->elements));
+        return numbered_text(bench, VIEW("member:"),
+                             bench->filled < bench->elements ? bench->filled : rng_below(&bench->rng, bench->elements));
     case 'V':
-        return decimal_text(bench, VIEW(""), least_value + rng_below(&bench->rng, 9 * least_value));
+        return numbered_text(bench, VIEW(""), least_value + rng_below(&bench->rng, 9 * least_value));
     case 'S':
-        return decimal_text(bench, VIEW(""), rng_below(&bench->rng, 1000 * 1000 * 1000));
+        return numbered_text(bench, VIEW(""), rng_below(&bench->rng, 1000 * 1000 * 1000));
     case 'C':
-        return decimal_text(bench, VIEW(""), bench->elements);
+        return numbered_text(bench, VIEW(""), bench->elements);
     default:
         return word;
     }
