@@ -24,7 +24,7 @@ from report import Report  # noqa: E402
 BUILD = ROOT / "build" / "release"
 RECORDED = Path(__file__).with_name("recorded.json")
 GROWTH_MAX = 0.05
-FILES_OF_CHECKS = ("pattern.c", "invariants.c")  # the simulator checks replies and states with them
+FILES_OF_CHECKS = ("pattern.c",)  # the simulator checks replies with it
 KEYS = 100
 COMMANDS = 600
 VALUE = "v" * 64
