@@ -394,7 +394,7 @@ def measure_system(options: argparse.Namespace, name: str, keys: int, folder: Pa
             run = Run(options, system, keys, results)
             if must_load and number == 1:
                 run.load()
-            run.measure(set(options.sections) - (set() if number == len(limits) else JOINS))
+            run.measure({section for section in options.sections if number == len(limits) or section not in JOINS})
         finally:
             system.stop()
 

@@ -318,9 +318,9 @@ def test_a_wiped_replica_fetches_every_element():
         first, _, wiped = cluster.nodes
         add_to_all(first, numbers, 200)
         wipe(cluster, wiped)
-        wait_caught_up(wiped, len(KINDS))
-        received = metric(wiped, "collection_catch_up_bytes") / len(KINDS)
-        assert len(numbers) * 200 <= received < 1.5 * len(numbers) * 200, received
+        wait_until(lambda: metric(wiped, "filling_ingested") == len(KINDS), "the collections are ingested")
+        wait_caught_up(wiped, 0)
+        assert metric(wiped, "collection_catch_up_bytes") == 0
         leave_alone(cluster, wiped)
         expect_in_all(wiped, numbers, 200)
 
@@ -350,7 +350,8 @@ def test_commands_stay_in_order_while_their_coordinator_catches_up():
     def progress_from(counts):
         return errors or all(len(items) >= before + 20 for items, before in zip(taken, counts))
 
-    with Cluster(3, settings=SETTINGS) as cluster:
+    # Without the limit, the bootstrap could deliver the list before a client starts a catch-up.
+    with Cluster(3, settings={**SETTINGS, "bootstrap-rate-limit": 1}) as cluster:
         (wiped, *_), _ = cluster.replicas_and_others(key)
         add(wiped, LIST, key, range(count), 200, batch=10000)
         wipe(cluster, wiped)
@@ -361,6 +362,8 @@ def test_commands_stay_in_order_while_their_coordinator_catches_up():
             client.start()
         wait_until(lambda: errors or all(taken), "every client gets an item")
         wait_until(lambda: errors or metric(wiped, "collection_catch_ups_completed") > 0, "the catch-up ends")
+        for node in cluster.nodes:
+            ask(node, "CONFIG", "SET", "bootstrap-rate-limit", 0)
         counts = [len(items) for items in taken]
         wait_until(lambda: progress_from(counts), "the clients go on after the catch-up")
         is_over.set()

@@ -22,13 +22,13 @@ def assert_data(node, strings):
 
 
 @contextlib.contextmanager
-def slow_join(settings):
+def slow_join(settings, rate="1mb"):
     """Yields the cluster and the newcomer's disk during a join, and checks the data after it."""
     with Cluster(1, room=1, settings={**settings, "replicas": 1, "partitions": 32}) as cluster:
         first = cluster.nodes[0]
         replies(first, [encode("SET", key, value) for key, value in STRINGS.items()])
         replies(first, [encode("RPUSH", key, *items) for key, items in LISTS.items()])
-        newcomer = cluster.add_node([first], {**settings, "bootstrap-rate-limit": "1mb"})
+        newcomer = cluster.add_node([first], {**settings, "bootstrap-rate-limit": rate})
         disk = FailingDisk(cluster, newcomer)
         newcomer.start()
         wait_for_newcomers([first], [newcomer])
@@ -68,10 +68,11 @@ def test_a_join_survives_kills_of_both_nodes():
 
 
 def test_a_join_survives_a_full_disk():
-    with slow_join(SETTINGS) as (cluster, disk):
+    with slow_join(SETTINGS, rate=1) as (cluster, disk):
         newcomer = cluster.nodes[1]
         cluster.wait_ready()
         disk.does("enospc")
+        assert newcomer.ask("CONFIG", "SET", "bootstrap-rate-limit", 0) == "OK"
         wait_until(lambda: "event=disk-full" in newcomer.log_text(), "the newcomer reports its full disk")
         disk.does("work")
 
