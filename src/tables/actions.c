@@ -50,6 +50,13 @@ static size_t add_unless_present(struct view *views, size_t *count, struct view 
     return place;
 }
 
+/* Such a deletion only moves the item into the history, so full disks allow it as they do without a history. */
+static bool only_moves_to_history(const struct action *action) {
+    const struct table *table = action->table;
+    return action->kind == ACTION_DELETE && table->history_epoch != 0 && !table->stream.is_enabled &&
+           table->indexes[table->index_count - 1].kind != INDEX_GLOBAL;
+}
+
 struct operation actions_operation(struct action *const *actions, size_t count, struct view token,
                                    struct arena *arena) {
     struct view *schemas = ARENA_ARRAY(arena, struct view, count);
@@ -60,6 +67,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
     uint64_t footprint = 0;
     uint8_t *routes = ARENA_ARRAY(arena, uint8_t, count);
     bool has_routes = false;
+    bool needs_space = token.size > 0;
     struct buffer encoded = {0};
     for (size_t i = 0; i < count; i++) {
         const struct action *action = actions[i];
@@ -67,6 +75,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
             schema = add_unless_present(schemas, &schema_count, table_encode_schema(action->table, arena));
         }
         has_routes = has_routes || action->table->grows;
+        needs_space = needs_space || !only_moves_to_history(action);
         routes[i] = (uint8_t)add_unless_present(keys, &key_count, bucket_key_of(action, arena));
         footprint |= item_footprint(action->table, action->item);
         write_varint(&encoded, schema);
@@ -92,6 +101,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
     write_bytes(&text, buffer_view(&encoded));
     struct operation operation = program_operation(PROGRAM_ACTIONS, buffer_view(&text), keys, key_count, arena);
     operation.footprint = key_count > 1 ? footprint : 0;
+    operation.flags |= needs_space ? 0U : OPERATION_ALLOWS_OOM;
     buffer_release(&encoded);
     buffer_release(&text);
     return operation;

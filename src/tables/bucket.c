@@ -98,6 +98,8 @@ struct bucket_state bucket_state_decode(struct view bytes) {
         state.history.complete_from_us = read_varint(&reader);
         state.history.bytes = read_varint(&reader);
         state.is_backup = read_u8(&reader) != 0;
+        state.history.gap.from_us = read_varint(&reader);
+        state.history.gap.until_us = read_varint(&reader);
     }
     return state;
 }
@@ -128,6 +130,8 @@ struct view bucket_state_encode(const struct bucket_state *state, struct arena *
         write_varint(&bytes, state->history.complete_from_us);
         write_varint(&bytes, state->history.bytes);
         write_u8(&bytes, state->is_backup ? 1 : 0);
+        write_varint(&bytes, state->history.gap.from_us);
+        write_varint(&bytes, state->history.gap.until_us);
     }
     return arena_adopt(arena, &bytes);
 }

@@ -28,12 +28,19 @@ struct outbox_mark {
     uint64_t offset; /* in bytes */
 };
 
+/* The times strictly between these two cannot be restored (history.h). Both are 0 if there are none. */
+struct history_gap {
+    uint64_t from_us;
+    uint64_t until_us;
+};
+
 /* See history.h. The times are 0 while the epoch is. */
 struct bucket_history {
     uint64_t epoch;
     uint64_t time_us; /* every further write has a later time */
     uint64_t complete_from_us;
     uint64_t bytes; /* of the rows of all epochs */
+    struct history_gap gap;
 };
 
 /* A bucket without a state row has zeros here. */

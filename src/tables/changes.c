@@ -106,6 +106,18 @@ static bool await_outboxes(struct tables *tables, struct task *task, const struc
     return goes_on;
 }
 
+/* A snapshot's replicas must have its items before the source is released, and its indexes before it serves reads. */
+static bool await_snapshot_replicas(struct task *task, const struct table *table) {
+    const uint32_t index_count = table_needs_source(table) ? 1 : table->index_count;
+    bool goes_on = true;
+    for (const struct table_index *index = table->indexes; index < table->indexes + index_count; index++) {
+        for (uint32_t i = 0; goes_on && index->kind != INDEX_LOCAL && i < directory_count(table, index); i++) {
+            goes_on = await_replicas(task, bucket_key(table, index, i, task->arena), AWAIT_REACHABLE);
+        }
+    }
+    return goes_on;
+}
+
 /* A backfill that fails is left to the next sweep, unless a later change has overtaken it. */
 static struct result apply_schema(struct tables *tables, struct task *task, const struct table *table) {
     struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table));
@@ -113,8 +125,9 @@ static struct result apply_schema(struct tables *tables, struct task *task, cons
     if (result.outcome != OUTCOME_DONE || table->rebuilt_in <= table->finished_version) {
         return result;
     }
-    if (backfill_table(tables, task, table, states) && await_outboxes(tables, task, table, states)) {
-        return done;
+    if (backfill_table(tables, task, table, states) && await_outboxes(tables, task, table, states) &&
+        (table->origin.stage < SNAPSHOT_REWINDING || await_snapshot_replicas(task, table))) {
+        return table_is_complete(table) || !table_needs_rebuild(task->scheduler->core, table) ? done : outdated;
     }
     return upkeep_everywhere(task, table, NULL, states).outcome == OUTCOME_UNCHANGED
                ? outdated
@@ -173,9 +186,6 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
 
 /* Another stage always follows, so a success counts as outdated. */
 static struct result finish_stage(struct tables *tables, struct task *task, struct table *table) {
-    if (table_follows_loss(table) && snapshot_discard(tables, task, table->name)) {
-        return outdated;
-    }
     const bool copies = !table->is_deleting && table->origin.stage != SNAPSHOT_PLANNED;
     struct result result = copies ? apply_schema(tables, task, table) : done;
     result = result.outcome == OUTCOME_DONE ? snapshot_advance(tables, task, table) : result;
@@ -197,12 +207,16 @@ struct result tables_finish_change(struct tables *tables, struct task *task, str
         if (result.outcome == OUTCOME_DONE && table != NULL && !table->is_deleting) {
             result = settle_splits(tables, task, table);
         }
+        if (result.outcome == OUTCOME_DONE && table != NULL && !table_is_complete(table) && table_follows_loss(table)) {
+            result = snapshot_discard(tables, task, name) == OUTCOME_UNCHANGED ? done : outdated;
+        }
         if (result.outcome == OUTCOME_DONE && table != NULL && table_is_changing(table)) {
             result = table_needs_source(table) ? finish_stage(tables, task, table) : finish(tables, task, table);
             result = result.outcome == OUTCOME_DONE && table->retired_ids.size > 0 ? outdated : result;
         }
         const bool may_discard = table != NULL && (table->backup.expires_ms != 0 || task->has_met_full_disk);
-        if (may_discard && result.outcome != OUTCOME_UNCHANGED && snapshot_discard(tables, task, name)) {
+        if (may_discard && result.outcome != OUTCOME_UNCHANGED &&
+            snapshot_discard(tables, task, name) == OUTCOME_DONE) {
             result = outdated;
         }
     } while (result.outcome == OUTCOME_UNCHANGED && task_sleep(task));

@@ -7,6 +7,7 @@ enum { TIME_OFFSET = 1 + sizeof(uint64_t), STEP_ROWS = 1024 };
 /* Rows outlive the recovery period a little, so that a restore to its very start still finds them.
  * They fall due once a minute, or a busy bucket would trim a few rows without pause. */
 enum { TRIM_MS = 60 * 1000, GRACE_MS = 10 * TRIM_MS };
+enum { CLOCK_SKEW_US_MAX = 1000 * 1000 };
 
 void history_note_change(struct table *table) {
     table->version++;
@@ -19,15 +20,53 @@ void history_note_change(struct table *table) {
 
 /* ---- writing ---- */
 
+bool history_has_new_gap(const struct bucket_history *history, uint64_t clock_us) {
+    return history->time_us > clock_us + CLOCK_SKEW_US_MAX &&
+           (history->time_us > history->gap.until_us || clock_us < history->gap.from_us);
+}
+
+/* A change with a time in the future may have been made at any moment since the last change that has none. */
+static uint64_t find_gap_start(const struct bucket *bucket, uint64_t clock_us) {
+    struct arena *arena = bucket->call->memory;
+    const struct view present = history_after(bucket->table, clock_us, arena);
+    const struct row_range future = {.first = present, .end = rows_of_kind(ROW_HISTORY, 0, arena).end};
+    if (bucket_read_page(bucket, future).total == 0) {
+        return clock_us;
+    }
+    const struct row_range past = {.first = history_after(bucket->table, 0, arena),
+                                   .end = present,
+                                   .is_backwards = true,
+                                   .count_max = 1,
+                                   .bytes_max = 1};
+    const struct row_page last = bucket_read_page(bucket, past);
+    return last.count > 0 ? row_number(last.rows[0].name, 1) : 0;
+}
+
+/* A bucket has only one gap, so a new one extends an old one that is still in the recovery period. */
+static void note_gap(struct bucket *bucket) {
+    struct bucket_history *history = &bucket->state.history;
+    const uint64_t clock_us = bucket->call->plausible_wall.ms * US_PER_MS;
+    if (!history_has_new_gap(history, clock_us)) {
+        return;
+    }
+    const uint64_t period_us = bucket->table->recovery_days * MS_PER_DAY * US_PER_MS;
+    if (history->gap.until_us + period_us < clock_us || clock_us < history->gap.from_us) {
+        history->gap.from_us = find_gap_start(bucket, clock_us);
+    }
+    history->gap.until_us = history->time_us;
+}
+
+/* The clock counts milliseconds. A change takes the end of its one, so that no restore to an earlier time keeps it. */
 void history_open(struct bucket *bucket) {
     struct bucket_history *history = &bucket->state.history;
     const uint64_t epoch = bucket->table->history_epoch;
-    const uint64_t clock_us = bucket->call->plausible_wall.ms * US_PER_MS;
+    const uint64_t clock_us = (bucket->call->plausible_wall.ms + 1) * US_PER_MS - 1;
     if (history->epoch != epoch) {
-        history->epoch = epoch;
+        *history = (struct bucket_history){.epoch = epoch, .bytes = history->bytes};
         history->time_us = history->complete_from_us = epoch != 0 ? clock_us : 0;
     }
     if (epoch != 0) {
+        note_gap(bucket);
         bucket->change_us = clock_us > history->time_us || MUTANT(HISTORY_BY_CLOCK) ? clock_us : history->time_us + 1;
     }
 }
@@ -40,6 +79,7 @@ void history_share_time(struct bucket *const *buckets, size_t count) {
     for (size_t i = 0; i < count && !MUTANT(HISTORY_TIME_UNSHARED); i++) {
         if (buckets[i]->change_us != 0) {
             buckets[i]->change_us = buckets[i]->state.history.time_us = time_us;
+            note_gap(buckets[i]);
         }
     }
 }

@@ -4,6 +4,9 @@
  * that time. Cutting all buckets at one time therefore never divides a transaction, and never keeps a write without
  * one that it has read or overtaken. Times are in microseconds, or a busy bucket would run ahead of the clock.
  *
+ * After the clocks are set back, changes have later times than those at which they were made, until the clocks reach
+ * the bucket's time again. The bucket stores that interval as its *gap*, and no restore may use a time within it.
+ *
  * Invariant: a bucket has a row for each change that it has made after its `complete_from_us`. */
 #ifndef GRAMME_TABLES_HISTORY_H
 #define GRAMME_TABLES_HISTORY_H
@@ -16,6 +19,8 @@
 /* Raises the table's version after a change of `recovery_days` or `snapshot_count`. */
 void history_note_change(struct table *table);
 
+/* Whether the bucket's time is well ahead of the clock, and its gap does not cover that yet. */
+bool history_has_new_gap(const struct bucket_history *history, uint64_t clock_us);
 /* Starts or ends the history as the bucket's schema says, and picks the time of the program's changes. */
 void history_open(struct bucket *bucket);
 /* Gives the buckets of a program that changes items one time, including those that it only checks. */

@@ -29,6 +29,10 @@ bool backfill_table(struct tables *tables, struct task *task, const struct table
 /* A string in place of a bucket removes its rows, and refuses all commands on them. */
 struct result remove_bucket_keys(struct task *task, const struct view *keys, size_t count);
 
+enum awaited_replicas { AWAIT_ALL, AWAIT_REACHABLE };
+/* Waits until those replicas of a bucket are equal, in every region. Returns false if that takes too long. */
+bool await_replicas(struct task *task, struct view key, enum awaited_replicas awaited);
+
 struct view split_parent_key(const struct table *table, struct arena *arena);
 /* Finishes or cancels the table's plan. If it succeeds, the table is as the catalogue has it. */
 struct result split_finish(struct tables *tables, struct task *task, struct table *table);

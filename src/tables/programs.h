@@ -114,7 +114,8 @@ struct upkeep_outlook {
 
 /* A plain read of a bucket, and its reply. */
 struct view upkeep_probe(struct arena *arena);
-struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct arena *arena);
+struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct wall_time now,
+                                        struct arena *arena);
 
 /* ---- delivery of outbox entries to a bucket of a global index (programs.c) ---- */
 

@@ -16,7 +16,7 @@ struct result snapshot_read_span(struct task *task, const struct table *table, s
     }
     task_submit(task, reads, table_buckets(table));
     const uint64_t now_us = core_plausible_wall(task->scheduler->core).ms * US_PER_MS;
-    struct history_span span = {.latest_us = now_us};
+    struct history_span span = {.latest_us = now_us, .gap.from_us = UINT64_MAX};
     for (uint32_t i = 0; i < table_buckets(table); i++) {
         struct row_page page;
         const struct result result = rows_take_result(&reads[i].result, task->arena, &page, 1);
@@ -28,6 +28,10 @@ struct result snapshot_read_span(struct task *task, const struct table *table, s
         span.earliest_us = from_us > span.earliest_us ? from_us : span.earliest_us;
         if (history.time_us > span.latest_us && !MUTANT(SNAPSHOT_BY_OWN_CLOCK)) {
             span.latest_us = history.time_us;
+        }
+        if (history.gap.until_us + table->recovery_days * MS_PER_DAY * US_PER_MS > now_us) {
+            span.gap.from_us = history.gap.from_us < span.gap.from_us ? history.gap.from_us : span.gap.from_us;
+            span.gap.until_us = history.gap.until_us > span.gap.until_us ? history.gap.until_us : span.gap.until_us;
         }
     }
     *ret_span = span;
@@ -51,6 +55,7 @@ struct table *snapshot_new(struct task *task, const struct table *source, struct
         .index_count = 1,
         .created_ms = task_moment(task).wall.ms,
         .origin = {.stage = SNAPSHOT_PLANNED, .source = source->name, .table_name = source->name, .time_us = time_us}};
+    table->origin.source_id = table_primary(source)->id;
     table->indexes[0] = *table_primary(source);
     table->indexes[0].id = core_random(task->scheduler->core) >> 1;
     if (table_is_backup(source)) {
@@ -174,24 +179,34 @@ struct result snapshot_keep_deleted(struct tables *tables, struct task *task, co
 
 /* ---- giving up ---- */
 
-static struct table *read_live_table(struct tables *tables, struct task *task, struct view name) {
+/* Returns false if the read fails. A table that is being deleted counts as missing. */
+static bool read_live_table(struct tables *tables, struct task *task, struct view name, struct table **ret_table) {
     struct table *table = NULL;
     task_renew(task);
-    (void)catalogue_read(&tables->catalogue, task, name, &table);
-    return table != NULL && !table->is_deleting ? table : NULL;
+    const struct result result = catalogue_read(&tables->catalogue, task, name, &table);
+    *ret_table = table != NULL && !table->is_deleting ? table : NULL;
+    return result.outcome == OUTCOME_DONE;
 }
 
-/* A copy whose source has been released or is being deleted may be all that is left of the items, so it stays. */
-bool snapshot_discard(struct tables *tables, struct task *task, struct view name) {
+/* A copy whose source has been deleted may be all that is left of the items, so it stays. */
+enum outcome snapshot_discard(struct tables *tables, struct task *task, struct view name) {
     const bool lacks_space = task->has_met_full_disk;
-    struct table *table = read_live_table(tables, task, name);
-    if (table == NULL || table->snapshot_count > 0) {
-        return false;
+    struct table *table = NULL;
+    struct table *source = NULL;
+    if (!read_live_table(tables, task, name, &table)) {
+        return OUTCOME_BUSY;
     }
-    const bool has_failed = table_needs_source(table) && (lacks_space || table_follows_loss(table));
-    const struct table *source = has_failed ? read_live_table(tables, task, table->origin.source) : NULL;
+    if (table == NULL || table->snapshot_count > 0) {
+        return OUTCOME_UNCHANGED;
+    }
+    const bool has_failed =
+        table_follows_loss(table) ? !table_is_complete(table) : lacks_space && table_needs_source(table);
+    if (has_failed && !read_live_table(tables, task, table->origin.source, &source)) {
+        return OUTCOME_BUSY;
+    }
+    source = source != NULL && table_primary(source)->id == table->origin.source_id ? source : NULL;
     if (source == NULL && !backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms)) {
-        return false;
+        return OUTCOME_UNCHANGED;
     }
     const struct view before = table_encode(table, task->arena);
     const struct view unchanged = source != NULL ? table_encode(source, task->arena) : VIEW("");
@@ -199,8 +214,8 @@ bool snapshot_discard(struct tables *tables, struct task *task, struct view name
     const struct row_swap swaps[] = {{name, before, table_encode(table, task->arena)},
                                      {table->origin.source, unchanged, unchanged}};
     if (catalogue_swap_all(&tables->catalogue, task, swaps, source != NULL ? 2 : 1).outcome != OUTCOME_DONE) {
-        return false;
+        return OUTCOME_BUSY;
     }
     tables->log_discard(tables, name, source == NULL ? "expiry" : lacks_space ? "full-disk" : "lost-majority");
-    return true;
+    return OUTCOME_DONE;
 }

@@ -21,6 +21,7 @@
 struct history_span {
     uint64_t earliest_us;
     uint64_t latest_us;
+    struct history_gap gap; /* covers those of all buckets that are in the recovery period */
 };
 
 struct result snapshot_read_span(struct task *task, const struct table *table, struct history_span *ret_span);
@@ -37,8 +38,8 @@ struct result snapshot_advance(struct tables *tables, struct task *task, struct 
 /* Replaces a deleted table with a backup that takes over its buckets, and so needs neither time nor space. */
 struct result snapshot_keep_deleted(struct tables *tables, struct task *task, const struct table *table,
                                     struct view expected);
-/* Begins to delete a backup that has expired, or a copy that has met a full disk or a lost majority. Returns whether
- * it has. */
-bool snapshot_discard(struct tables *tables, struct task *task, struct view name);
+/* Begins to delete a backup that has expired, or a copy that has met a full disk or a lost majority. Returns
+ * OUTCOME_DONE if it has, and OUTCOME_UNCHANGED if the table stays. */
+enum outcome snapshot_discard(struct tables *tables, struct task *task, struct view name);
 
 #endif

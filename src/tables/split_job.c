@@ -50,14 +50,15 @@ static struct result read_state(struct task *task, struct view key, struct bucke
     return result;
 }
 
-static bool replicas_are_equal(struct task *task, struct view key) {
+static bool replicas_are_equal(struct task *task, struct view key, enum awaited_replicas awaited) {
     const struct ring *ring = core_cluster(task->scheduler->core).ring;
     struct member_index members[ALL_REPLICAS_MAX];
     const uint32_t member_count = ring_all_replicas(ring, ring_partition_of_key(ring, key), members);
     struct submission *copies = ARENA_ARRAY(task->arena, struct submission, member_count);
     size_t count = 0;
     for (uint32_t i = 0; i < member_count; i++) {
-        if (ring_is_awaited(ring, members[i])) {
+        if (ring_is_awaited(ring, members[i]) &&
+            (awaited == AWAIT_ALL || core_member(task->scheduler->core, members[i]).is_reachable)) {
             copies[count++].operation =
                 (struct operation){.kind = OPERATION_INSPECT, .key = key, .target = ring_member(ring, members[i])->id};
         }
@@ -73,11 +74,11 @@ static bool replicas_are_equal(struct task *task, struct view key) {
 }
 
 /* A replica without the copy would lack old items, for eventually consistent reads and after the loss of a region. The
- * consistent read waits until the child's leader has stored the last step. */
-static bool await_replicas(struct task *task, struct view key) {
+ * consistent read waits until the bucket's leader has stored the last step. */
+bool await_replicas(struct task *task, struct view key, enum awaited_replicas awaited) {
     struct bucket_state unused;
     bool goes_on = read_state(task, key, &unused).outcome == OUTCOME_DONE;
-    while (goes_on && !MUTANT(SPLIT_SKIPS_REPLICAS) && !replicas_are_equal(task, key)) {
+    while (goes_on && !MUTANT(SPLIT_SKIPS_REPLICAS) && !replicas_are_equal(task, key, awaited)) {
         goes_on = task_sleep(task);
     }
     return goes_on;
@@ -92,7 +93,7 @@ static struct result copy_and_hand_over(struct task *task, struct split_step ste
     }
     step.command = SPLIT_HAND_OVER;
     step.argument = definition;
-    return await_replicas(task, step.child_key) ? run_steps(task, step, LAST_STEPS) : postponed;
+    return await_replicas(task, step.child_key, AWAIT_ALL) ? run_steps(task, step, LAST_STEPS) : postponed;
 }
 
 static uint32_t bucket_at(const struct table *table, uint32_t hash) {

@@ -45,7 +45,9 @@ bool sweep_covers(const struct shard *core, struct view key) {
 
 /* Returns whether any table can have other work for this shard without a write. */
 static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *core) {
-    bool has_changed = schedule->rebuild_version != table_rebuild_version(core);
+    bool has_changed =
+        schedule->rebuild_version != table_rebuild_version(core) || core_moment(core).wall.ms < schedule->wall.ms;
+    schedule->wall = core_moment(core).wall;
     schedule->rebuild_version = table_rebuild_version(core);
     for (uint32_t i = 0; i < ring_partition_count(core_cluster(core).ring); i++) {
         const bool is_coordinator = coordinates(core, (struct partition){(uint16_t)i});
@@ -123,7 +125,8 @@ struct probing {
 
 static void take_probe(void *self, const struct submission *probe, const struct result *result, struct arena *scratch) {
     struct probing *probing = self;
-    probing->outlooks[probe - probing->probes] = upkeep_take_probe(probing->table, result->object, scratch);
+    probing->outlooks[probe - probing->probes] =
+        upkeep_take_probe(probing->table, result->object, task_moment(probe->task).wall, scratch);
 }
 
 static uint64_t backlog_of(const struct upkeep_outlook *outlook, struct outbox_mark delivered) {

@@ -17,7 +17,8 @@ enum { SWEEP_MS = 5000, SWEEP_SLOTS = 1024 };
 /* All zeros means that every table is due. */
 struct sweep_schedule {
     uint64_t due_ms[SWEEP_SLOTS];
-    /* These two are what the last sweep has seen. */
+    /* These are what the last sweep has seen. */
+    struct wall_time wall;
     bool is_coordinator[PARTITION_COUNT_MOST];
     uint64_t rebuild_version; /* the one that tables need after a lost majority, or 0 */
 };

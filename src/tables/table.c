@@ -96,6 +96,7 @@ static void write_origin(struct buffer *buffer, const struct table *table) {
     write_sized(buffer, table->origin.source);
     write_sized(buffer, table->origin.table_name);
     write_varint(buffer, table->origin.time_us);
+    write_varint(buffer, table->origin.source_id);
     write_sized(buffer, table->backup.name);
     write_sized(buffer, table->backup.definition);
     write_varint(buffer, table->backup.expires_ms);
@@ -208,6 +209,7 @@ static void read_origin(struct reader *reader, struct table *table) {
     table->origin.source = read_sized(reader);
     table->origin.table_name = read_sized(reader);
     table->origin.time_us = read_varint(reader);
+    table->origin.source_id = read_varint(reader);
     table->backup.name = read_sized(reader);
     table->backup.definition = read_sized(reader);
     table->backup.expires_ms = read_varint(reader);

@@ -72,6 +72,7 @@ struct table_origin {
     struct view source;     /* a table or a backup */
     struct view table_name; /* the source, or the table that it is a backup of */
     uint64_t time_us;       /* 0: the present, which has yet to be fixed */
+    uint64_t source_id;     /* of its primary index, because a later table can take its name */
 };
 
 struct table_backup {

@@ -64,7 +64,8 @@ struct view upkeep_probe(struct arena *arena) {
     return rows_query(ranges, 4, arena);
 }
 
-struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct arena *arena) {
+struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view reply, struct wall_time now,
+                                        struct arena *arena) {
     struct row_page pages[4];
     if (!rows_decode(reply, arena, pages, 4)) {
         return (struct upkeep_outlook){0};
@@ -75,7 +76,7 @@ struct upkeep_outlook upkeep_take_probe(const struct table *table, struct view r
     const uint64_t history_ms = pages[3].count > 0 ? history_due_ms(table, pages[3].rows[0]) : UINT64_MAX;
     struct upkeep_outlook outlook = {.outbox_head = state.outbox_head.sequence,
                                      .outbox_tail = state.outbox_tail.sequence};
-    if (outlook.outbox_head == outlook.outbox_tail) {
+    if (outlook.outbox_head == outlook.outbox_tail && !history_has_new_gap(&state.history, now.ms * US_PER_MS)) {
         outlook.due_ms = expiry_ms < record_ms ? expiry_ms : record_ms;
         outlook.due_ms = history_ms < outlook.due_ms ? history_ms : outlook.due_ms;
     }

@@ -83,12 +83,25 @@ uint64_t read_restore_time(struct api_call *call, const char *field, const struc
     if (!call_is_valid(call) || !field_is_present(fields_of(call), field)) {
         return 0;
     }
+    const struct result result = tables_publish_schema(&call->task, source); /* each bucket stores a new gap */
+    if (!api_check_result(call, &result)) {
+        return 0;
+    }
     const struct history_span span = read_period(call, source);
     if (time_us + TOLERANCE_US < span.earliest_us || time_us > span.latest_us + TOLERANCE_US) {
         (void)api_fail(call, API_INVALID_RESTORE_TIME,
                        FORMAT(call->arena, "The time must be between %Z and %Z, the table's recovery period",
                               text_of_time(rounded_up_ms(span.earliest_us), call->arena),
                               text_of_time(rounded_up_ms(span.latest_us), call->arena)));
+    }
+    if (time_us > span.gap.from_us && time_us < span.gap.until_us) {
+        const uint64_t from_us = span.gap.from_us > span.earliest_us ? span.gap.from_us : span.earliest_us;
+        (void)api_fail(call, API_INVALID_RESTORE_TIME,
+                       FORMAT(call->arena,
+                              "The clocks were set back, so times between %Z and %Z cannot be restored; use another "
+                              "time, or the latest state",
+                              text_of_time(from_us / US_PER_MS, call->arena),
+                              text_of_time(rounded_up_ms(span.gap.until_us), call->arena)));
     }
     return time_us < span.earliest_us ? span.earliest_us : time_us > span.latest_us ? span.latest_us : time_us;
 }
@@ -133,7 +146,7 @@ static void await_fixed_time(struct api_call *call, struct table *table) {
         latest = NULL;
         result = catalogue_read(&call->tables->catalogue, &call->task, table->name, &latest);
     }
-    if (result.reason == REASON_DISK_FULL && snapshot_discard(call->tables, &call->task, table->name)) {
+    if (result.reason == REASON_DISK_FULL && snapshot_discard(call->tables, &call->task, table->name) == OUTCOME_DONE) {
         (void)api_check_result(call, &result);
     } else if (result.outcome != OUTCOME_DONE || latest == NULL || latest->origin.stage == SNAPSHOT_PLANNED) {
         (void)api_check_result(call, &(struct result){.outcome = OUTCOME_INDOUBT});
