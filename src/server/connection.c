@@ -111,6 +111,19 @@ void connection_take(struct connection *connection, struct view bytes) {
     }
 }
 
+/* libuv reads 2 MiB from a socket in one turn. A replica that lags can need seconds to merge that much, and would send
+ * no heartbeat meanwhile. A link whose input is costly therefore pauses until the end of the turn. */
+static void pause_if_costly(struct connection *connection, uint64_t began_ns) {
+    enum { READ_MS_MAX = 2 };
+    if (connection->link != NULL && connection->reading && !connection->closing &&
+        uv_hrtime() - began_ns > READ_MS_MAX * NS_PER_MS) {
+        connection->is_paused = true;
+        connection_stop_reading(connection);
+        connection_mark_dirty(connection);
+        connection->loop->has_work = true;
+    }
+}
+
 static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer) {
     struct connection *connection = stream->data;
     if (connection->closing || count == 0) {
@@ -125,10 +138,15 @@ static void on_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buffer) 
     }
     connection->used = true;
     struct view bytes = view_of(buffer->base, (size_t)count);
+    const bool may_have_more = count == READ_BUFFER_BYTES;
+    const uint64_t began_ns = may_have_more ? uv_hrtime() : 0;
     if (connection->speech != SPEECH_PLAIN) {
         encryption_take(connection, bytes);
     } else {
         connection_take(connection, bytes);
+    }
+    if (may_have_more) {
+        pause_if_costly(connection, began_ns);
     }
 }
 
@@ -417,6 +435,9 @@ void connection_flush(struct connection *connection) {
     /* Also while a write waits for the client to read: it may be writing itself, and read when it is done. */
     if (connection->session != NULL) {
         session_look_again(connection);
+    } else if (connection->is_paused) {
+        connection->is_paused = false;
+        connection_start_reading(connection);
     }
 }
 

@@ -51,6 +51,7 @@ struct connection {
     bool is_surplus; /* one client too many: all that it is told is that */
     bool writing;
     bool reading;
+    bool is_paused;     /* a link that reads again in the next turn */
     bool hears_nothing; /* the client's stream ended, or the node takes no more of it */
     bool ending;        /* that, or the session wants to be closed: parted with once it is answered */
     bool draining;      /* of a node that stops: is parted with at the next moment between two commands */
