@@ -108,6 +108,7 @@
     X(SPLIT_FALLS_BEHIND, "split-falls-behind", "the steps of a split do not grow with the bucket's writes")           \
     X(PRUNE_OMITS_RANGE, "prune-omits-range", "the removal of moved rows does not write the range again")              \
     X(REFUSAL_LACKS_CHILD, "refusal-lacks-child", "a read does not follow a bucket to its child")                      \
+    X(CHILD_RESTARTS_SEQUENCE, "child-restarts-sequence", "a child shard does not continue its parent's numbers")      \
     X(MOVED_ITEM_READ, "moved-item-read", "a bucket serves reads of a range that has moved")                           \
     X(MOVED_ITEM_WRITTEN, "moved-item-written", "a bucket takes writes of a range that has moved")                     \
     X(MOVED_ITEM_EXPIRES, "moved-item-expires", "a bucket expires its old copy of a moved item")                       \

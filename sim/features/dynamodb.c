@@ -337,6 +337,8 @@ static bool replay(struct shop *shop, const struct json_value *reply) {
     feature_run_fail(shop->run, table_model_replay(&shop->model, records));
     for (const struct json_value *record = records->first; record != NULL; record = record->next) {
         keep_text(shop, json_at(record, "dynamodb.SequenceNumber"), position->sequence);
+        const bool has_fallen = position->parent != NULL && strcmp(position->sequence, position->parent->sequence) <= 0;
+        feature_run_fail(shop->run, has_fallen ? "dynamodb: a shard's numbers are below its parent's" : NULL);
     }
     if (json_at(reply, "NextShardIterator") == NULL) {
         position->has_ended = shop->needs_shards = true;

@@ -1,5 +1,6 @@
 #include "tables/shards.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/records.h"
 
@@ -72,5 +73,6 @@ void shards_split(struct bucket *parent, uint32_t parent_number, struct bucket *
     struct stream_shard shard = close_shard(parent);
     open_shard(parent, shard);
     shard.parent_bucket = parent_number;
+    shard.first_sequence = MUTANT(CHILD_RESTARTS_SEQUENCE) ? 1 : shard.first_sequence;
     open_shard(child, shard);
 }

@@ -102,6 +102,14 @@ def test_a_shard_of_a_growing_table_closes_after_four_hours():
         assert consumer.read("TRIM_HORIZON") == consumer.read("AT_SEQUENCE_NUMBER", SequenceNumber=start) == [3]
         assert consumer.read("AT_TIMESTAMP", Timestamp=1) == [3]
 
+        consumer.UpdateTable(TableName="logged", StreamSpecification={"StreamEnabled": False})
+        set_clock_ahead(cluster.nodes[0], 10)
+        stream = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        table = consumer.UpdateTable(TableName="logged", StreamSpecification=stream)["TableDescription"]
+        consumer.write(4)
+        shards = consumer.DescribeStream(StreamArn=table["LatestStreamArn"])["StreamDescription"]["Shards"]
+        assert len(shards) == 1, "a new stream does not inherit the closing time"
+
 
 def test_the_filter_finds_both_children_of_each_split():
     with Cluster(1, settings={"shards": 4}) as cluster:
