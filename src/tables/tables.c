@@ -30,9 +30,10 @@ struct job {
     struct instant step_began;
     struct upkeep_request request;
     enum upkeep_scope next_scope; /* of a JOB_UPKEEP */
-    /* If a single write wants the next step: the outbox from its reply, and the version of its schema. */
+    /* If only writes want the next step: the outbox from the latest reply, and the version of its schema. */
     struct buffer outbox;
     uint64_t outbox_version;
+    uint64_t outbox_end; /* the sequence after its last entry, or UINT64_MAX if the step must read the outbox */
     size_t table_bytes;
     uint8_t table[NAME_BYTES_MAX];
 };
@@ -62,8 +63,14 @@ static struct view table_of(const struct job *job) {
     return view_of(job->table, job->table_bytes);
 }
 
+static void require_outbox_read(struct job *job) {
+    buffer_clear(&job->outbox);
+    job->outbox_end = UINT64_MAX;
+}
+
 static void want_for_same_bucket(const struct job *job, enum job_kind kind) {
-    (void)want_job(job->tables, (struct job_name){job->name.table_id, job->name.bucket, kind}, table_of(job));
+    const struct job_name name = {job->name.table_id, job->name.bucket, kind};
+    require_outbox_read(want_job(job->tables, name, table_of(job)));
 }
 
 static bool has_bucket_of(const struct table *table, const struct job *job) {
@@ -76,6 +83,7 @@ static struct upkeep_progress run_upkeep_step(struct job *job, enum upkeep_scope
     task_renew(&job->task);
     const struct view outbox = arena_adopt(job->task.arena, &job->outbox);
     const uint64_t outbox_version = job->outbox_version;
+    job->outbox_end = 0;
     struct table *table = catalogue_cached(&tables->catalogue, &job->task, table_of(job));
     if (!has_bucket_of(table, job)) {
         table = NULL;
@@ -190,7 +198,6 @@ static struct job *want_job(struct tables *tables, struct job_name name, struct 
         struct job *job = CONTAINER_OF(node, struct job, node);
         if (memcmp(&job->name, &name, sizeof(name)) == 0) {
             job->wants++;
-            buffer_clear(&job->outbox);
             return job;
         }
     }
@@ -222,6 +229,24 @@ void tables_start_upkeep(struct tables *tables, const struct table *table, uint3
     struct job *job = want_upkeep(tables, table, bucket);
     if (job != NULL) {
         job->next_scope = UPKEEP_DELIVERS;
+        require_outbox_read(job);
+    }
+}
+
+/* A reply has every undelivered entry up to its own, so it also serves earlier writes. Replies come in any order. */
+static void keep_latest_outbox(struct job *job, const struct written_bucket *written, struct arena *arena) {
+    struct row_page entries;
+    if (!list_empty(&job->tables->upkeeps.waiting) || !rows_decode(written->outbox, arena, &entries, 1) ||
+        entries.count == 0) {
+        require_outbox_read(job);
+        return;
+    }
+    const uint64_t end = row_number(entries.rows[entries.count - 1].name, 0) + 1;
+    if (end > job->outbox_end) {
+        buffer_clear(&job->outbox);
+        buffer_append_view(&job->outbox, written->outbox);
+        job->outbox_version = written->table->version;
+        job->outbox_end = end;
     }
 }
 
@@ -235,9 +260,8 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
     bool is_quick = count > 0 && !catalogue_is_homed_elsewhere(tables->scheduler.core);
     for (size_t i = 0; i < count; i++) {
         jobs[i] = want_upkeep(tables, buckets[i].table, buckets[i].bucket);
-        if (jobs[i] != NULL && jobs[i]->wants == 1 && list_empty(&tables->upkeeps.waiting)) {
-            buffer_append_view(&jobs[i]->outbox, buckets[i].outbox);
-            jobs[i]->outbox_version = buckets[i].table->version;
+        if (jobs[i] != NULL) {
+            keep_latest_outbox(jobs[i], &buckets[i], task->arena);
         }
         is_quick = is_quick && jobs[i] != NULL && !is_late(jobs[i], now);
     }
