@@ -117,6 +117,21 @@
     X(CHILD_LACKS_MARKS, "child-lacks-marks", "a new index bucket inherits no delivery marks")                         \
     X(CHILD_DELIVERS_EARLY, "child-delivers-early", "a new bucket's outbox overtakes that of its parent")              \
     X(SHARD_STAYS_OPEN, "shard-stays-open", "a split does not close the stream's shard")                               \
+    X(LATE_COPY_ACCEPTED, "late-copy-accepted", "a step of a split copies again after the hand-over")                  \
+    X(SPLIT_HAS_FOOTPRINT, "split-has-footprint", "reads of items pass a hand-over")                                   \
+    X(SPLIT_COPIES_ONLY_ITEMS, "split-copies-only-items", "a split omits expiry rows and local indexes")               \
+    X(MOVED_ITEM_COUNTED, "moved-item-counted", "a bucket counts its old copies of moved items")                       \
+    X(BUSY_BUCKET_STAYS, "busy-bucket-stays", "only size splits a bucket")                                             \
+    X(CHILD_PLACED_BLINDLY, "child-placed-blindly", "a new bucket goes to any node")                                   \
+    X(FIXED_TABLE_SPLITS, "fixed-table-splits", "a table with a fixed number of buckets splits")                       \
+    X(FIXED_SHARD_CLOSES, "fixed-shard-closes", "a shard of a table with fixed buckets closes")                        \
+    X(OLD_SHARD_STAYS_OPEN, "old-shard-stays-open", "a shard does not close after four hours")                         \
+    X(CANCEL_KEEPS_CHILD, "cancel-keeps-child", "a cancelled split leaves its copy behind")                            \
+    X(SPLIT_ENDS_UNRELEASED, "split-ends-unreleased", "a split ends while its child still waits to deliver")           \
+    X(REFUSED_DELIVERY_COUNTS, "refused-delivery-counts", "a refused delivery is not sent again")                      \
+    X(SWEEP_IGNORES_WRITES, "sweep-ignores-writes", "a write does not make an idle table due")                         \
+    X(SWEEP_IGNORES_TAKEOVER, "sweep-ignores-takeover", "a new coordinator does not look for due work")                \
+    X(GROWS_BEFORE_UPGRADE, "grows-before-upgrade", "a table grows while a member cannot split it")                    \
     X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
     X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \

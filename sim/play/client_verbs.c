@@ -1,4 +1,6 @@
 /* The clients of a scenario: they send commands, and compare the replies with patterns. */
+#include <stdio.h>
+
 #include "base/pattern.h"
 #include "sim/play/player.h"
 #include "wire/resp_reader.h"
@@ -135,6 +137,18 @@ static void ask(struct player *player, struct play_client client, struct view co
 
 /* ---- verbs ---- */
 
+/* The target is "NAME", or "NAME from FIELD" for a string in a JSON reply. */
+static void keep_reply(struct player *player, struct view target, struct view reply) {
+    const struct view name = play_take_until(&target, " from ");
+    if (target.size > 0) {
+        char start[64];
+        (void)snprintf(start, sizeof(start), "\"%.*s\":\"", VIEW_PRINTF(target));
+        (void)play_take_until(&reply, start);
+        reply = view_slice(reply, 0, view_find(reply, '"'));
+    }
+    play_set_variable(player, name, reply);
+}
+
 static void expect(struct player *player, struct play_client client, struct view commands, struct view *line) {
     const bool polls = play_take_if(line, "eventually");
     struct view variable = play_take_until(line, " within ");
@@ -155,7 +169,7 @@ static void expect(struct player *player, struct play_client client, struct view
         play_fail(player, "expected %.*s, got %.*s", VIEW_PRINTF(patterns), VIEW_PRINTF(buffer_view(&text)));
     }
     if (variable.size > 0) {
-        play_set_variable(player, variable, buffer_view(&text));
+        keep_reply(player, variable, buffer_view(&text));
     }
     player->result->operations++;
     buffer_release(&text);

@@ -304,7 +304,7 @@ static void add_to_stream(struct bucket *bucket, struct attribute old, struct at
         .old_image = view == STREAM_BOTH_IMAGES || view == STREAM_OLD_IMAGE ? old : NO_ATTRIBUTE,
         .new_image = view == STREAM_BOTH_IMAGES || view == STREAM_NEW_IMAGE ? new : NO_ATTRIBUTE,
     };
-    if (table->grows) {
+    if (table->grows || MUTANT(FIXED_SHARD_CLOSES)) {
         shards_before_record(bucket);
     }
     /* For a reader, 0 stands for the oldest record that is left, so it could not tell if record 0 was trimmed. */

@@ -1,6 +1,7 @@
 /* Takes the entries of a bucket's outbox to the buckets of the global indexes. */
 #include "tables/jobs.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/records.h"
 
@@ -65,7 +66,8 @@ static enum bucket_status deliver(struct task *task, const struct table *table, 
         if (deliveries[i].result.outcome != OUTCOME_DONE) {
             return BUCKET_BROKEN;
         }
-        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA) {
+        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA &&
+            !MUTANT(REFUSED_DELIVERY_COUNTS)) {
             return BUCKET_OLD_SCHEMA;
         }
     }

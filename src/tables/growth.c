@@ -1,5 +1,6 @@
 #include "tables/growth.h"
 
+#include "base/mutant.h"
 #include "tables/history.h"
 
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
@@ -80,7 +81,8 @@ struct bucket_size *buckets_measure(struct task *task, const struct table *table
             continue;
         }
         size->range = directory_range(table, index, bucket);
-        const struct view end = row_prefix_of_hash(index, size->range.end, task->arena);
+        const struct view end =
+            row_prefix_of_hash(index, MUTANT(MOVED_ITEM_COUNTED) ? HASHES : size->range.end, task->arena);
         const struct row_range ranges[] = {
             {.first = first, .end = end, .count_max = SAMPLED_ROWS, .bytes_max = SAMPLED_BYTES},
             {.first = first, .end = end, .is_backwards = true, .count_max = 1, .bytes_max = 1},
@@ -141,7 +143,7 @@ static bool should_split(const struct shard *core, const struct table *table, co
     if (view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged)) {
         bytes_max = tagged;
     }
-    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS);
+    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS && !MUTANT(BUSY_BUCKET_STAYS));
 }
 
 void growth_count_read(struct tables *tables, struct view key) {
@@ -153,7 +155,7 @@ void growth_count_read(struct tables *tables, struct view key) {
 void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
                      const uint32_t *runs, struct split_candidate *best) {
     const uint32_t count = directory_count(table, &table->indexes[index]);
-    if (count == BUCKETS_MAX || !may_split(table)) {
+    if (count == BUCKETS_MAX || (!may_split(table) && !MUTANT(FIXED_TABLE_SPLITS))) {
         return;
     }
     const uint64_t *led =
@@ -194,7 +196,7 @@ static struct split place_child(struct task *task, const struct table *table, co
         const struct view key = child_key(index, split, task->arena);
         const uint64_t percent =
             reaches_replicas(task->scheduler->core, key) ? percent_of_share(ring, led, key) : UINT32_MAX;
-        if (percent < lowest) {
+        if (percent < lowest || MUTANT(CHILD_PLACED_BLINDLY)) {
             best = split;
             lowest = percent;
         }

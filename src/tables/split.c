@@ -20,7 +20,13 @@ struct operation split_operation(const struct split_step *step, struct arena *ar
     write_u8(&text, (uint8_t)step->command);
     split_write(&text, step->split);
     write_sized(&text, step->argument);
-    return program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
+    struct operation operation =
+        program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
+    if (MUTANT(SPLIT_HAS_FOOTPRINT) && step->command == SPLIT_HAND_OVER) {
+        operation.footprint = 1;
+        operation.key = step->child_key; /* as after a change of leader; otherwise the parent commits first */
+    }
+    return operation;
 }
 
 /* ---- rows ---- */
@@ -52,7 +58,8 @@ static struct view move_page(struct bucket *parent, struct bucket *child, uint32
         .first = first, .end = HASHED_END, .count_max = step_rows(parent), .bytes_max = step_bytes(parent)};
     const struct row_page page = bucket_read_page(parent, range);
     for (uint32_t i = 0; i < page.count; i++) {
-        const uint32_t hash = row_hash(page.rows[i].name);
+        const uint32_t hash =
+            MUTANT(SPLIT_COPIES_ONLY_ITEMS) && page.rows[i].name.data[0] != ROW_ITEM ? 0 : row_hash(page.rows[i].name);
         if (hash >= pivot && (child == NULL || !hash_has_moved(&parent->state, hash))) {
             rows_add_change(child != NULL ? &child->changes : &parent->changes, page.rows[i].name,
                             child != NULL ? page.rows[i].value : VIEW(""));
@@ -174,7 +181,7 @@ static enum bucket_status run_step(const struct split_step *step, struct bucket 
         *next = prune(parent, step->split, step->argument);
     } else if (step->command == SPLIT_RELEASE) {
         *next = release(parent, child) ? HASHED_END : FIRST_HASHED;
-    } else if (hash_has_moved(&parent->state, step->split.pivot)) {
+    } else if (hash_has_moved(&parent->state, step->split.pivot) && !MUTANT(LATE_COPY_ACCEPTED)) {
         return BUCKET_REJECTED;
     } else if (!copy_rows(parent, child, step->split)) {
         *next = FIRST_HASHED;

@@ -114,7 +114,7 @@ static struct result release_child(struct tables *tables, struct task *task, con
         result = run_steps(task, step, 1);
     }
     tables_start_upkeep(tables, table, bucket_at(table, step.split.pivot));
-    return result.outcome == OUTCOME_DONE ? done : postponed;
+    return result.outcome == OUTCOME_DONE || MUTANT(SPLIT_ENDS_UNRELEASED) ? done : postponed;
 }
 
 /* Cancelling is safe, because a hand-over needs a definition that is not changing, and a change outlasts the plan. Only
@@ -128,7 +128,7 @@ struct result split_finish(struct tables *tables, struct task *task, struct tabl
     struct result result = done;
     if (directory_find(table, index, step.split.pivot).first != step.split.pivot) {
         if (table_is_changing(table) && !MUTANT(SPLIT_IGNORES_CHANGE)) {
-            result = remove_bucket_keys(task, &step.child_key, 1);
+            result = MUTANT(CANCEL_KEEPS_CHILD) ? done : remove_bucket_keys(task, &step.child_key, 1);
             step.split.pivot = 0;
         } else {
             result = sweep_covers(task->scheduler->core, step.parent_key)

@@ -27,7 +27,7 @@ static void schedule_by(struct sweep_schedule *schedule, uint64_t table_id, uint
 
 void sweep_note_change(struct sweep_schedule *schedule, struct view key) {
     uint64_t id;
-    schedule_by(schedule, bucket_key_id(key, &id) ? id : CATALOGUE_ID, 0);
+    schedule_by(schedule, bucket_key_id(key, &id) ? id : CATALOGUE_ID, MUTANT(SWEEP_IGNORES_WRITES) ? UINT64_MAX : 0);
 }
 
 static struct partition partition_of(const struct shard *core, struct view key) {
@@ -60,7 +60,7 @@ static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *
 /* Slots are cleared before their probes, so that a write during the sweep counts. Returns whether any was due. */
 static bool take_due_slots(struct sweep *sweep) {
     struct sweep_schedule *schedule = &sweep->tables->schedule;
-    const bool takes_all = follow_cluster(schedule, sweep->task->scheduler->core);
+    const bool takes_all = follow_cluster(schedule, sweep->task->scheduler->core) && !MUTANT(SWEEP_IGNORES_TAKEOVER);
     const struct wall_time now = task_moment(sweep->task).wall;
     bool has_taken = false;
     for (size_t slot = 0; slot < SWEEP_SLOTS; slot++) {

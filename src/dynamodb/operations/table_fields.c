@@ -1,5 +1,6 @@
 #include "dynamodb/operations/table_fields.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/growth.h"
 
@@ -248,7 +249,8 @@ void read_tags(struct fields fields, enum presence presence, struct table *table
     }
     if (!table->grows && view_equal(attribute_get(table->tags, BUCKETS_TAG).bytes, VIEW("auto"))) {
         table->grows = true;
-        if (!core_all_known_to_support(fields.call->task.scheduler->core, PROTOCOL_WITH_SPLITS)) {
+        if (!core_all_known_to_support(fields.call->task.scheduler->core, PROTOCOL_WITH_SPLITS) &&
+            !MUTANT(GROWS_BEFORE_UPGRADE)) {
             (void)api_check(fields.call, VIEW("A table can grow only once every member runs a release after 0.4.0; "
                                               "finish the upgrade, and start any member that is down"));
         }
