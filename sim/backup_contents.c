@@ -94,8 +94,10 @@ static int64_t sum_values(const struct object *object, struct arena *arena) {
     return shown != NULL ? number_in(VALUE_STRING, shown->bytes) : 0;
 }
 
-/* Returns the elements, or NULL if a copy of the key ends before `first_end`, so that a caller can take each key once. */
-static struct orset *merge_copies(const struct backup_contents *contents, struct view key, size_t first_end, struct arena *arena, struct object *ret_values) {
+/* Returns the elements, or NULL if a copy of the key ends before `first_end`, so that a caller can take each key once.
+ */
+static struct orset *merge_copies(const struct backup_contents *contents, struct view key, size_t first_end,
+                                  struct arena *arena, struct object *ret_values) {
     struct part_env env = {.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES},
                            .floor = floors_of_key(&contents->flushes, key),
                            .step_bytes = SIZE_MAX / 2};

@@ -12,7 +12,8 @@ static void test_the_endpoint_gives_the_region_and_the_streams(void **state) {
     (void)state;
     static const char *const cases[][3] = {
         {"https://dynamodb.eu-west-1.amazonaws.com/", "eu-west-1", "https://streams.dynamodb.eu-west-1.amazonaws.com"},
-        {"https://dynamodb.cn-north-1.amazonaws.com.cn:443", "cn-north-1", "https://streams.dynamodb.cn-north-1.amazonaws.com.cn"},
+        {"https://dynamodb.cn-north-1.amazonaws.com.cn:443", "cn-north-1",
+         "https://streams.dynamodb.cn-north-1.amazonaws.com.cn"},
         {"https://dynamodb.us-east-2.api.aws", "us-east-2", "https://streams-dynamodb.us-east-2.api.aws"},
         {"http://dynamodb.shop.example:9001", "local", "http://dynamodb.shop.example:9001"},
     };

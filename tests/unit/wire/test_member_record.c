@@ -75,7 +75,7 @@ static void the_largest_fits_into_gossip(void **state) {
     (void)state;
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {
-        .report = {UINT64_MAX, most, most, most, 16384, 16384, 0},
+        .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
         .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, {most, most}, true}};
     struct member_record read;
     struct buffer bytes;
