@@ -40,6 +40,7 @@ foreach(source ${sources})
     endif()
     if(name STREQUAL dynamodb_service)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/tests/unit/api/tiny_cluster.c)
+        target_link_libraries(${target} PRIVATE simulated_disk)
     endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
