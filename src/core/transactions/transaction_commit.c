@@ -19,6 +19,7 @@
 #include "transactions/lock_leases.h"
 #include "links/lane.h"
 #include "wire/intent_list.h"
+#include "links/impairment.h"
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
@@ -387,6 +388,15 @@ static struct origin await_record(const struct shard *shard, struct transaction 
     return origin_of(shard->transactions->of_keys, key->id);
 }
 
+/* The new coordinator waits only briefly for the locks of the former one (coordinator/handover.h). */
+static bool has_handed_over(const struct shard *shard, const struct transaction_key *key, struct member_index holder) {
+    const struct transaction *transaction = key->transaction;
+    bool is_served;
+    return shard->impairment->changed.ns > transaction->commit.locking_since.ns && transaction->transfer == NULL &&
+           ring_is_local(shard->ring, holder) &&
+           !member_index_equal(holder, lanes_primary(shard, key->partition, &is_served));
+}
+
 /* A holder that has failed, or that has not heard from this node for a while, may have given its keys to others. */
 static bool may_have_lost_locks(const struct shard *shard, const struct transaction *transaction) {
     struct instant since = transaction->commit.locking_since;
@@ -398,6 +408,9 @@ static bool may_have_lost_locks(const struct shard *shard, const struct transact
         if (!node_id_equal(key->holder, ring_member(shard->ring, holder)->id) &&
             (!ring_find_member(shard->ring, key->holder, &holder) ||
              !(member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])))) {
+            return true;
+        }
+        if (has_handed_over(shard, key, holder)) {
             return true;
         }
     }
