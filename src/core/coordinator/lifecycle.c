@@ -219,11 +219,13 @@ void request_start_deferred(struct shard *shard) {
     }
 }
 
+/* A read that passes may still be reading when the transaction commits, and would see an item of a blocked client. */
 void request_start_passing_reads(struct shard *shard, struct view key) {
     const struct request *holder = key_lock_holder(shard, key);
     struct list reads;
     struct list_node *node;
-    if (holder == NULL) {
+    if (holder == NULL ||
+        (holder->state == REQUEST_LOCKED && woken_clients_are_alone(shard) && waits_has_any(shard, key))) {
         return;
     }
     key_lock_take_passing_reads(key_lock_find(shard, key), holder, &reads);
