@@ -8,8 +8,9 @@ Each application in jobs/ takes one action per argument: `fill COUNT`, `size` or
 A job appends its number to the file DONE_FILE, so the record of what ran does not depend on the cluster.
 
 A job is lost if it was enqueued and never ran. There is one exception, which a run counts and prints. RQ pops a job and
-then updates its worker's record with plain commands. If one of those is in doubt, the worker exits without putting the
-job back, as it does when a connection to Redis breaks there. The job is still stored, and the run enqueues it again.
+then updates the worker's and the job's records with plain commands. If one of those is in doubt, the worker exits or
+marks the job as failed, as it does when a connection to Redis breaks there. The job is still stored, and the run
+enqueues it again.
 """
 
 import collections
@@ -56,7 +57,8 @@ class Application:
         self.library = library
         self.node = node
         self.logs = {}  # by worker process
-        self.dropped_by_rq = 0
+        self.dropped_by_rq = set()  # job ids
+        self.idle_since = time.monotonic()
         self.done_file = Path(node.cluster.folder, "done")
         self.done_file.touch()
         self.done_bytes = 0
@@ -118,13 +120,19 @@ class Application:
                     os.killpg(worker.pid, signal.SIGKILL)
                     worker.wait()
 
-    def requeue_dropped_job(self, worker):
-        """For an RQ worker that has exited. Its log names each job that it received."""
-        log = self.log_of(worker)
-        received = list(re.finditer(r"rq_app\.record\((\d+)\)\S* \(([-0-9a-f]+)\)", log))
-        if received and int(received[-1][1]) not in self.runs and "INDOUBT" in log[received[-1].end():]:
-            self.run(f"requeue {received[-1][2]}")
-            self.dropped_by_rq += 1
+    def requeue_dropped_jobs(self, worker):
+        """An RQ worker's log names each job that the worker received, and then the errors that the job met."""
+        has_exited = worker not in self.workers
+        _, *parts = re.split(r"rq_app\.record\((\d+)\)\S* \(([-0-9a-f]+)\)", self.log_of(worker))
+        for number, job_id, log in zip(parts[::3], parts[1::3], parts[2::3], strict=True):
+            if int(number) in self.runs or job_id in self.dropped_by_rq or "INDOUBT" not in log:
+                continue
+            if f"[Job {job_id}]: exception raised" in log:
+                self.run(f"requeue_failed {job_id}")
+                self.dropped_by_rq.add(job_id)
+            elif has_exited and job_id == parts[-2]:
+                self.run(f"requeue {job_id}")
+                self.dropped_by_rq.add(job_id)
 
     def count_done(self):
         exited = [worker for worker in self.workers if worker.poll() is not None]
@@ -136,8 +144,11 @@ class Application:
         for worker in exited:
             assert len(self.logs) < 10 * len(self.workers), "the workers keep exiting"
             self.workers[self.workers.index(worker)] = self.start_worker()
-            if self.library is RQ:
-                self.requeue_dropped_job(worker)
+        if lines:
+            self.idle_since = time.monotonic()
+        elif self.library is RQ and time.monotonic() > self.idle_since + 1:  # the logs are too long to read each time
+            for worker in self.logs:
+                self.requeue_dropped_jobs(worker)
         return len(self.runs)
 
     def await_done(self, count):
@@ -168,7 +179,7 @@ def work_off(application, victim, count):
           f"{len(application.logs) - len(application.workers)} workers exited; "
           f"errors in their logs: {application.errors()}", flush=True)
     if application.dropped_by_rq:
-        print(f"     RQ dropped {application.dropped_by_rq} of the jobs, which ran after they were enqueued again")
+        print(f"     RQ dropped {len(application.dropped_by_rq)} of the jobs, which ran after they were enqueued again")
 
 
 def empty(application, count):
