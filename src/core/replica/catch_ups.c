@@ -32,6 +32,8 @@ struct job {
     struct list_node queued;
     struct list_node expected;
     struct alarm alarm;
+    struct alarm priority;       /* is scheduled while the job goes before long merges */
+    struct instant frozen_since; /* 0 unless the job waits behind long tasks */
     enum job_state state;
     enum catch_up_urgency urgency; /* with which it started */
     bool has_client;               /* a client may begin to wait for it later */
@@ -52,7 +54,7 @@ struct job {
     struct catch_up progress;
 };
 
-static alarm_handler on_alarm;
+static alarm_handler on_alarm, on_priority_over;
 static parked_handler on_loaded;
 
 void catch_ups_init(struct shard *shard) {
@@ -140,7 +142,7 @@ static void on_request(struct shard *shard, const struct source *source, struct 
         return;
     }
     struct message_catch_up_answer answer = {.request = message.request};
-    enum storage_status status = replica_load(shard, message.partition, message.key, &copy);
+    enum storage_status status = replica_load_to_read(shard, message.partition, message.key, &copy);
     if (status == STORAGE_FOUND && !shard->is_rolled_back) {
         const struct catch_up_request request = {{message.first, message.end}, message.wants_cells};
         answer.epoch = label_of(shard, message.partition, copy.object.mark);
@@ -194,6 +196,7 @@ static void end(struct shard *shard, struct job *job) {
     struct catch_up_queue *queue = job->queue;
     queue->running -= job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
     timers_cancel(&shard->timers, &job->alarm.timer);
+    timers_cancel(&shard->timers, &job->priority.timer);
     map_remove(&jobs->by_id, &job->by_id);
     map_remove(&jobs->by_key, &job->by_key);
     blob_give(&shard->blobs, &job->key);
@@ -211,6 +214,7 @@ static struct job *new_job(struct shard *shard, struct partition partition, stru
     struct job *job = pool_take(&jobs->pool);
     *job = (struct job){
         .alarm = {.ring = on_alarm},
+        .priority = {.ring = on_priority_over},
         .partition = partition,
         .family = replica_family(shard, partition),
         .from = from,
@@ -276,6 +280,31 @@ void catch_ups_key_changed(struct shard *shard, struct partition partition, stru
     if (first_job_of_key(shard, key) != NULL && replica_is_awaited(shard, key)) {
         collection_work_add(shard, partition, key, WORK_WAKE);
     }
+}
+
+/* ---- sharing the key with long merges ---- */
+
+bool catch_ups_have_priority(const struct shard *shard, struct view key) {
+    struct job *job = first_job_of_key(shard, key);
+    while (job != NULL && !timer_is_scheduled(&job->priority.timer)) {
+        job = next_job_of_key(map_next(&job->by_key), key);
+    }
+    return job != NULL;
+}
+
+static void update_priority(struct shard *shard, struct job *job) {
+    const struct instant now = shard_now(shard);
+    if (replica_is_frozen(shard, blob_view(&job->key))) {
+        job->frozen_since = job->frozen_since.ns == 0 ? now : job->frozen_since;
+    } else if (job->frozen_since.ns != 0) {
+        timers_schedule(&shard->timers, &job->priority.timer, instant_after_ns(now, now.ns - job->frozen_since.ns));
+        job->frozen_since.ns = 0;
+    }
+}
+
+static void on_priority_over(struct shard *shard, struct alarm *alarm) {
+    const struct job *job = CONTAINER_OF(alarm, struct job, priority);
+    catch_ups_key_changed(shard, job->partition, blob_view(&job->key));
 }
 
 /* ---- the receiver ---- */
@@ -411,6 +440,7 @@ static bool is_key_being_fetched(const struct shard *shard, const struct job *wa
 }
 
 static void advance(struct shard *shard, struct job *job) {
+    update_priority(shard, job);
     if (job->state == JOB_WAITING && is_key_being_fetched(shard, job)) {
         wait_a_moment(shard, job);
         return;

@@ -52,6 +52,10 @@ void catch_ups_abandon_partition(struct shard *shard, struct partition partition
 /* Whether a catch-up of the key has been fetching for longer than a client should wait. Whatever is parked on the key
  * runs again when that becomes true. */
 bool catch_ups_are_slow(const struct shard *shard, struct view key);
+/* Whether a long merge must park on the key instead of freezing it. A catch-up that has waited behind long tasks goes
+ * first for as long as it has waited. Gaps make merges slow, so a replica that queued each step of its catch-up behind
+ * all new deltas could fall further and further behind. */
+bool catch_ups_have_priority(const struct shard *shard, struct view key);
 /* A delta was stored, which may be what a read was waiting for. */
 void catch_ups_key_changed(struct shard *shard, struct partition partition, struct view key);
 

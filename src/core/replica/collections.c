@@ -4,6 +4,7 @@
 #include "orset/merge.h"
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
+#include "replica/catch_ups.h"
 #include "replica/collection_work.h"
 #include "replica/long_tasks.h"
 #include "replica/staging.h"
@@ -220,6 +221,9 @@ static const struct part_merge *merge_long_delta(struct collection_access *acces
     if (task != NULL) {
         access->env.failed = task->trees.failed;
         return task->data;
+    }
+    if (catch_ups_have_priority(shard, access->key)) {
+        return NULL;
     }
     struct buffer encoded = {0};
     object_encode(&encoded, incoming);
