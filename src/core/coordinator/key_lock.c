@@ -121,7 +121,8 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
     return next != NULL ? CONTAINER_OF(next, struct request, waiting) : NULL;
 }
 
-void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, struct list *ret_reads) {
+void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,
+                                 struct list *ret_reads) {
     const bool lets_all_pass = key_lock_lets_reads_pass(holder);
     struct request *next;
     list_init(ret_reads);
@@ -130,6 +131,9 @@ void key_lock_take_passing_reads(struct key_lock *lock, const struct request *ho
     }
     for (struct request *queued = key_lock_next_queued(lock, NULL); queued != NULL; queued = next) {
         next = key_lock_next_queued(lock, queued);
+        if (only_overdue && (!lets_all_pass || timer_is_scheduled(&queued->hedge.timer))) {
+            continue;
+        }
         if (lets_all_pass ? key_lock_may_pass_transaction(&queued->operation)
                           : is_unaffected(&queued->operation, holder)) {
             list_remove(&queued->waiting);

@@ -36,7 +36,8 @@ bool key_lock_lets_reads_pass(const struct request *holder);
 /* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */
 bool key_lock_may_pass_transaction(const struct operation *operation);
 /* Moves the queued reads that can start under the holder to the list. */
-void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, struct list *ret_reads);
+void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,
+                                 struct list *ret_reads);
 /* Moves the queued transactions behind the other requests. */
 void key_lock_put_transactions_last(struct key_lock *lock);
 /* Whether the request holds its key but is waiting to begin its real work. */

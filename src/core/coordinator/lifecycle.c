@@ -219,16 +219,18 @@ void request_start_deferred(struct shard *shard) {
     }
 }
 
-/* A read that passes may still be reading when the transaction commits, and would see an item of a blocked client. */
+/* A read that passes may still be reading when the transaction commits, and would see an item of a blocked client.
+ * Such a read therefore passes only if its wait for commits is over. */
 void request_start_passing_reads(struct shard *shard, struct view key) {
     const struct request *holder = key_lock_holder(shard, key);
     struct list reads;
     struct list_node *node;
-    if (holder == NULL ||
-        (holder->state == REQUEST_LOCKED && woken_clients_are_alone(shard) && waits_has_any(shard, key))) {
+    if (holder == NULL) {
         return;
     }
-    key_lock_take_passing_reads(key_lock_find(shard, key), holder, &reads);
+    const bool only_overdue =
+        holder->state == REQUEST_LOCKED && woken_clients_are_alone(shard) && waits_has_any(shard, key);
+    key_lock_take_passing_reads(key_lock_find(shard, key), holder, only_overdue, &reads);
     while ((node = list_take_first(&reads)) != NULL) {
         request_enter(shard, CONTAINER_OF(node, struct request, waiting));
     }
