@@ -6,7 +6,7 @@ import os
 import selectors
 import socket
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 import processes as untyped_processes
@@ -29,21 +29,27 @@ def encode(port: int, request: Request) -> bytes:
             f"Signature={'0' * 64}\r\nContent-Length: {len(body)}\r\n\r\n").encode() + body
 
 
+class RequestError(RuntimeError):
+    pass
+
+
 class Connection:
     def __init__(self, port: int) -> None:
         self.port = port
         self.socket = socket.create_connection((systems.LOOPBACK, port), REPLY_LIMIT_S)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.received = bytearray()
+        self.request: Request = ("", {})
         self.sent_at = 0.0
 
     def send(self, request: Request) -> None:
         self.received.clear()
+        self.request = request
         self.sent_at = time.monotonic()
         self.socket.sendall(encode(self.port, request))
 
     def receive(self) -> bytes | None:
-        """Returns the body once it is complete. A failure would flatter the server, so it ends the run."""
+        """Returns the body once it is complete."""
         more = self.socket.recv(1 << 20)
         if not more:
             raise RuntimeError("the server has closed a connection")
@@ -56,7 +62,7 @@ class Connection:
             return None
         body = bytes(self.received[end + 4:])
         if head.split()[1] != b"200" or b'"UnprocessedItems":{"' in body:
-            raise RuntimeError(f"a request has failed: {body[:300]!r}")
+            raise RequestError(f"a request has failed: {body[:300]!r}")
         return body
 
     def call(self, operation: str, **fields: Any) -> Any:
@@ -74,8 +80,12 @@ class Outcome(NamedTuple):
         return 1000 * sorted(self.latencies_s)[len(self.latencies_s) * percent // 100]
 
 
-def run_load(ports: list[int], connections: int, requests: Iterator[Request], seconds: float = float("inf")) -> Outcome:
-    """Keeps one request in flight on each connection, until the requests or the time run out."""
+def run_load(ports: list[int], connections: int, requests: Iterator[Request], seconds: float = float("inf"),
+             on_failure: Callable[[RequestError], None] | None = None) -> Outcome:
+    """Keeps one request in flight on each connection, until the requests or the time run out.
+
+    A failure would flatter the server, so it ends the run. With `on_failure`, the request is sent again instead.
+    """
     latencies = []
     began = time.monotonic()
     with selectors.DefaultSelector() as selector:
@@ -88,7 +98,14 @@ def run_load(ports: list[int], connections: int, requests: Iterator[Request], se
             if not events:
                 raise RuntimeError(f"no reply within {REPLY_LIMIT_S} s")
             for key, _ in events:
-                if key.data.receive() is None:
+                try:
+                    if key.data.receive() is None:
+                        continue
+                except RequestError as error:
+                    if on_failure is None:
+                        raise
+                    on_failure(error)
+                    key.data.send(key.data.request)
                     continue
                 latencies.append(time.monotonic() - key.data.sent_at)
                 if time.monotonic() - began < seconds and (request := next(requests, None)):

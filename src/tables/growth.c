@@ -6,6 +6,8 @@
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
 enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
+/* A bucket that is costly to copy may stay twice as wide, or every join would make the table copy half of its items. */
+enum { COSTLY_BYTES = 64 * 1024 * 1024, COSTLY_PER_SHARD = 4 };
 enum { BUSY_RUNS = 500 * SWEEP_MS / 1000, BUSY_PER_SHARD = 16 };
 /* A node that leads too much of an index, as after a join, splits narrower ranges too, and so gives some away. */
 enum { OVERLOADED_PERCENT = 115, OVERLOADED_FACTOR = 4 };
@@ -132,18 +134,26 @@ static uint64_t percent_of_share(const struct ring *ring, const uint64_t *led, s
     return 100 * led[leader.value] * ring_partition_count(ring) / (HASHES * ring_first_owned_count(ring, leader));
 }
 
-static bool should_split(const struct shard *core, const struct table *table, const struct bucket_size *size,
-                         uint32_t runs, const uint64_t *led) {
-    const struct ring *ring = core_cluster(core).ring;
-    const uint64_t shards = ring_preference_length(ring) * core_facts(core).shard_count;
-    const uint64_t factor = percent_of_share(ring, led, size->key) > OVERLOADED_PERCENT ? OVERLOADED_FACTOR : 1;
-    const uint64_t per_shard = HASHES / (width_of(size->range) * shards * factor);
-    uint64_t bytes_max = per_shard < LARGE_PER_SHARD ? LARGE_BYTES : HUGE_BYTES;
+static uint64_t shards_of_region(const struct shard *core) {
+    return ring_preference_length(core_cluster(core).ring) * core_facts(core).shard_count;
+}
+
+/* The percentages are those of the bucket's leader, and of the node that leads most. */
+static enum split_need need_of(const struct shard *core, const struct table *table, const struct bucket_size *size,
+                               uint32_t runs, uint64_t percent, uint64_t percent_max) {
+    const uint64_t factor = percent > OVERLOADED_PERCENT ? OVERLOADED_FACTOR : 1;
+    const uint64_t per_shard = HASHES / (width_of(size->range) * shards_of_region(core) * factor);
+    const bool is_busy = per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS && !MUTANT(BUSY_BUCKET_STAYS);
+    const bool is_wide = per_shard < (size->bytes > COSTLY_BYTES ? COSTLY_PER_SHARD : LARGE_PER_SHARD);
     uint64_t tagged;
-    if (view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged)) {
-        bytes_max = tagged;
+    const bool is_tagged = view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged);
+    if (is_busy || size->bytes > (is_tagged ? tagged : HUGE_BYTES)) {
+        return SPLIT_URGENT;
     }
-    return size->bytes > bytes_max || (per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS && !MUTANT(BUSY_BUCKET_STAYS));
+    if (is_tagged || !is_wide || size->bytes <= LARGE_BYTES) {
+        return SPLIT_UNNEEDED;
+    }
+    return percent < percent_max && percent_max > OVERLOADED_PERCENT ? SPLIT_DEFERRED : SPLIT_USEFUL;
 }
 
 void growth_count_read(struct tables *tables, struct view key) {
@@ -158,12 +168,22 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
     if (count == BUCKETS_MAX || (!may_split(table) && !MUTANT(FIXED_TABLE_SPLITS))) {
         return;
     }
-    const uint64_t *led =
-        hashes_led(core_cluster(task->scheduler->core).ring, table, &table->indexes[index], task->arena);
+    const struct shard *core = task->scheduler->core;
+    const struct ring *ring = core_cluster(core).ring;
+    const uint64_t *led = hashes_led(ring, table, &table->indexes[index], task->arena);
+    uint64_t percent_max = 0;
     for (const struct bucket_size *size = sizes; size < sizes + count; size++) {
-        if (size->pivot != 0 && width_of(size->range) > width_of(best->size.range) &&
-            should_split(task->scheduler->core, table, size, runs[load_slot(size->key)], led)) {
-            *best = (struct split_candidate){index, *size};
+        const uint64_t percent = percent_of_share(ring, led, size->key);
+        percent_max = percent > percent_max ? percent : percent_max;
+    }
+    for (const struct bucket_size *size = sizes; size < sizes + count; size++) {
+        const uint64_t percent = percent_of_share(ring, led, size->key);
+        const enum split_need need = size->pivot != 0
+                                         ? need_of(core, table, size, runs[load_slot(size->key)], percent, percent_max)
+                                         : SPLIT_UNNEEDED;
+        const bool is_wider = width_of(size->range) > width_of(best->size.range);
+        if (need != SPLIT_UNNEEDED && (need > best->need || (need == best->need && is_wider))) {
+            *best = (struct split_candidate){index, *size, need};
         }
     }
 }
@@ -204,9 +224,13 @@ static struct split place_child(struct task *task, const struct table *table, co
     return best;
 }
 
+/* A deferred split still gets a turn now and then, because the busiest node may have no bucket that can split. */
 void growth_plan(struct tables *tables, struct task *task, const struct table *table,
                  const struct split_candidate *candidate) {
-    if (table->plan.id != 0 || table_is_changing(table)) {
+    enum { SWEEPS_PER_TURN = 4 }; /* for all shards together */
+    struct shard *core = task->scheduler->core;
+    if (table->plan.id != 0 || table_is_changing(table) ||
+        (candidate->need == SPLIT_DEFERRED && core_random(core) % (SWEEPS_PER_TURN * shards_of_region(core)) != 0)) {
         return;
     }
     struct table planned = *table;

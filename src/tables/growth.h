@@ -25,14 +25,18 @@ struct bucket_size *buckets_measure(struct task *task, const struct table *table
 /* Whether a change of the tags can make buckets split. */
 bool growth_has_new_rules(const struct table *old, const struct table *new);
 
+/* A table runs one split at a time. A bucket that is only large defers to those of the most overloaded node. */
+enum split_need { SPLIT_UNNEEDED, SPLIT_DEFERRED, SPLIT_USEFUL, SPLIT_URGENT };
+
 struct split_candidate {
     uint32_t index;
     struct bucket_size size; /* without a pivot if there is no candidate */
+    enum split_need need;
 };
 
 /* A read runs no program, so it counts at the shard that sends it. */
 void growth_count_read(struct tables *tables, struct view key);
-/* Keeps the widest of the measured buckets that should split. */
+/* Keeps the widest of the measured buckets with the greatest need. */
 void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
                      const uint32_t *runs, struct split_candidate *best);
 /* Records the split in the catalogue and starts it, unless it has to wait. */

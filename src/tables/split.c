@@ -42,27 +42,29 @@ static uint32_t step_rows(const struct bucket *parent) {
     return rows < STEP_ROWS_MAX ? rows : STEP_ROWS_MAX;
 }
 
-/* Expiry rows are in the order of their times. Among the others, a scan can skip to the pivot. */
-static struct view next_candidate(struct view name, uint32_t pivot, struct arena *arena) {
-    if (name.size < 2 || (name.data[0] != ROW_ITEM && name.data[0] != ROW_LOCAL) || row_hash(name) >= pivot) {
-        return row_after(name, arena);
-    }
+/* For an item or a row of a local index: where that hash begins among the rows of its kind. */
+static struct view start_of_hash(struct view name, uint64_t hash, struct arena *arena) {
     const struct table_index index = {.kind = name.data[0] == ROW_LOCAL ? INDEX_LOCAL : INDEX_PRIMARY,
                                       .id = name.data[1]};
-    return row_prefix_of_hash(&index, pivot, arena);
+    return row_prefix_of_hash(&index, hash, arena);
 }
 
-/* Copies a page of the moving rows, or removes them if the child is NULL. Returns where the next page begins. */
-static struct view move_page(struct bucket *parent, struct bucket *child, uint32_t pivot, struct view first) {
+/* Expiry rows are in the order of their times. Among the others, a scan can skip to the pivot. */
+static struct view next_candidate(struct view name, uint32_t pivot, struct arena *arena) {
+    const bool may_skip = name.size > 1 && name.data[0] != ROW_EXPIRY && row_hash(name) < pivot;
+    return may_skip ? start_of_hash(name, pivot, arena) : row_after(name, arena);
+}
+
+/* Returns where the next page begins. */
+static struct view copy_page(struct bucket *parent, struct bucket *child, uint32_t pivot, struct view first) {
     const struct row_range range = {
         .first = first, .end = HASHED_END, .count_max = step_rows(parent), .bytes_max = step_bytes(parent)};
     const struct row_page page = bucket_read_page(parent, range);
     for (uint32_t i = 0; i < page.count; i++) {
         const uint32_t hash =
             MUTANT(SPLIT_COPIES_ONLY_ITEMS) && page.rows[i].name.data[0] != ROW_ITEM ? 0 : row_hash(page.rows[i].name);
-        if (hash >= pivot && (child == NULL || !hash_has_moved(&parent->state, hash))) {
-            rows_add_change(child != NULL ? &child->changes : &parent->changes, page.rows[i].name,
-                            child != NULL ? page.rows[i].value : VIEW(""));
+        if (hash >= pivot && !hash_has_moved(&parent->state, hash)) {
+            rows_add_change(&child->changes, page.rows[i].name, page.rows[i].value);
         }
     }
     return page.count < page.total ? next_candidate(page.rows[page.count - 1].name, pivot, parent->call->memory)
@@ -106,7 +108,7 @@ static bool copy_rows(struct bucket *parent, struct bucket *child, struct split 
     } else if (!take_dirty_rows(parent, child)) {
         return false;
     }
-    state->copied_until = move_page(parent, child, split.pivot, state->copied_until);
+    state->copied_until = copy_page(parent, child, split.pivot, state->copied_until);
     state->written_bytes = 0;
     return view_equal(state->copied_until, HASHED_END);
 }
@@ -164,15 +166,22 @@ static struct view prune(struct bucket *parent, struct split split, struct view 
         state->split = (struct split){0};
         state->written_bytes = 0;
     }
-    if (state->split.id == 0 && !take_dirty_rows(parent, NULL)) {
+    if (state->split.id == 0 && (!take_dirty_rows(parent, NULL) || buffer_size(&parent->changes) > 0)) {
         return first;
     }
     if (split.pivot == 0) {
         return HASHED_END;
     }
     state->neighbour = hash_has_moved(state, split.pivot) ? state->neighbour : split;
+    const struct row_page page =
+        bucket_read_page(parent, (struct row_range){.first = first, .end = HASHED_END, .count_max = 1, .bytes_max = 1});
+    if (page.count == 0 || page.rows[0].name.size < 2) {
+        return HASHED_END;
+    }
+    const struct view end = start_of_hash(page.rows[0].name, HASHES, parent->call->memory);
+    rows_add_removal(&parent->changes, start_of_hash(page.rows[0].name, split.pivot, parent->call->memory), end);
     parent->stored_state = MUTANT(PRUNE_OMITS_RANGE) ? parent->stored_state : VIEW("");
-    return move_page(parent, NULL, split.pivot, first);
+    return end;
 }
 
 static enum bucket_status run_step(const struct split_step *step, struct bucket *parent, struct bucket *child,

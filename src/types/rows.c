@@ -52,6 +52,11 @@ void rows_add_change(struct buffer *changes, struct view name, struct view value
     write_sized(changes, value);
 }
 
+void rows_add_removal(struct buffer *changes, struct view first, struct view end) {
+    rows_add_change(changes, VIEW(""), first);
+    rows_add_change(changes, VIEW(""), end);
+}
+
 struct view rows_update(struct view changes, struct arena *arena) {
     return command_of(VIEW("gramme.putrows"), changes, arena);
 }
@@ -119,11 +124,13 @@ static void change_rows(struct type_call *call) {
     for (struct reader reader = reader_of(call->arguments[ROWS_ARGUMENT]); rows != NULL && reader_left(&reader) > 0;) {
         const struct view name = read_sized(&reader);
         const struct view value = read_sized(&reader);
-        if (reader.failed || name.size == 0) {
+        if (name.size == 0 && !rows->is_changed && read_sized(&reader).size == 0 && !reader.failed) {
+            const struct span span = {rank_of(rows, value), rank_of(rows, read_sized(&reader))};
+            collection_remove_spans(rows, &span, span.from < span.to ? 1 : 0);
+        } else if (reader.failed || name.size == 0) {
             type_syntax_error(call);
             return;
-        }
-        if (value.size > 0) {
+        } else if (value.size > 0) {
             (void)collection_set(rows, name, value);
         } else {
             (void)collection_remove_names(rows, &name, 1);

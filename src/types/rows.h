@@ -4,6 +4,7 @@
  *     ranges  = (sized first, sized end, u8 is backwards, varint count max, varint bytes max)*
  *     reply   = '+', and for each range: u32 rows in the range, u32 rows that follow, (sized name, sized value)*
  *     changes = (sized name, sized value)*           an empty value removes the row; the reply is '+'
+ *               The removal of a range is two changes with empty names, whose values are its first name and its end.
  *
  * Any other reply is an error line. */
 #ifndef GRAMME_TYPES_ROWS_H
@@ -47,6 +48,8 @@ bool rows_decode(struct view reply, struct arena *arena, struct row_page *ret_pa
 
 /* Of several changes of one row, the last one counts. */
 void rows_add_change(struct buffer *changes, struct view name, struct view value);
+/* Removes a range without reading its rows. It must be the first change, and needs protocol 12. */
+void rows_add_removal(struct buffer *changes, struct view first, struct view end);
 /* The value of an OPERATION_UPDATE. */
 struct view rows_update(struct view changes, struct arena *arena);
 
