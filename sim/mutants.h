@@ -131,6 +131,25 @@
     X(REFUSED_DELIVERY_COUNTS, "refused-delivery-counts", "a refused delivery is not sent again")                      \
     X(SWEEP_IGNORES_WRITES, "sweep-ignores-writes", "a write does not make an idle table due")                         \
     X(SWEEP_IGNORES_TAKEOVER, "sweep-ignores-takeover", "a new coordinator does not look for due work")                \
+    X(LARGE_BUCKET_STAYS, "large-bucket-stays", "only load splits a bucket")                                           \
+    X(SPLIT_SKIPS_REGIONS, "split-skips-regions", "a split waits only for its own region")                             \
+    X(DELETE_KEEPS_CHILD, "delete-keeps-child", "a deleted table leaves the copy of its split behind")                 \
+    X(PRUNE_KEEPS_ROWS, "prune-keeps-rows", "a bucket never removes its moved rows")                                   \
+    X(PRUNE_TAKES_HISTORY, "prune-takes-history", "history and records are removed with the moved rows")               \
+    X(MOVED_ITEM_RESTORED, "moved-item-restored", "a restore takes the old copies of moved items")                     \
+    X(GROWTH_KEEPS_FORMAT, "growth-keeps-format", "a table that grows has the format of release 0.4.0")                \
+    X(HISTORY_KEEPS_FORMAT, "history-keeps-format", "a table with history has an older format")                        \
+    X(HISTORY_BEFORE_UPGRADE, "history-before-upgrade", "recovery begins while a member writes no history")            \
+    X(HISTORY_NEVER_TRIMMED, "history-never-trimmed", "history outlives the recovery period")                          \
+    X(HISTORY_TRUSTS_CLOCK, "history-trusts-clock", "one fast clock dates a write in the future")                      \
+    X(EXPIRY_LEAVES_NO_HISTORY, "expiry-leaves-no-history", "a deletion by TTL cannot be undone")                      \
+    X(BACKUP_KEEPS_NO_HISTORY, "backup-keeps-no-history", "only a table with recovery keeps history")                  \
+    X(DELETE_LEAVES_NO_BACKUP, "delete-leaves-no-backup", "a deleted table with recovery is gone for good")            \
+    X(RESTORE_BEFORE_HISTORY, "restore-before-history", "a restore accepts a time before the history")                 \
+    X(RESTORE_TO_FUTURE, "restore-to-future", "a restore accepts a time in the future")                                \
+    X(RESTORE_SKIPS_INDEXES, "restore-skips-indexes", "a restored table has empty global indexes")                     \
+    X(RESTORE_KEEPS_TTL, "restore-keeps-ttl", "restored items expire again")                                           \
+    X(UNDO_IGNORES_SPLIT, "undo-ignores-split", "a moved item's change is undone in its former bucket")                \
     X(GROWS_BEFORE_UPGRADE, "grows-before-upgrade", "a table grows while a member cannot split it")                    \
     X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
     X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \

@@ -23,6 +23,23 @@ static int64_t integer_of(struct view item, struct view name) {
     return attribute_exists(number) && view_to_int64(number_text(number.bytes, digits), &integer) ? integer : 0;
 }
 
+struct table_in_backup table_backup_inspect(const struct backup_contents *contents, struct view name,
+                                            struct arena *arena) {
+    const struct view definition = find_row(backup_contents_rows(contents, catalogue_key(arena), arena), name);
+    const struct table *table = table_decode(definition, arena);
+    struct table_in_backup found = {.format = definition.size > 0 ? definition.data[0] : 0};
+    for (uint32_t bucket = 0; table != NULL && bucket < table_buckets(table); bucket++) {
+        const struct item_list rows =
+            backup_contents_rows(contents, bucket_key(table, table->indexes, bucket, arena), arena);
+        for (uint32_t i = 0; i < rows.count; i++) {
+            found.items +=
+                row_is_own_item(rows.items[i]->name, directory_range(table, table->indexes, bucket).end) ? 1 : 0;
+        }
+        found.rows += rows.count;
+    }
+    return found;
+}
+
 /* Returns a violation, or NULL. */
 static const char *check_table(const struct backup_contents *contents, struct view name, struct arena *arena) {
     const struct table *table =
@@ -39,7 +56,7 @@ static const char *check_table(const struct backup_contents *contents, struct vi
         }
         for (uint32_t i = 0; i < rows.count; i++) {
             const struct item *row = rows.items[i];
-            if (row->name.data[0] == ROW_ITEM && row_hash(row->name) < end) {
+            if (row_is_own_item(row->name, end)) {
                 const int64_t item = integer_of(row->bytes, VIEW("sk"));
                 constants += item >= TABLE_FIRST_CONSTANT ? 1 : 0;
                 total += item < TABLE_ACCOUNTS ? integer_of(row->bytes, VIEW("n")) : 0;

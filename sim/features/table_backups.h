@@ -18,4 +18,13 @@ struct table_backups {
 void table_backups_start(struct table_backups *backups, struct feature_run *run, struct view table_name);
 void table_backups_stop(struct table_backups *backups);
 
+struct table_in_backup {
+    uint32_t format;
+    uint32_t items; /* that a restore would write */
+    uint32_t rows;  /* of all kinds, in the table's own buckets */
+};
+
+struct table_in_backup table_backup_inspect(const struct backup_contents *contents, struct view name,
+                                            struct arena *arena);
+
 #endif

@@ -1,4 +1,6 @@
 /* The verbs that take a backup and look into it. */
+#include "items/text.h"
+#include "sim/features/table_backups.h"
 #include "sim/play/player.h"
 
 #include <stdio.h>
@@ -33,8 +35,17 @@ static void await_backup(struct player *player, struct view *line) {
     play_set_variable(player, VIEW("sum"), arena_copy(&player->texts, view_of_string(sum)));
 }
 
+static void inspect_table(struct player *player, struct view *line) {
+    const struct table_in_backup table =
+        table_backup_inspect(&player->backup.contents, play_take_word(line), &player->world.scratch);
+    play_set_variable(player, VIEW("format"), text_of_integer(&player->texts, table.format));
+    play_set_variable(player, VIEW("items"), text_of_integer(&player->texts, table.items));
+    play_set_variable(player, VIEW("rows"), text_of_integer(&player->texts, table.rows));
+}
+
 const struct verb play_backup_verbs[] = {
     {"backup", .run = begin_backup},
     {"await-backup", .run = await_backup},
+    {"inspect-table", .run = inspect_table},
     {0},
 };

@@ -118,6 +118,7 @@ struct member_view core_member(const struct shard *shard, struct member_index me
         .is_nearby = ring_is_present(ring, member) &&
                      (ring_is_local(ring, member) || ring_region_of(ring, member).value == region_serving(ring).value),
         .is_reachable = peer_is_alive(shard, member),
+        .is_impaired = peer_is_impaired(shard, member),
         .is_suspect = verdict == VERDICT_SUSPECT,
         .is_dead = verdict == VERDICT_DEAD,
         .is_entry_candidate = shard->entry_election->is_candidate[member.value],

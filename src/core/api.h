@@ -298,6 +298,7 @@ struct member_view {
     const char *peer_address;
     bool is_nearby; /* it is present, and in this node's region or in the one that serves this node's reads */
     bool is_reachable;
+    bool is_impaired;
     bool is_suspect;
     bool is_dead;
     bool is_entry_candidate; /* it could become the entry node */

@@ -34,7 +34,7 @@ static void derive_item(struct row_copy *copy, size_t bucket, struct row row, st
     const struct table *table = CONTAINER_OF(copy, struct backfill, copy)->table;
     if (table->origin.stage == SNAPSHOT_REWINDING) {
         row = history_undo_row(row, scratch);
-        bucket = directory_find(table, table_primary(table), row_hash(row.name)).bucket;
+        bucket = MUTANT(UNDO_IGNORES_SPLIT) ? bucket : directory_find(table, table->indexes, row_hash(row.name)).bucket;
     }
     copy_add(copy, bucket, row);
 }

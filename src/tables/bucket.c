@@ -324,7 +324,7 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
     const struct view row =
         row_of_item(table, table_primary(table), attribute_exists(new) ? new : old, bucket->call->memory);
     rows_add_change(&bucket->changes, row, new.bytes);
-    if (bucket->change_us != 0) {
+    if (bucket->change_us != 0 && !(has_expired && MUTANT(EXPIRY_LEAVES_NO_HISTORY))) {
         history_add(bucket, row, old);
     }
     for (uint32_t i = 1; i < table->index_count; i++) {

@@ -155,8 +155,9 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
-    const bool keeps_items = table->is_deleting && table->recovery_days > 0;
-    if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0)) {
+    const bool keeps_items = table->is_deleting && table->recovery_days > 0 && !MUTANT(DELETE_LEAVES_NO_BACKUP);
+    if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0) &&
+        !MUTANT(DELETE_KEEPS_CHILD)) {
         (void)directory_add(table, &table->indexes[table->plan_index], table->plan, task->arena);
     }
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {

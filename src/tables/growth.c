@@ -1,7 +1,9 @@
 #include "tables/growth.h"
 
 #include "base/mutant.h"
+#include "ring/regions.h"
 #include "tables/history.h"
+#include "tables/jobs.h"
 
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
@@ -150,7 +152,7 @@ static enum split_need need_of(const struct shard *core, const struct table *tab
     if (is_busy || size->bytes > (is_tagged ? tagged : HUGE_BYTES)) {
         return SPLIT_URGENT;
     }
-    if (is_tagged || !is_wide || size->bytes <= LARGE_BYTES) {
+    if (is_tagged || !is_wide || size->bytes <= LARGE_BYTES || MUTANT(LARGE_BUCKET_STAYS)) {
         return SPLIT_UNNEEDED;
     }
     return percent < percent_max && percent_max > OVERLOADED_PERCENT ? SPLIT_DEFERRED : SPLIT_USEFUL;
@@ -191,37 +193,45 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
 /* ---- where ---- */
 
 /* A split waits for all replicas of its child, and the table's other splits wait for that one. */
-static bool reaches_replicas(const struct shard *core, struct view key) {
+static bool has_bad_replica(const struct shard *core, struct view key) {
     const struct ring *ring = core_cluster(core).ring;
-    const struct member_index *replicas = ring_preference(ring, ring_partition_of_key(ring, key));
-    uint32_t count = 0;
-    while (count < ring_replica_count(ring) && core_member(core, replicas[count]).is_reachable) {
-        count++;
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    const uint32_t count = ring_all_replicas(ring, ring_partition_of_key(ring, key), replicas);
+    bool has_bad = false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct member_view replica = core_member(core, replicas[i]);
+        has_bad |= ring_is_awaited(ring, replicas[i]) && (!replica.is_reachable || replica.is_impaired);
     }
-    return count == ring_replica_count(ring);
+    return has_bad;
 }
 
 /* The id decides the child's slot. Of some random ones, this takes the one whose node leads least for its share. */
-static struct split place_child(struct task *task, const struct table *table, const struct split_candidate *candidate) {
-    enum { DRAWS_PER_MEMBER = 4 };
-    const struct table_index *index = &table->indexes[candidate->index];
+static struct split place_child(struct task *task, const struct table *table) {
+    enum { DRAWS_PER_MEMBER = 4, BAD_REPLICA_PERCENT = 1000000 };
+    const struct table_index *index = &table->indexes[table->plan_index];
     const struct ring *ring = core_cluster(task->scheduler->core).ring;
-    const size_t members = ring_member_count(ring);
+    const uint32_t pivot = table->plan.pivot;
     uint64_t *led = hashes_led(ring, table, index, task->arena);
-    led[usual_leader(ring, candidate->size.key)] -= candidate->size.range.end - candidate->size.pivot;
+    led[usual_leader(ring, split_parent_key(table, task->arena))] -= directory_find(table, index, pivot).end - pivot;
     struct split best = {0};
     uint64_t lowest = UINT64_MAX;
-    for (size_t draw = 0; draw < DRAWS_PER_MEMBER * members; draw++) {
-        const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), candidate->size.pivot};
+    for (size_t draw = 0; draw < DRAWS_PER_MEMBER * ring_member_count(ring); draw++) {
+        const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), pivot};
         const struct view key = child_key(index, split, task->arena);
         const uint64_t percent =
-            reaches_replicas(task->scheduler->core, key) ? percent_of_share(ring, led, key) : UINT32_MAX;
+            percent_of_share(ring, led, key) + (has_bad_replica(task->scheduler->core, key) ? BAD_REPLICA_PERCENT : 0);
         if (percent < lowest || MUTANT(CHILD_PLACED_BLINDLY)) {
             best = split;
             lowest = percent;
         }
     }
     return best;
+}
+
+static bool store_change(struct tables *tables, struct task *task, const struct table *old, const struct table *new) {
+    const struct view before = table_encode(old, task->arena);
+    const struct view after = table_encode(new, task->arena);
+    return catalogue_swap(&tables->catalogue, task, old->name, before, after).outcome == OUTCOME_DONE;
 }
 
 /* A deferred split still gets a turn now and then, because the busiest node may have no bucket that can split. */
@@ -234,11 +244,20 @@ void growth_plan(struct tables *tables, struct task *task, const struct table *t
         return;
     }
     struct table planned = *table;
-    planned.plan = place_child(task, table, candidate);
+    planned.plan.pivot = candidate->size.pivot;
     planned.plan_index = candidate->index;
-    const struct result result = catalogue_swap(&tables->catalogue, task, table->name, table_encode(table, task->arena),
-                                                table_encode(&planned, task->arena));
-    if (result.outcome == OUTCOME_DONE) {
+    planned.plan = place_child(task, &planned);
+    if (store_change(tables, task, table, &planned)) {
         tables_start_change(tables, table->name);
     }
+}
+
+bool growth_cancel_if_misplaced(struct tables *tables, struct task *task, const struct table *table) {
+    const struct table_index *index = &table->indexes[table->plan_index];
+    struct table changed = *table;
+    changed.version++; /* any change cancels the plan, and a sweep then makes a new one */
+    task_renew(task);
+    return has_bad_replica(task->scheduler->core, child_key(index, table->plan, task->arena)) &&
+           !has_bad_replica(task->scheduler->core, child_key(index, place_child(task, table), task->arena)) &&
+           store_change(tables, task, table, &changed);
 }

@@ -11,7 +11,7 @@ enum { CLOCK_SKEW_US_MAX = 1000 * 1000 };
 
 void history_note_change(struct table *table) {
     table->version++;
-    if (table->recovery_days == 0 && table->snapshot_count == 0) {
+    if (table->recovery_days == 0 && (table->snapshot_count == 0 || MUTANT(BACKUP_KEEPS_NO_HISTORY))) {
         table->history_epoch = 0;
     } else if (table->history_epoch == 0) {
         table->history_epoch = table->version;
@@ -60,7 +60,8 @@ static void note_gap(struct bucket *bucket) {
 void history_open(struct bucket *bucket) {
     struct bucket_history *history = &bucket->state.history;
     const uint64_t epoch = bucket->table->history_epoch;
-    const uint64_t clock_us = (bucket->call->plausible_wall.ms + 1) * US_PER_MS - 1;
+    const struct wall_time clock = MUTANT(HISTORY_TRUSTS_CLOCK) ? bucket->call->machine_wall : bucket->call->plausible_wall;
+    const uint64_t clock_us = (clock.ms + 1) * US_PER_MS - 1;
     if (history->epoch != epoch) {
         *history = (struct bucket_history){.epoch = epoch, .bytes = history->bytes};
         history->time_us = history->complete_from_us = epoch != 0 ? clock_us : 0;
@@ -101,7 +102,7 @@ uint64_t history_due_ms(const struct table *table, struct row row) {
     if (row_number(row.name, 0) != table->history_epoch) {
         return 0;
     }
-    if (table->snapshot_count > 0 && !MUTANT(HISTORY_TRIMMED_EARLY)) {
+    if ((table->snapshot_count > 0 && !MUTANT(HISTORY_TRIMMED_EARLY)) || MUTANT(HISTORY_NEVER_TRIMMED)) {
         return UINT64_MAX;
     }
     return row_number(row.name, 1) / US_PER_MS / TRIM_MS * TRIM_MS + table->recovery_days * MS_PER_DAY + GRACE_MS;

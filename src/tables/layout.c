@@ -1,5 +1,6 @@
 #include "tables/layout.h"
 
+#include "base/mutant.h"
 #include "items/text.h"
 #include "ring/database.h"
 
@@ -220,6 +221,10 @@ uint32_t row_hash(struct view name) {
         (void)read_u8(&reader);
     }
     return kind == ROW_ITEM || kind == ROW_LOCAL ? __builtin_bswap32(read_u32(&reader)) : 0;
+}
+
+bool row_is_own_item(struct view name, uint64_t end) {
+    return name.size > 0 && name.data[0] == ROW_ITEM && (row_hash(name) < end || MUTANT(MOVED_ITEM_RESTORED));
 }
 
 struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena) {

@@ -86,6 +86,8 @@ struct view row_of_pair(enum row_kind kind, uint64_t first, uint64_t second, str
 uint64_t row_number(struct view name, size_t which);
 /* The hash in the name of an item, an index row or an expiry row. Other rows give 0, which no split moves. */
 uint32_t row_hash(struct view name);
+/* Whether the row is an item that a bucket whose range has that end has not handed over. */
+bool row_is_own_item(struct view name, uint64_t end);
 /* All rows of a kind, from the first. */
 struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena);
 

@@ -42,17 +42,14 @@ static uint32_t step_rows(const struct bucket *parent) {
     return rows < STEP_ROWS_MAX ? rows : STEP_ROWS_MAX;
 }
 
-/* For an item or a row of a local index: where that hash begins among the rows of its kind. */
-static struct view start_of_hash(struct view name, uint64_t hash, struct arena *arena) {
-    const struct table_index index = {.kind = name.data[0] == ROW_LOCAL ? INDEX_LOCAL : INDEX_PRIMARY,
-                                      .id = name.data[1]};
-    return row_prefix_of_hash(&index, hash, arena);
-}
-
 /* Expiry rows are in the order of their times. Among the others, a scan can skip to the pivot. */
 static struct view next_candidate(struct view name, uint32_t pivot, struct arena *arena) {
-    const bool may_skip = name.size > 1 && name.data[0] != ROW_EXPIRY && row_hash(name) < pivot;
-    return may_skip ? start_of_hash(name, pivot, arena) : row_after(name, arena);
+    if (name.size < 2 || (name.data[0] != ROW_ITEM && name.data[0] != ROW_LOCAL) || row_hash(name) >= pivot) {
+        return row_after(name, arena);
+    }
+    const struct table_index index = {.kind = name.data[0] == ROW_LOCAL ? INDEX_LOCAL : INDEX_PRIMARY,
+                                      .id = name.data[1]};
+    return row_prefix_of_hash(&index, pivot, arena);
 }
 
 /* Returns where the next page begins. */
@@ -157,43 +154,38 @@ static bool release(const struct bucket *parent, struct bucket *child) {
     return child->state.held_until == 0;
 }
 
-/* Returns where to go on. Every removal comes with the state, because a replica may have missed the hand-over.
+/* Returns whether it is done. Every removal comes with the state, because a replica may have missed the hand-over.
  * Moved expiry rows stay until they are due, because finding them would take a scan of all. */
-static struct view prune(struct bucket *parent, struct split split, struct view first) {
+static bool prune(struct bucket *parent, struct split split) {
     struct bucket_state *state = &parent->state;
-    first = first.size > 0 ? first : rows_of_kind(ROW_ITEM, 0, parent->call->memory).first;
     if (state->split.id == split.id) {
         state->split = (struct split){0};
         state->written_bytes = 0;
     }
-    if (state->split.id == 0 && (!take_dirty_rows(parent, NULL) || buffer_size(&parent->changes) > 0)) {
-        return first;
+    for (uint32_t id = 0; split.pivot != 0 && id <= LOCAL_INDEXES_MAX; id++) {
+        const struct table_index index = {.kind = id == 0 ? INDEX_PRIMARY : INDEX_LOCAL, .id = id};
+        const struct row_range moved = {.first = row_prefix_of_hash(&index, split.pivot, parent->call->memory),
+                                        .end = row_prefix_of_hash(&index, HASHES, parent->call->memory)};
+        state->neighbour = hash_has_moved(state, split.pivot) ? state->neighbour : split;
+        if (bucket_read_page(parent, moved).total > 0 && !MUTANT(PRUNE_KEEPS_ROWS)) {
+            rows_add_removal(&parent->changes, moved.first, MUTANT(PRUNE_TAKES_HISTORY) ? STATE_ROW : moved.end);
+            parent->stored_state = MUTANT(PRUNE_OMITS_RANGE) ? parent->stored_state : VIEW("");
+            return false;
+        }
     }
-    if (split.pivot == 0) {
-        return HASHED_END;
-    }
-    state->neighbour = hash_has_moved(state, split.pivot) ? state->neighbour : split;
-    const struct row_page page =
-        bucket_read_page(parent, (struct row_range){.first = first, .end = HASHED_END, .count_max = 1, .bytes_max = 1});
-    if (page.count == 0 || page.rows[0].name.size < 2) {
-        return HASHED_END;
-    }
-    const struct view end = start_of_hash(page.rows[0].name, HASHES, parent->call->memory);
-    rows_add_removal(&parent->changes, start_of_hash(page.rows[0].name, split.pivot, parent->call->memory), end);
-    parent->stored_state = MUTANT(PRUNE_OMITS_RANGE) ? parent->stored_state : VIEW("");
-    return end;
+    return state->split.id != 0 || take_dirty_rows(parent, NULL);
 }
 
 static enum bucket_status run_step(const struct split_step *step, struct bucket *parent, struct bucket *child,
-                                   struct view *next) {
+                                   bool *has_more) {
     if (step->command == SPLIT_PRUNE) {
-        *next = prune(parent, step->split, step->argument);
+        *has_more = !prune(parent, step->split);
     } else if (step->command == SPLIT_RELEASE) {
-        *next = release(parent, child) ? HASHED_END : FIRST_HASHED;
+        *has_more = !release(parent, child);
     } else if (hash_has_moved(&parent->state, step->split.pivot) && !MUTANT(LATE_COPY_ACCEPTED)) {
         return BUCKET_REJECTED;
     } else if (!copy_rows(parent, child, step->split)) {
-        *next = FIRST_HASHED;
+        *has_more = true;
     } else if (step->command == SPLIT_HAND_OVER) {
         return hand_over(parent, child, step->argument);
     }
@@ -212,14 +204,14 @@ void split_run(const struct program_call *call) {
     }
     struct bucket parent;
     struct bucket child = {.call = call};
-    struct view next = HASHED_END;
+    bool has_more = false;
     enum bucket_status status = bucket_open(&parent, call, NULL, message->keys[0], NULL, NULL, 0);
     if (status == BUCKET_DONE && step.command != SPLIT_PRUNE) {
         status = bucket_open(&child, call, NULL, message->keys[1], NULL, NULL, 0);
     }
-    status = status == BUCKET_DONE ? run_step(&step, &parent, &child, &next) : status;
+    status = status == BUCKET_DONE ? run_step(&step, &parent, &child, &has_more) : status;
     bucket_close(&parent, status == BUCKET_DONE);
     bucket_close(&child, status == BUCKET_DONE && step.command != SPLIT_PRUNE);
     write_u8(call->reply, (uint8_t)status);
-    write_bytes(call->reply, view_equal(next, HASHED_END) ? VIEW("") : next);
+    write_bytes(call->reply, has_more ? VIEW("+") : VIEW(""));
 }

@@ -29,11 +29,10 @@ struct split_step {
     struct split split;
     struct view parent_key;
     struct view child_key;
-    struct view argument; /* HAND_OVER: the definition that the catalogue must have. PRUNE: the first row to look at */
+    struct view argument; /* HAND_OVER: the definition that the catalogue must have */
 };
 
-/* The reply has a status, which is BUCKET_REJECTED if the step is outdated. While the command has work left, the name
- * of a row follows, which is the argument for the next PRUNE. */
+/* The reply has a status, which is BUCKET_REJECTED if the step is outdated, and one more byte while work is left. */
 struct operation split_operation(const struct split_step *step, struct arena *arena);
 void split_run(const struct program_call *call);
 

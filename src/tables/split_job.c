@@ -3,6 +3,7 @@
 
 #include "base/mutant.h"
 #include "ring/regions.h"
+#include "tables/growth.h"
 #include "tables/split.h"
 #include "version/object_codec.h"
 
@@ -14,10 +15,10 @@ static const struct result postponed = {.outcome = OUTCOME_BUSY};
  */
 static struct result run_steps(struct task *task, struct split_step step, uint32_t steps_max) {
     struct arena *lasting = task->arena;
-    struct arena arenas[2] = {0};
+    struct arena of_step = {0};
     enum outcome outcome = OUTCOME_UNCHANGED;
     for (uint32_t i = 0; i < steps_max && outcome == OUTCOME_UNCHANGED; i++) {
-        task->arena = &arenas[i % 2];
+        task->arena = &of_step;
         arena_reset(task->arena);
         struct submission submission = {.operation = split_operation(&step, task->arena)};
         task_renew(task);
@@ -29,13 +30,10 @@ static struct result run_steps(struct task *task, struct split_step step, uint32
             break;
         } else if (reply.size == 1) {
             outcome = OUTCOME_DONE;
-        } else if (step.command == SPLIT_PRUNE) {
-            step.argument = view_slice(reply, 1, reply.size - 1);
         }
     }
     task->arena = lasting;
-    arena_release(&arenas[0]);
-    arena_release(&arenas[1]);
+    arena_release(&of_step);
     return (struct result){.outcome = outcome};
 }
 
@@ -57,7 +55,7 @@ static bool replicas_are_equal(struct task *task, struct view key, enum awaited_
     struct submission *copies = ARENA_ARRAY(task->arena, struct submission, member_count);
     size_t count = 0;
     for (uint32_t i = 0; i < member_count; i++) {
-        if (ring_is_awaited(ring, members[i]) &&
+        if (ring_is_awaited(ring, members[i]) && (!MUTANT(SPLIT_SKIPS_REGIONS) || ring_is_local(ring, members[i])) &&
             (awaited == AWAIT_ALL || core_member(task->scheduler->core, members[i]).is_reachable)) {
             copies[count++].operation =
                 (struct operation){.kind = OPERATION_INSPECT, .key = key, .target = ring_member(ring, members[i])->id};
@@ -84,16 +82,22 @@ bool await_replicas(struct task *task, struct view key, enum awaited_replicas aw
     return goes_on;
 }
 
-/* A long copy returns now and then, to see whether the table has changed. */
-static struct result copy_and_hand_over(struct task *task, struct split_step step, struct view definition) {
+/* A long copy returns now and then, to see whether the table has changed. Only the parent's coordinator goes on, or the
+ * child's replicas might never be found equal. Another shard's single step wakes the sweeps of an idle coordinator. */
+static struct result copy_and_hand_over(struct tables *tables, struct task *task, const struct table *table,
+                                        struct split_step step) {
     enum { STEPS_PER_TURN = 128, LAST_STEPS = 16 };
-    const struct result result = run_steps(task, step, STEPS_PER_TURN);
-    if (result.outcome != OUTCOME_DONE) {
-        return result;
+    const bool coordinates = sweep_covers(task->scheduler->core, step.parent_key);
+    const struct result result = run_steps(task, step, coordinates ? STEPS_PER_TURN : 1);
+    if (!coordinates || result.outcome == OUTCOME_UNCHANGED) {
+        return coordinates ? outdated : postponed;
+    }
+    if (result.outcome != OUTCOME_DONE || !await_replicas(task, step.child_key, AWAIT_ALL)) {
+        return growth_cancel_if_misplaced(tables, task, table) ? outdated : postponed;
     }
     step.command = SPLIT_HAND_OVER;
-    step.argument = definition;
-    return await_replicas(task, step.child_key, AWAIT_ALL) ? run_steps(task, step, LAST_STEPS) : postponed;
+    step.argument = table_encode(table, task->arena);
+    return run_steps(task, step, LAST_STEPS);
 }
 
 static uint32_t bucket_at(const struct table *table, uint32_t hash) {
@@ -117,8 +121,7 @@ static struct result release_child(struct tables *tables, struct task *task, con
     return result.outcome == OUTCOME_DONE || MUTANT(SPLIT_ENDS_UNRELEASED) ? done : postponed;
 }
 
-/* Cancelling is safe, because a hand-over needs a definition that is not changing, and a change outlasts the plan. Only
- * the parent's coordinator copies, or the child's replicas might never be found equal. */
+/* Cancelling is safe, because a hand-over needs a definition that is not changing, and a change outlasts the plan. */
 struct result split_finish(struct tables *tables, struct task *task, struct table *table) {
     struct table_index *index = &table->indexes[table->plan_index];
     struct split_step step = {.command = SPLIT_COPY,
@@ -131,9 +134,7 @@ struct result split_finish(struct tables *tables, struct task *task, struct tabl
             result = MUTANT(CANCEL_KEEPS_CHILD) ? done : remove_bucket_keys(task, &step.child_key, 1);
             step.split.pivot = 0;
         } else {
-            result = sweep_covers(task->scheduler->core, step.parent_key)
-                         ? copy_and_hand_over(task, step, table_encode(table, task->arena))
-                         : postponed;
+            result = copy_and_hand_over(tables, task, table, step);
             tables->counts.splits += result.outcome == OUTCOME_DONE ? 1 : 0;
             (void)directory_add(table, index, step.split, task->arena);
         }

@@ -95,7 +95,7 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
             continue;
         }
         has_rows = true;
-        if (row.name.size > 0 && row.name.data[0] == ROW_ITEM && row_hash(row.name) < ends[i]) {
+        if (row_is_own_item(row.name, ends[i])) {
             restore->expiring += item_expires(restore->table, item_of_row(row.value), EXPIRY_WARNING_S) ? 1 : 0;
             if (!item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
                 return false;

@@ -1,4 +1,5 @@
 /* Point-in-time recovery, and the two operations that restore a table. */
+#include "base/mutant.h"
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
@@ -9,6 +10,7 @@ enum { TOLERANCE_US = 1000 * 1000 };
 
 static bool require_upgrade(struct api_call *call) {
     return core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_HISTORY) ||
+           MUTANT(HISTORY_BEFORE_UPGRADE) ||
            api_fail(call, API_BACKUPS_UNAVAILABLE,
                     VIEW("Backups and recovery work only once every member runs a release after 0.4.0; finish the "
                          "upgrade, and start any member that is down"));
@@ -88,7 +90,8 @@ uint64_t read_restore_time(struct api_call *call, const char *field, const struc
         return 0;
     }
     const struct history_span span = read_period(call, source);
-    if (time_us + TOLERANCE_US < span.earliest_us || time_us > span.latest_us + TOLERANCE_US) {
+    if (time_us + TOLERANCE_US < span.earliest_us ||
+        (time_us > span.latest_us + TOLERANCE_US && !MUTANT(RESTORE_TO_FUTURE))) {
         (void)api_fail(call, API_INVALID_RESTORE_TIME,
                        FORMAT(call->arena, "The time must be between %Z and %Z, the table's recovery period",
                               text_of_time(rounded_up_ms(span.earliest_us), call->arena),
