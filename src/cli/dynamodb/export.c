@@ -83,6 +83,18 @@ static bool take_snapshot(struct table_export *export) {
     return true;
 }
 
+/* The deletion has a job of its own, because it must follow a failed export too, and must not fail a finished one. */
+static void delete_snapshot(struct table_export *export) {
+    enum { TIMEOUT_S = 10 };
+    struct job job = {.command = export->job->command, .timeout_s = TIMEOUT_S};
+    export->remote->job = &job;
+    if (export->backup_arn.size > 0 && ask_about_backup(export, "DeleteBackup").reply == NULL) {
+        job_print(export->job, "the temporary backup %s stays for two days, unless you delete it",
+                  arena_string(&export->arena, export->backup_arn));
+    }
+    export->remote->job = export->job;
+}
+
 /* ---- data files ---- */
 
 static void write_page(struct table_export *export, struct segment *segment, struct items page) {
@@ -220,9 +232,6 @@ void table_export(struct remote *remote, const char *table, const char *folder, 
     } else if (export.description != NULL) {
         folder_remove(export.folder);
     }
-    if (export.backup_arn.size > 0 && ask_about_backup(&export, "DeleteBackup").reply == NULL) {
-        job_print(export.job, "the temporary backup %s stays for two days, unless you delete it",
-                  arena_string(&export.arena, export.backup_arn));
-    }
+    delete_snapshot(&export);
     arena_release(&export.arena);
 }

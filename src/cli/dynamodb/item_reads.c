@@ -137,7 +137,8 @@ static struct table_request scan_request(const struct table_scan *scan, size_t s
 }
 
 bool table_scan_next(struct table_scan *scan) {
-    struct table_scan next = {.remote = scan->remote, .table = scan->table, .has_begun = true};
+    struct table_scan next = {
+        .remote = scan->remote, .table = scan->table, .backup_arn = scan->backup_arn, .has_begun = true};
     struct job *job = scan->remote->job;
     struct table_request requests[SCAN_SEGMENTS];
     size_t segments[SCAN_SEGMENTS];

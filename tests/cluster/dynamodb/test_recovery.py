@@ -5,11 +5,12 @@ import gzip
 import json
 import math
 import pathlib
+import subprocess
 import sys
 import time
 
 from backup.test_backup import Folder, address, gramme
-from harness import Cluster, Resp, run_tests_on, wait_until
+from harness import BINARY, Cluster, Resp, run_tests_on, wait_until
 from support.dynamodb_client import Client, canonical, index, item
 
 ITEMS = [item(id=str(i), at=i, rank=-i) for i in range(60)]
@@ -134,6 +135,30 @@ def test_a_restore_needs_the_rights_of_both_tables(cluster):
             with Resp(node.port) as connection:
                 connection.command("AUTH", "app", "pw")
                 assert connection.command("GRAMME.DYNAMODB", operation, json.dumps(request))[0] == status, rules
+
+
+def test_every_page_of_an_export_is_from_the_snapshot(cluster):
+    client = Client(cluster.nodes[0])
+    create(client, "large")
+    for at in range(6):
+        client.PutItem(TableName="large", Item=item(id="one segment", at=at, text="x" * 300_000))
+    before = math.ceil(time.time())
+    wait_until(lambda: time.time() > before + 0.1, "the next second")
+    client.DeleteItem(TableName="large", Key=item(id="one segment", at=5))
+    with Folder() as folder:
+        at = datetime.datetime.fromtimestamp(before, datetime.timezone.utc).isoformat()
+        done = gramme("export", folder, "--table", "large", "--at", at, address(cluster))
+    assert done.returncode == 0 and "66 items" in done.stdout, done
+
+
+def test_an_export_that_cannot_write_deletes_its_snapshot(cluster):
+    client = Client(cluster.nodes[0])
+    create(client, "unwritten")
+    with Folder() as folder:
+        done = subprocess.run(["sh", "-c", 'trap "" XFSZ; ulimit -f 0; exec "$@"', "sh", BINARY, "export", folder,
+                               "--table", "unwritten", address(cluster)], capture_output=True, text=True, check=False)
+    assert done.returncode == 1 and "json.gz: File too large" in done.stderr, done
+    assert client.ListBackups(TableName="unwritten", BackupType="ALL") == {"BackupSummaries": []}
 
 
 def test_a_user_who_may_only_read_exports_the_live_table(cluster):
