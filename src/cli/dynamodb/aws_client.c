@@ -28,7 +28,7 @@ struct aws_client {
     const char *url;
     const char *authority;
     CURLM *connections;
-    bool has_answered;
+    bool has_succeeded;
 };
 
 struct transfer {
@@ -63,6 +63,10 @@ struct aws_client *aws_client_new(struct job *job, const char *url, const char *
 void aws_client_free(struct aws_client *client) {
     curl.multi_cleanup(client->connections);
     heap_give(client);
+}
+
+bool aws_client_has_succeeded(const struct aws_client *client) {
+    return client->has_succeeded;
 }
 
 static size_t take_bytes(char *bytes, size_t size, size_t count, void *body) {
@@ -114,8 +118,8 @@ static void finish(struct aws_client *client, struct transfer *transfer, CURLcod
     request->body = arena_adopt(arena, &transfer->body);
     if (result == CURLE_OK) {
         curl.easy_getinfo(transfer->handle, CURLINFO_RESPONSE_CODE, &status);
-        client->has_answered = true;
-    } else if (client->has_answered) {
+        client->has_succeeded |= status == 200;
+    } else if (client->has_succeeded) {
         request->body = view_of_string(transfer->error);
     } else {
         job_fail(client->job, "cannot reach %s: %s", transfer->url, transfer->error);
@@ -133,7 +137,7 @@ void aws_client_send(struct aws_client *client, struct table_request **requests,
     struct aws_settings settings;
     struct retry retry = {0};
     for (const char *problem; (problem = aws_settings_read(client->url, arena, &settings)) != NULL;) {
-        if (!client->has_answered || !job_retry(client->job, &retry, problem)) {
+        if (!client->has_succeeded || !job_retry(client->job, &retry, problem)) {
             job_fail(client->job, "%s", problem);
             return;
         }

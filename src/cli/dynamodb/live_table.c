@@ -57,6 +57,9 @@ static bool describe_source(struct live_table *live) {
     if (!table_request_expect(&request, live->job, arena)) {
         return false;
     }
+    if (!view_equal(member_text(table, "TableName"), live->original.name)) {
+        return job_fail(live->job, "give the table's name and not its ARN, with credentials of the table's account");
+    }
     if (live->source_id != 0 && live->source_id != id) {
         return job_fail(live->job, "the source is now another table of the same name; to import it, use --replace");
     }
@@ -261,12 +264,20 @@ static bool apply(void *self) {
 }
 
 /* A stream never says that a reader has all records. One can come a moment after its write, after empty pages, or in a
- * new shard. */
+ * new shard. After a comparison, the rounds therefore count only once the reader has no known backlog. */
 static bool await_records(void *self) {
     struct live_table *live = self;
+    const bool has_compared = live->follower.state == COMPARING;
+    const int64_t began_ms = clock_now_ms();
     live->stream.list_at_ms = 0;
-    for (int round = 0; round < LAST_ROUNDS && apply(live); round++) {
+    for (int round = 0; round < LAST_ROUNDS && apply(live);) {
+        const int64_t polled_at_ms = live->poll_at_ms - ROUND_MS;
+        const bool is_behind = polled_at_ms - live->stream.status.behind_ms < began_ms;
+        round = has_compared && is_behind ? 0 : round + 1;
         job_sleep(live->job, live->poll_at_ms - clock_now_ms());
+    }
+    if (has_compared && live->stream.has_rewound) {
+        live->stream.status.gap = "a position in the source's stream has expired";
     }
     return job_ok(live->job);
 }

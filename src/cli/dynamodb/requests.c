@@ -29,9 +29,10 @@ const char *arena_string(struct arena *arena, struct view text) {
 
 /* ---- requests ---- */
 
-/* LimitExceededException is how a stream throttles. An expired token may yet be renewed in its profile file. */
-#define TEMPORARY_IN_AWS                                                                                               \
-    "ProvisionedThroughputExceededException RequestLimitExceeded LimitExceededException ExpiredTokenException"
+/* LimitExceededException is how a stream throttles. */
+#define TEMPORARY_IN_AWS "ProvisionedThroughputExceededException RequestLimitExceeded LimitExceededException"
+/* Credentials that have worked may yet be renewed in their profile file, even one setting at a time. */
+#define WRONG_CREDENTIALS "ExpiredTokenException UnrecognizedClientException InvalidSignatureException"
 
 const char *table_request_problem(const struct table_request *request, struct arena *arena) {
     return arena_string(arena, FORMAT(arena, "% failed with %: %", view_of_string(request->operation), request->error,
@@ -72,7 +73,14 @@ static bool take_answer(const struct remote *remote, struct table_request *reque
     }
     return request->status != 0 && request->status != 429 && request->status < 500 &&
            !table_request_failed_with(request, "ThrottlingException") &&
-           !(remote->http != NULL && text_is_among(request->error, TEMPORARY_IN_AWS));
+           !(remote->http != NULL && text_is_among(request->error, TEMPORARY_IN_AWS)) &&
+           !(remote->http != NULL && aws_client_has_succeeded(remote->http) &&
+             text_is_among(request->error, WRONG_CREDENTIALS));
+}
+
+/* A read must leave no write in doubt, because an import answers a doubt by repairing the table. */
+static bool only_reads(const struct table_request *request) {
+    return text_is_among(view_of_string(request->operation), "Scan BatchGetItem DescribeTable ListTagsOfResource");
 }
 
 static void send_to_gramme(struct remote *remote, struct table_request **requests, size_t count, struct arena *arena) {
@@ -80,7 +88,7 @@ static void send_to_gramme(struct remote *remote, struct table_request **request
     struct pipeline pipeline = {0};
     bool has_node_failed = false;
     for (size_t i = 0; i < count; i++) {
-        pipeline_request(&pipeline, REQUEST_WRITE, VIEW(""));
+        pipeline_request(&pipeline, only_reads(requests[i]) ? REQUEST_READ : REQUEST_WRITE, VIEW(""));
         pipeline_command(&pipeline,
                          WORDS(VIEW("GRAMME.DYNAMODB"), view_of_string(requests[i]->operation), requests[i]->json));
     }
@@ -89,7 +97,7 @@ static void send_to_gramme(struct remote *remote, struct table_request **request
         struct table_request *request = requests[i];
         request->status = reply_item(pipeline.requests[i].reply, 0)->integer;
         request->body = arena_copy(arena, reply_item(pipeline.requests[i].reply, 1)->text);
-        remote->writes_in_doubt += request->status == 500 ? 1 : 0;
+        remote->writes_in_doubt += request->status == 500 && !only_reads(request) ? 1 : 0;
         request->was_in_doubt |= remote->writes_in_doubt > doubts;
         has_node_failed |= request->status >= 500;
     }

@@ -126,6 +126,7 @@ static bool poll_shards(struct stream_reader *reader, struct map_cursor *cursor,
     for (size_t i = 0; i < count; i++) {
         if (table_request_failed_with(&requests[i], "ExpiredIteratorException")) {
             shards[i]->state = SHARD_NEEDS_ITERATOR;
+            reader->has_rewound = true;
         } else if (expect(reader, &requests[i], &arena)) {
             const int64_t age_ms = take_page(reader, shards[i], requests[i].reply, &keys, &arena);
             *behind_ms = age_ms > *behind_ms ? age_ms : *behind_ms;
@@ -155,6 +156,7 @@ bool stream_reader_start(struct stream_reader *reader, struct view arn) {
     map_init(&reader->shards, SHARDS_AT_ONCE);
     reader->arn = arn;
     reader->status.gap = NULL;
+    reader->has_rewound = false;
     list_shards(reader, SHARD_SKIPS_TO_END);
     return stream_reader_poll(reader);
 }

@@ -16,6 +16,7 @@ struct stream_reader {
     struct view arn;
     struct map shards;
     int64_t list_at_ms; /* when to look for new shards */
+    bool has_rewound;   /* an iterator has expired since the start, so any number of empty pages may lie ahead */
 };
 
 /* Skips all records so far, and borrows the ARN. Both return false if there is a gap, or if the job has failed. */

@@ -1,5 +1,6 @@
 """`gramme import ENDPOINT --table`, from a second cluster and from a mock of DynamoDB."""
 
+import concurrent.futures
 import contextlib
 import itertools
 import os
@@ -155,6 +156,63 @@ def test_the_habits_of_dynamodb_lose_no_change():
             aws.after_scan = disturb_comparison
             follower.cut_over("a client still writes")
         wait_until(lambda: [one["id"]["N"] for one in scan(node, "carts")] == list("012345"), "the TTL works")
+
+
+def test_a_backlog_in_the_stream_hides_no_write_from_the_cut_over():
+    def behind_ttl_deletions(aws):
+        for number in range(100, 116):
+            aws.write(number, None, by_ttl=True)
+
+    def behind_an_expired_iterator(aws):
+        aws.faults["GetRecords"].append("ExpiredIteratorException")
+
+    def check(hide):
+        def write_once(segment):
+            if segment == 5 and 5 not in aws.items:
+                hide(aws)
+                aws.write(5, {})
+
+        with AwkwardDynamoDB() as aws:
+            aws.shards[-1] += [[]] * 100
+            with Import(aws.url, cluster, hide.__name__, "--source-table", "carts", "--follow") as follower:
+                follower.follows()
+                aws.after_scan = write_once
+                follower.cut_over()
+
+    cases = behind_ttl_deletions, behind_an_expired_iterator
+    with Cluster(1, settings=TARGET) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
+        list(pool.map(check, cases))
+        counts = [len(scan(cluster.nodes[0], case.__name__)) for case in cases]
+        assert counts == [1, 1], counts
+
+
+def test_verify_writes_nothing_after_a_lost_connection():
+    with AwkwardDynamoDB() as aws, Cluster(1, settings=TARGET) as cluster:
+        def disconnect_once(_):
+            aws.after_scan = lambda _: None
+            cluster.nodes[0].ask("CLIENT", "KILL", "TYPE", "normal")
+
+        aws.write(0, {})
+        Import(aws.url, cluster, "carts").ends(0)
+        aws.write(0, None)
+        aws.after_scan = disconnect_once
+        Import(aws.url, cluster, "carts", "--verify").ends(1, "1 difference")
+        assert len(scan(cluster.nodes[0], "carts")) == 1
+
+
+def test_keys_can_be_renewed_one_setting_at_a_time():
+    with AwkwardDynamoDB() as aws, Cluster(1, settings=TARGET) as cluster:
+        aws.faults["Scan"] += ["UnrecognizedClientException", "InvalidSignatureException"]
+        Import(aws.url, cluster, "carts").ends(0)
+        aws.token = "newer"
+        Import(aws.url, cluster, "carts").ends(1, "ExpiredTokenException")
+
+
+def test_an_arn_is_not_taken_for_the_table_of_that_name_in_another_account():
+    with AwkwardDynamoDB() as aws, Cluster(1, settings=TARGET) as cluster:
+        aws.faults["DescribeTable"].append(aws.DescribeTable({"TableName": "carts"}))
+        arn = f"arn:aws:dynamodb:{REGION}:111122223333:table/carts"
+        Import(aws.url, cluster, "carts", "--source-table", arn).ends(1, "not its ARN")
 
 
 def test_differences_and_mistakes_are_named():
