@@ -21,7 +21,7 @@ enum split_command {
     SPLIT_COPY,      /* copies the dirty rows, and some new ones */
     SPLIT_HAND_OVER, /* likewise; if none are left, it also changes the directory and the parent's range */
     SPLIT_RELEASE,   /* lets the child deliver its outbox, if the parent has delivered the older entries */
-    SPLIT_PRUNE,     /* ends the copy with that id, and removes one index's rows from the pivot on, unless that is 0 */
+    SPLIT_PRUNE,     /* ends the copy with that id, and removes some rows from the pivot on, unless the pivot is 0 */
 };
 
 struct split_step {
