@@ -117,12 +117,21 @@ static void take_page(void *self, const struct submission *read, const struct re
 
 /* The removal of the piece sorts after its rows, and so is written after them. */
 static void unpack_piece(struct row_copy *copy, size_t target, struct row piece, struct arena *scratch) {
+    struct reader value = reader_of(piece.value);
+    struct buffer memory = {0};
+    struct view unpacked;
     (void)scratch;
-    for (struct reader rows = reader_of(piece.value); reader_left(&rows) > 0;) {
+    if (!compress_read(&copy->compressor, &value, &memory, &unpacked)) {
+        copy->has_failed = true;
+        buffer_release(&memory);
+        return;
+    }
+    for (struct reader rows = reader_of(unpacked); reader_left(&rows) > 0;) {
         const struct view name = read_sized(&rows);
         copy_add(copy, target, (struct row){name, read_sized(&rows)});
     }
     copy_add(copy, target, (struct row){piece.name, VIEW("")});
+    buffer_release(&memory);
 }
 
 void copy_begin_merge(struct row_copy *copy) {
@@ -179,26 +188,30 @@ static void add_rows(struct copy_target *target, size_t bytes_max, struct buffer
     }
 }
 
-static void add_pieces(struct copy_target *target, struct buffer *rows, struct arena *arena) {
+static void add_pieces(struct copy_target *target, struct compressor *compressor, struct buffer *rows,
+                       struct arena *arena) {
     while (target->count > 0 && buffer_size(rows) < STEP_BYTES) {
         const struct view first = target->rows->name;
         struct buffer piece = {0};
+        struct buffer packed = {0};
         add_rows(target, PIECE_BYTES, &piece);
+        compress_write(compressor, &packed, buffer_view(&piece));
         const struct digest digest = hash128(buffer_view(&piece)); /* another shard's piece may begin with that row */
         rows_add_change(rows, FORMAT(arena, "%%%", PIECE_ROWS, first, view_of(&digest, sizeof(digest))),
-                        buffer_view(&piece));
+                        buffer_view(&packed));
+        buffer_release(&packed);
         buffer_release(&piece);
     }
 }
 
-static struct operation take_rows(struct copy_target *target, struct arena *arena) {
+static struct operation take_rows(struct copy_target *target, struct compressor *compressor, struct arena *arena) {
     struct buffer rows = {0};
     if (!target->is_sorted) {
         const struct row *sorted = sort_stable(target->rows, target->count, sizeof(*sorted), compare_rows, arena);
         memmove(target->rows, sorted, target->count * sizeof(*sorted));
     }
     if (target->stages) {
-        add_pieces(target, &rows, arena);
+        add_pieces(target, compressor, &rows, arena);
     } else {
         add_rows(target, STEP_BYTES, &rows);
     }
@@ -218,7 +231,7 @@ static bool write_rows(struct row_copy *copy, struct wave *wave) {
         clear_wave(copy->task, wave);
         for (size_t i = 0; i < copy->target_count && wave->count < WAVE_BUCKETS; i++) {
             if (copy->targets[i].count > 0) {
-                wave->steps[wave->count++].operation = take_rows(&copy->targets[i], &wave->arena);
+                wave->steps[wave->count++].operation = take_rows(&copy->targets[i], &copy->compressor, &wave->arena);
             }
         }
         while (!run_wave(copy->task, wave, NULL)) {
@@ -232,14 +245,16 @@ static bool write_rows(struct row_copy *copy, struct wave *wave) {
 
 bool copy_batch(struct row_copy *copy) {
     struct wave wave = {.copy = copy};
+    compressor_init(&copy->compressor);
     /* A failed read only ends the batch early, if some rows have been scanned. */
     const bool has_scanned = scan(copy, &wave) || arena_bytes(&copy->memory) > 0;
-    const bool is_written = has_scanned && write_rows(copy, &wave);
+    const bool is_written = has_scanned && !copy->has_failed && write_rows(copy, &wave);
     for (struct copy_source *source = copy->sources; source < copy->sources + copy->source_count; source++) {
         source->first = source->first.size > 0 ? arena_copy(copy->task->arena, source->first) : source->first;
     }
     arena_release(&wave.arena);
     arena_release(&copy->memory);
+    compressor_release(&copy->compressor);
     copy->task->batch_bytes = 0;
     return is_written;
 }

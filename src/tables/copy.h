@@ -17,6 +17,7 @@
 #ifndef GRAMME_TABLES_COPY_H
 #define GRAMME_TABLES_COPY_H
 
+#include "base/compress.h"
 #include "tables/programs.h"
 #include "tables/task.h"
 
@@ -47,6 +48,8 @@ struct row_copy {
     void (*derive)(struct row_copy *copy, size_t source, struct row row, struct arena *scratch);
     size_t bytes_max;    /* of a batch */
     struct arena memory; /* of the batch's rows */
+    struct compressor compressor;
+    bool has_failed; /* to read a piece */
 };
 
 /* These three return false after a failure, or while a member runs release 0.4.0, which leaves no markers. */
