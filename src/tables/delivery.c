@@ -135,5 +135,5 @@ struct upkeep_progress upkeep_deliver(struct tables *tables, struct task *task, 
         return (struct upkeep_progress){.has_failed = true};
     }
     delivered_marks_set(&tables->notes.marks, key, request->delivered);
-    return (struct upkeep_progress){.needs_step = !sweep_covers(task->scheduler->core, key)};
+    return (struct upkeep_progress){.needs_note = !sweep_covers(task->scheduler->core, key)};
 }

@@ -85,6 +85,7 @@ enum upkeep_scope {
     UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
     UPKEEP_BUILDS,   /* it only records the progress of a backfill */
     UPKEEP_RAISES_TIME, /* it only raises the time of its history */
+    UPKEEP_NOTES, /* like UPKEEP_CONFIRMS, but returns no outbox. Release 0.4.0 takes it for UPKEEP_DELIVERS */
 };
 
 struct upkeep_request {

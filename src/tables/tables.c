@@ -109,8 +109,12 @@ static void run_upkeep(struct job *job) {
         job->next_scope = UPKEEP_CONFIRMS;
         job->wants = 0;
         job->step_began = task_moment(&job->task).now;
-        const struct upkeep_progress progress = run_upkeep_step(job, scope);
+        struct upkeep_progress progress = run_upkeep_step(job, scope);
         release_waiters(&served);
+        /* Any newer entries have writers of their own to deliver them. */
+        if (progress.needs_note && job->wants == 0) {
+            progress = run_upkeep_step(job, UPKEEP_NOTES);
+        }
         job->wants = progress.has_failed ? 0 : job->wants + (progress.needs_step ? 1 : 0);
         if (progress.has_bulk_work) {
             want_for_same_bucket(job, JOB_BULK_UPKEEP);

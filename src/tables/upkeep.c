@@ -196,6 +196,8 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     request.delivered.sequence = read_varint(&reader);
     request.delivered.offset = read_varint(&reader);
     request.scope = (enum upkeep_scope)read_u8(&reader);
+    const bool returns_outbox = request.scope != UPKEEP_NOTES;
+    request.scope = returns_outbox ? request.scope : UPKEEP_CONFIRMS;
     request.time_us = request.scope == UPKEEP_RAISES_TIME ? read_varint(&reader) : 0;
     request.built_until = read_bytes(&reader, reader_left(&reader));
     if (table == NULL || !reader_finished(&reader)) {
@@ -227,7 +229,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     write_u8(call->reply, reply.has_more ? 1 : 0);
     write_varint(call->reply, reply.expired);
     write_sized(call->reply, bucket_state_encode(&bucket.state, call->memory));
-    if (works) {
+    if (works && returns_outbox) {
         outbox_write_start(&bucket, STEP_ROWS);
     }
 }
