@@ -11,6 +11,11 @@ enum { WAVE_BUCKETS = 8, STEP_ROWS = 256, STEP_BYTES = 48 * 1024 };
 enum { TARGET_ROWS_MAX = 32 * 1024 };
 /* A merge writes in order if a bucket's part of its batch holds a piece from each staged batch. */
 enum { PIECE_BYTES = 8 * 1024 };
+/* Pieces that compress well would otherwise make a step long. */
+enum { STEP_PIECES = 16 };
+/* The nodes of a bucket lie together in the store. If a merge fills only a few buckets at a time, each compaction
+ * rewrites little else. */
+enum { MERGED_BUCKETS = 3 };
 
 struct wave {
     struct row_copy *copy;
@@ -122,7 +127,7 @@ static void unpack_piece(struct row_copy *copy, size_t target, struct row piece,
     struct view unpacked;
     (void)scratch;
     if (!compress_read(&copy->compressor, &value, &memory, &unpacked)) {
-        copy->has_failed = true;
+        copy->has_malformed_piece = true;
         buffer_release(&memory);
         return;
     }
@@ -155,12 +160,15 @@ bool copy_has_merged(const struct row_copy *copy) {
 }
 
 static bool scan(struct row_copy *copy, struct wave *wave) {
+    const bool merges = copy->derive == unpack_piece;
+    const size_t buckets_max = merges ? MERGED_BUCKETS : WAVE_BUCKETS;
+    const uint32_t rows_max = merges ? STEP_PIECES : STEP_ROWS;
     do {
         clear_wave(copy->task, wave);
-        for (size_t i = 0; i < copy->source_count && wave->count < WAVE_BUCKETS && has_room(copy); i++) {
+        for (size_t i = 0; i < copy->source_count && wave->count < buckets_max && has_room(copy); i++) {
             const struct copy_source *source = &copy->sources[i];
             const struct row_range range = {
-                .first = source->first, .end = source->end, .count_max = STEP_ROWS, .bytes_max = STEP_BYTES};
+                .first = source->first, .end = source->end, .count_max = rows_max, .bytes_max = STEP_BYTES};
             if (source->first.size > 0) {
                 wave->sources[wave->count] = i;
                 wave->steps[wave->count++].operation =
@@ -190,7 +198,7 @@ static void add_rows(struct copy_target *target, size_t bytes_max, struct buffer
 
 static void add_pieces(struct copy_target *target, struct compressor *compressor, struct buffer *rows,
                        struct arena *arena) {
-    while (target->count > 0 && buffer_size(rows) < STEP_BYTES) {
+    for (size_t added = 0; target->count > 0 && added < STEP_PIECES && buffer_size(rows) < STEP_BYTES; added++) {
         const struct view first = target->rows->name;
         struct buffer piece = {0};
         struct buffer packed = {0};
@@ -248,7 +256,7 @@ bool copy_batch(struct row_copy *copy) {
     compressor_init(&copy->compressor);
     /* A failed read only ends the batch early, if some rows have been scanned. */
     const bool has_scanned = scan(copy, &wave) || arena_bytes(&copy->memory) > 0;
-    const bool is_written = has_scanned && !copy->has_failed && write_rows(copy, &wave);
+    const bool is_written = has_scanned && !copy->has_malformed_piece && write_rows(copy, &wave);
     for (struct copy_source *source = copy->sources; source < copy->sources + copy->source_count; source++) {
         source->first = source->first.size > 0 ? arena_copy(copy->task->arena, source->first) : source->first;
     }

@@ -9,8 +9,9 @@
  * come late, and several shards may run one copy.
  *
  * If the target's order differs from the source's, each batch would be scattered over the target's whole tree. The
- * batches are then *staged*: the target stores them in sorted pieces, each in one row that is named after its first.
- * A second copy reads the pieces in that order, which merges the batches, and replaces them with their rows.
+ * batches are then *staged*: the target stores them in sorted and compressed pieces, each in one row that is named
+ * after its first. A second copy reads the pieces in that order, which merges the batches, and replaces them with their
+ * rows.
  *
  * Before its first batch, the caller must open the targets, and have the sources add all changes to their outboxes. The
  * targets are complete once those have delivered what they had at the end of the scan. */
@@ -49,7 +50,7 @@ struct row_copy {
     size_t bytes_max;    /* of a batch */
     struct arena memory; /* of the batch's rows */
     struct compressor compressor;
-    bool has_failed; /* to read a piece */
+    bool has_malformed_piece;
 };
 
 /* These three return false after a failure, or while a member runs release 0.4.0, which leaves no markers. */
