@@ -138,7 +138,8 @@ struct operation delivery_operation(struct view target_key, uint32_t source_buck
     return program_operation(PROGRAM_DELIVERY, arena_adopt(arena, &text), &target_key, 1, arena);
 }
 
-static void run_delivery(const struct program_call *call) {
+/* Returns whether it had anything new. */
+static bool run_delivery(const struct program_call *call) {
     struct reader reader = reader_of(call->message->text);
     const struct row_range mark = row_named(row_numbered(ROW_DELIVERED, read_varint(&reader), VIEW(""), call->memory));
     const struct row_range ranges[] = {mark, row_named(COPY_ROW)};
@@ -162,12 +163,14 @@ static void run_delivery(const struct program_call *call) {
             next = sequence + 1;
         }
     }
-    if (next != first_new) {
+    const bool is_new = next != first_new;
+    if (is_new) {
         next = htole64(next);
         rows_add_change(&bucket.changes, mark.first, view_of(&next, sizeof(next)));
     }
     bucket_close(&bucket, status == BUCKET_DONE);
     write_u8(call->reply, (uint8_t)status);
+    return is_new;
 }
 
 /* ---- swap ---- */
@@ -222,18 +225,20 @@ static void run_swap(const struct program_call *call) {
 
 /* ---- all of them ---- */
 
+/* Only requests and their index rows count as load. A split would make the other programs more frequent. */
 static void run(void *self, const struct program_call *call) {
     struct program_notes *notes = self;
-    notes->runs[load_slot(call->operation->key)]++;
+    uint32_t *runs = &notes->runs[load_slot(call->operation->key)];
     switch ((enum table_program)call->message->kind) {
     case PROGRAM_ACTIONS:
+        ++*runs;
         actions_run(call, &notes->marks);
         break;
     case PROGRAM_UPKEEP:
         upkeep_run(call, &notes->marks);
         break;
     case PROGRAM_DELIVERY:
-        run_delivery(call);
+        *runs += run_delivery(call) ? 1 : 0;
         break;
     case PROGRAM_COPY:
         run_copy(call);
