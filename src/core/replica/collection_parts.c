@@ -6,6 +6,13 @@
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
 
+/* The rows of a table are much larger than most elements. With the usual limits, each would have a leaf of its own. */
+struct forest_limits collections_limits(const struct shard *shard, struct view key) {
+    const struct forest_limits limits = shard->options.tree_limits;
+    const bool is_usual = limits.leaf_bytes == FOREST_DEFAULT_LIMITS.leaf_bytes;
+    return is_usual && key_is_internal(key) ? FOREST_MEMORY_LIMITS : limits;
+}
+
 bool collections_is_linearizable(const struct shard *shard, struct view key) {
     const struct keyspace *keyspace = shard->has_leaders ? keyspace_of_key(shard->options.keyspaces, key) : NULL;
     return keyspace != NULL && keyspace_is_linearizable(keyspace) && !keyspace->is_switching;

@@ -4,12 +4,14 @@
 #define GRAMME_CORE_REPLICA_COLLECTION_PARTS_H
 
 #include "shared/storage.h"
+#include "tree/forest.h"
 #include "version/object.h"
 
 struct shard;
 
 /* False during a switch, while ordinary writes may still be in progress. */
 bool collections_is_linearizable(const struct shard *shard, struct view key);
+struct forest_limits collections_limits(const struct shard *shard, struct view key);
 
 /* Whether the encoded object has a part that knows of writes which it has not applied. */
 bool collections_have_gaps(struct shard *shard, struct view object_bytes);

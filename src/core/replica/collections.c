@@ -22,7 +22,7 @@ struct collection_access *collections_access(struct shard *shard, struct partiti
     *access = (struct collection_access){
         .env = {.load = load_node,
                 .self = access,
-                .limits = shard->options.tree_limits,
+                .limits = collections_limits(shard, key),
                 .floor = floor_of_key(&shard->floor, key),
                 .step_bytes = shard->options.tree_step_bytes,
                 .is_linearizable = collections_is_linearizable(shard, key)},

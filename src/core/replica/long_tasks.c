@@ -85,7 +85,7 @@ struct long_task *long_task_begin(struct shard *shard, struct partition partitio
         .trees = {.load = load_node,
                   .before_load = before_load,
                   .self = task,
-                  .limits = shard->options.tree_limits,
+                  .limits = collections_limits(shard, key),
                   .floor = floor_of_key(&shard->floor, key),
                   .step_bytes = shard->options.tree_step_bytes,
                   .is_linearizable = collections_is_linearizable(shard, key)},

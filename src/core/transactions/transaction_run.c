@@ -153,7 +153,7 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
         .trees = {.load = load_node,
                   .before_load = before_load,
                   .self = used,
-                  .limits = shard->options.tree_limits,
+                  .limits = collections_limits(shard, name),
                   .floor = floor_of_key(&shard->floor, name),
                   .step_bytes = shard->options.tree_step_bytes,
                   .is_linearizable = collections_is_linearizable(shard, name)},
