@@ -340,6 +340,7 @@ static const char *const scenario_paths[MUTANT_COUNT] = {
     [MUTANT_PRUNE_KEEPS_ROWS] = "tests/scenarios/tables/large_bucket_splits.scenario",
     [MUTANT_PRUNE_TAKES_HISTORY] = "tests/scenarios/recovery/history_spans_splits.scenario",
     [MUTANT_MOVED_ITEM_RESTORED] = "tests/scenarios/tables/backup_ignores_moved_items.scenario",
+    [MUTANT_DELIVERY_BY_NUMBER] = "tests/scenarios/tables/index_splits_under_late_delivery.scenario",
     [MUTANT_GROWTH_KEEPS_FORMAT] = "tests/scenarios/tables/format_follows_features.scenario",
     [MUTANT_HISTORY_KEEPS_FORMAT] = "tests/scenarios/tables/format_follows_features.scenario",
     [MUTANT_HISTORY_BEFORE_UPGRADE] = "tests/scenarios/recovery/recovery_waits_for_the_upgrade.scenario",

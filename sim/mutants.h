@@ -137,6 +137,7 @@
     X(PRUNE_KEEPS_ROWS, "prune-keeps-rows", "a bucket never removes its moved rows")                                   \
     X(PRUNE_TAKES_HISTORY, "prune-takes-history", "history and records are removed with the moved rows")               \
     X(MOVED_ITEM_RESTORED, "moved-item-restored", "a restore takes the old copies of moved items")                     \
+    X(DELIVERY_BY_NUMBER, "delivery-by-number", "an outbox entry names its target by bucket number")                   \
     X(GROWTH_KEEPS_FORMAT, "growth-keeps-format", "a table that grows has the format of release 0.4.0")                \
     X(HISTORY_KEEPS_FORMAT, "history-keeps-format", "a table with history has an older format")                        \
     X(HISTORY_BEFORE_UPGRADE, "history-before-upgrade", "recovery begins while a member writes no history")            \

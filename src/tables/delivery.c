@@ -25,7 +25,9 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
                 const size_t bytes = directory_count(table, index) * sizeof(struct buffer);
                 parcels->of_index[i] = memset(arena_take(arena, bytes), 0, bytes);
             }
-            struct buffer *parcel = &parcels->of_index[i][directory_find(table, index, row_hash(change.row)).bucket];
+            const uint32_t target = directory_find(table, index, row_hash(change.row)).bucket;
+            struct buffer *parcel =
+                &parcels->of_index[i][MUTANT(DELIVERY_BY_NUMBER) && change.bucket < target ? change.bucket : target];
             parcels->count += buffer_size(parcel) == 0 ? 1 : 0;
             delivery_add(parcel, row_number(row.name, 0), change.row,
                          change.removes ? VIEW("") : item_in_index(table, index, entry.item, arena).bytes);
