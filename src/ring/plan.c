@@ -1,5 +1,6 @@
 #include "ring/plan.h"
 
+#include "base/numbers.h"
 #include "base/sort.h"
 #include "ring/memory.h"
 
@@ -21,10 +22,6 @@ struct owners {
     uint32_t before_count;
     uint32_t after_count;
 };
-
-static uint32_t least(uint32_t a, size_t b) {
-    return b < a ? (uint32_t)b : a;
-}
 
 /* --- Members ---------------------------------------------------------------------------------------------------- */
 
@@ -93,10 +90,8 @@ static void side_init(struct side *side, struct plan *plan, const struct ring *r
     for (size_t i = 0; i < count; i++) {
         const struct member *member = ring_member(ring, all[i]);
         uint16_t place = place_of(plan, member->id);
-        uint64_t share = ((uint64_t)member->weight * 2000000 + side->cluster->weight) / (2 * side->cluster->weight);
         side->places[all[i].value] = place;
-        *part_of(&plan->members[place], after) =
-            (struct plan_part){.present = true, .weight = member->weight, .share_ppm = (uint32_t)share};
+        *part_of(&plan->members[place], after) = (struct plan_part){.present = true, .weight = member->weight};
     }
     side->cluster->member_count = count;
     side->cluster->zone_count = ring_zone_count(ring);
@@ -135,7 +130,7 @@ static void note_problems(const struct side *side, struct partition partition) {
     uint32_t *problems = side->cluster->problems;
     problems[PLAN_FEW_MEMBERS] += nodes < wanted && side->cluster->member_count < wanted;
     problems[PLAN_FEW_ZONES] += zones < nodes && side->cluster->zone_count < wanted;
-    problems[PLAN_ZONES_MISSED] += zones < least(wanted, side->cluster->zone_count) || nodes < count;
+    problems[PLAN_ZONES_MISSED] += zones < (uint32_t)min_u64(wanted, side->cluster->zone_count) || nodes < count;
 }
 
 /* --- Moves ------------------------------------------------------------------------------------------------------ */
@@ -163,51 +158,30 @@ static void count_owners(struct plan *plan, const struct owners *owners) {
     }
 }
 
-/* What is in `places` and not in `others`, sorted. */
-static uint32_t difference(const uint16_t *places, uint32_t count, const uint16_t *others, uint32_t other_count,
-                           uint16_t ret_places[LIMIT_REPLICAS]) {
-    uint32_t found = 0;
+static bool is_among(uint16_t place, const uint16_t *places, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
-        uint32_t j = 0;
-        while (j < other_count && others[j] != places[i]) {
-            j++;
+        if (places[i] == place) {
+            return true;
         }
-        if (j < other_count) {
-            continue;
-        }
-        uint32_t at = found++;
-        for (; at > 0 && ret_places[at - 1] > places[i]; at--) {
-            ret_places[at] = ret_places[at - 1];
-        }
-        ret_places[at] = places[i];
     }
-    return found;
+    return false;
 }
 
-static void add_move(struct plan *plan, struct partition partition, uint16_t place, bool gained, uint64_t bytes) {
-    struct plan_member *member = &plan->members[place];
-    plan->moves[plan->move_count++] = (struct plan_move){partition, place, gained};
-    if (gained) {
-        member->replicas_gained++;
-        member->bytes_gained += bytes;
-        plan->replicas_moved++;
-        plan->bytes_moved += bytes;
-    } else {
-        member->replicas_lost++;
-        member->bytes_lost += bytes;
-        plan->replicas_dropped++;
+static void compare_owners(struct plan *plan, const struct owners *owners, uint64_t bytes) {
+    for (uint32_t i = 0; i < owners->after_count; i++) {
+        if (!is_among(owners->after[i], owners->before, owners->before_count)) {
+            plan->members[owners->after[i]].replicas_gained++;
+            plan->members[owners->after[i]].bytes_gained += bytes;
+            plan->replicas_moved++;
+            plan->bytes_moved += bytes;
+        }
     }
-}
-
-static void compare_owners(struct plan *plan, struct partition partition, const struct owners *owners, uint64_t bytes) {
-    uint16_t places[LIMIT_REPLICAS];
-    uint32_t count = difference(owners->after, owners->after_count, owners->before, owners->before_count, places);
-    for (uint32_t i = 0; i < count; i++) {
-        add_move(plan, partition, places[i], true, bytes);
-    }
-    count = difference(owners->before, owners->before_count, owners->after, owners->after_count, places);
-    for (uint32_t i = 0; i < count; i++) {
-        add_move(plan, partition, places[i], false, bytes);
+    for (uint32_t i = 0; i < owners->before_count; i++) {
+        if (!is_among(owners->before[i], owners->after, owners->after_count)) {
+            plan->members[owners->before[i]].replicas_lost++;
+            plan->members[owners->before[i]].bytes_lost += bytes;
+            plan->replicas_dropped++;
+        }
     }
     uint16_t old_first = owners->before_count > 0 ? owners->before[0] : NOBODY;
     uint16_t new_first = owners->after_count > 0 ? owners->after[0] : NOBODY;
@@ -238,7 +212,7 @@ static void walk_partitions(struct plan *plan, const struct side *before, const 
         owners.before_count = list_owners(before, partition, owners.before);
         owners.after_count = list_owners(after, partition, owners.after);
         count_owners(plan, &owners);
-        compare_owners(plan, partition, &owners, partition_bytes == NULL ? 0 : partition_bytes[i]);
+        compare_owners(plan, &owners, partition_bytes == NULL ? 0 : partition_bytes[i]);
         forced += count_forced(plan, &owners);
         note_problems(before, partition);
         note_problems(after, partition);
@@ -294,9 +268,8 @@ static void find_spread(struct plan *plan, bool after) {
     for (size_t i = 0; i < plan->member_count; i++) {
         const struct plan_part *part = part_of(&plan->members[i], after);
         if (part->present) {
-            uint16_t place = (uint16_t)i;
-            spread_offer(&cluster->first_owned, (struct plan_load){part->first_owned, part->weight, place});
-            spread_offer(&cluster->replicas, (struct plan_load){part->replicas, part->weight, place});
+            spread_offer(&cluster->first_owned, (struct plan_load){part->first_owned, part->weight});
+            spread_offer(&cluster->replicas, (struct plan_load){part->replicas, part->weight});
         }
     }
 }
@@ -317,7 +290,6 @@ enum plan_status plan_new(const struct ring *before, const struct ring *after, c
     add_members(plan, before, after);
     qsort(plan->members, plan->member_count, sizeof(*plan->members), compare_members);
     ENSURE(plan->member_count < NOBODY);
-    plan->moves = ZEROED(struct plan_move, (size_t)partitions * HOLDERS_MOST);
 
     struct side old;
     struct side new;
@@ -337,14 +309,8 @@ enum plan_status plan_new(const struct ring *before, const struct ring *after, c
 void plan_free(struct plan *plan) {
     if (plan != NULL) {
         free(plan->members);
-        free(plan->moves);
         free(plan);
     }
-}
-
-const struct plan_member *plan_find(const struct plan *plan, struct node_id id) {
-    uint16_t place = place_of(plan, id);
-    return place == NOBODY ? NULL : &plan->members[place];
 }
 
 bool plan_is_empty(const struct plan *plan) {
@@ -354,7 +320,7 @@ bool plan_is_empty(const struct plan *plan) {
             return false;
         }
     }
-    return plan->move_count == 0 && plan->first_owned_moved == 0 &&
+    return plan->replicas_moved == 0 && plan->replicas_dropped == 0 && plan->first_owned_moved == 0 &&
            plan->before.replicas_wanted == plan->after.replicas_wanted;
 }
 

@@ -21,7 +21,6 @@ enum { PLAN_PROBLEM_COUNT = PLAN_ZONES_MISSED + 1 };
 struct plan_part {
     bool present;
     uint32_t weight;
-    uint32_t share_ppm; /* its weight of the whole weight, in millionths, rounded to the nearest */
     uint32_t first_owned;
     uint32_t replicas;
 };
@@ -42,7 +41,6 @@ struct plan_member {
 struct plan_load {
     uint32_t count;
     uint32_t weight;
-    uint16_t member; /* its place in the plan */
 };
 
 /* The members with the least and the most per unit of weight. */
@@ -63,21 +61,12 @@ struct plan_cluster {
     struct plan_spread replicas;
 };
 
-/* One replica that comes to a member or leaves it. */
-struct plan_move {
-    struct partition partition;
-    uint16_t member; /* its place in the plan */
-    bool gained;
-};
-
 struct plan {
     uint32_t partition_count;
     struct plan_cluster before;
     struct plan_cluster after;
     struct plan_member *members; /* of either ring, sorted by id */
     size_t member_count;
-    struct plan_move *moves; /* by partition; what is gained before what is lost; by id */
-    size_t move_count;
 
     uint32_t first_owned_moved; /* partitions with another first owner */
     uint32_t replicas_moved;    /* copies: (partition, owner) pairs that are new */
@@ -102,8 +91,6 @@ enum plan_status plan_new(const struct ring *before, const struct ring *after, c
                           struct plan **ret_plan);
 void plan_free(struct plan *plan);
 
-/* NULL when neither ring has a member of this id. */
-const struct plan_member *plan_find(const struct plan *plan, struct node_id id);
 /* True when nothing moves, no member comes, goes or changes its weight, and N stays. */
 bool plan_is_empty(const struct plan *plan);
 /* The end of a sentence: "N partitions ...". */

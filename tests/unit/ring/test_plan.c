@@ -14,6 +14,15 @@
 
 #include <stdio.h>
 
+static const struct plan_member *plan_find(const struct plan *plan, struct node_id id) {
+    for (size_t i = 0; i < plan->member_count; i++) {
+        if (node_id_equal(plan->members[i].record.id, id)) {
+            return &plan->members[i];
+        }
+    }
+    return NULL;
+}
+
 static struct plan *compare(const struct ring *before, const struct ring *after, const uint64_t *bytes) {
     struct plan *plan = NULL;
     assert_int_equal(plan_new(before, after, bytes, &plan), PLAN_OK);
@@ -38,14 +47,13 @@ static void test_nothing(void **state) {
     struct plan *plan = compare(ring, ring, NULL);
     assert_true(plan_is_empty(plan));
     assert_int_equal(plan->member_count, 5);
-    assert_int_equal(plan->move_count, 0);
+    assert_int_equal(plan->replicas_moved + plan->replicas_dropped, 0);
     assert_int_equal(plan->first_owned_moved + plan->replicas_moved + plan->replicas_dropped, 0);
     assert_int_equal(plan->first_owned_least + plan->replicas_least, 0);
     assert_false(plan->bytes_known);
     assert_int_equal(plan->after.problems[PLAN_FEW_MEMBERS], 0);
     assert_int_equal(plan->after.problems[PLAN_FEW_ZONES], 0);
     assert_int_equal(plan->after.problems[PLAN_ZONES_MISSED], 0);
-    assert_int_equal(plan->members[0].after.share_ppm, 200000);
     assert_null(plan_find(plan, make_id(6)));
     plan_free(plan);
     plan_free(NULL);
@@ -85,7 +93,6 @@ static void test_join(void **state) {
     assert_non_null(newcomer);
     assert_false(newcomer->before.present);
     assert_true(newcomer->after.present);
-    assert_int_equal(newcomer->after.share_ppm, 250000);
     assert_int_equal(newcomer->first_owned_gained, 16);
     assert_int_equal(newcomer->replicas_lost, 0);
     assert_int_equal(newcomer->replicas_gained, newcomer->after.replicas);
@@ -175,7 +182,6 @@ static void test_weight(void **state) {
     assert_int_equal(heavy->before.weight, 1);
     assert_int_equal(heavy->after.weight, 5);
     assert_int_equal(heavy->record.weight, 5);
-    assert_int_equal(heavy->after.share_ppm, 625000);
     assert_int_equal(heavy->after.first_owned, 40);
     assert_int_equal(plan->first_owned_moved, 24);
     assert_int_equal(plan->replicas_moved, 24);
@@ -191,7 +197,7 @@ static void test_weight(void **state) {
     add_event(&log, make_weight(5, 1, 5));
     after = fold(&log, 16, 1);
     plan = compare(before, after, NULL);
-    assert_int_equal(plan->move_count, 0);
+    assert_int_equal(plan->replicas_moved + plan->replicas_dropped, 0);
     assert_false(plan_is_empty(plan));
     plan_free(plan);
     ring_free(before);
@@ -232,10 +238,8 @@ static void check_member(const struct plan *plan, const struct ring *before, con
     struct member_index member;
     want.before.present = ring_find_member(before, id, &member);
     want.before.weight = want.before.present ? ring_member(before, member)->weight : 0;
-    want.before.share_ppm = plan->members[place].before.share_ppm;
     want.after.present = ring_find_member(after, id, &member);
     want.after.weight = want.after.present ? ring_member(after, member)->weight : 0;
-    want.after.share_ppm = plan->members[place].after.share_ppm;
     const struct plan_member *is = &plan->members[place];
     assert_int_equal(is->before.present, want.before.present);
     assert_int_equal(is->after.present, want.after.present);
@@ -253,27 +257,6 @@ static void check_member(const struct plan *plan, const struct ring *before, con
     assert_int_equal(is->bytes_lost, want.bytes_lost);
 }
 
-/* The moves are exactly the differences, each once and in order, and the sums are theirs. */
-static void check_moves(const struct plan *plan, const struct ring *before, const struct ring *after) {
-    uint32_t gained = 0;
-    for (size_t i = 0; i < plan->move_count; i++) {
-        const struct plan_move *move = &plan->moves[i];
-        struct node_id id = plan->members[move->member].record.id;
-        assert_int_equal(owns(before, move->partition.value, id), !move->gained);
-        assert_int_equal(owns(after, move->partition.value, id), move->gained);
-        gained += move->gained;
-        if (i > 0) {
-            const struct plan_move *last = &plan->moves[i - 1];
-            uint64_t order[2] = {((uint64_t)last->partition.value << 32) | (uint64_t)!last->gained << 16 | last->member,
-                                 ((uint64_t)move->partition.value << 32) | (uint64_t)!move->gained << 16 |
-                                     move->member};
-            assert_true(order[0] < order[1]);
-        }
-    }
-    assert_int_equal(gained, plan->replicas_moved);
-    assert_int_equal(plan->move_count - gained, plan->replicas_dropped);
-}
-
 static void check_sums(const struct plan *plan) {
     uint64_t gained = 0;
     uint64_t lost = 0;
@@ -287,7 +270,7 @@ static void check_sums(const struct plan *plan) {
         bytes += member->bytes_gained;
         assert_true(i == 0 || node_id_compare(plan->members[i - 1].record.id, member->record.id) < 0);
         if (member->after.present) {
-            struct plan_load load = {member->after.replicas, member->after.weight, (uint16_t)i};
+            struct plan_load load = {member->after.replicas, member->after.weight};
             assert_true(plan_load_compare(plan->after.replicas.least, load) <= 0);
             assert_true(plan_load_compare(plan->after.replicas.most, load) >= 0);
         }
@@ -323,7 +306,6 @@ static void test_recount(void **state) {
             for (size_t place = 0; place < plan->member_count; place++) {
                 check_member(plan, before, after, place, bytes);
             }
-            check_moves(plan, before, after);
             check_sums(plan);
             /* One event moves the least; of several, one may undo what another did. */
             assert_true(plan->first_owned_moved >= plan->first_owned_least);
