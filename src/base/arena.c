@@ -147,3 +147,7 @@ struct view arena_adopt(struct arena *arena, struct buffer *buffer) {
     buffer_release(buffer);
     return copy;
 }
+
+void *arena_take_zeroed(struct arena *arena, size_t bytes) {
+    return memset(arena_take(arena, bytes), 0, bytes);
+}

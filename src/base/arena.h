@@ -23,6 +23,7 @@ void arena_release(struct arena *arena);
 void arena_reset(struct arena *arena);
 /* 16-byte aligned, uninitialised, never NULL. */
 void *arena_take(struct arena *arena, size_t bytes);
+void *arena_take_zeroed(struct arena *arena, size_t bytes);
 /* Gives back the end of the latest allocation, which had `bytes` and keeps `kept_bytes`. */
 void arena_shrink_last(struct arena *arena, size_t bytes, size_t kept_bytes);
 /* All that was taken since the last reset. */
@@ -36,6 +37,7 @@ struct view arena_adopt(struct arena *arena, struct buffer *buffer);
 /* Makes room for one more item in an array that has grown only through this function, by moving it when it is full. */
 void *arena_grow(struct arena *arena, void *items, size_t count, size_t item_bytes);
 
-#define ARENA_ARRAY(arena, type, count) ((type *)arena_take((arena), sizeof(type) * (count)))
+#define ARENA_ARRAY(arena, type, count)  ((type *)arena_take((arena), sizeof(type) * (count)))
+#define ARENA_ZEROED(arena, type, count) ((type *)arena_take_zeroed((arena), sizeof(type) * (count)))
 
 #endif

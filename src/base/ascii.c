@@ -37,3 +37,12 @@ bool hex_decode(struct view text, void *ret_bytes, size_t size) {
     }
     return true;
 }
+
+bool ascii_is_graphic(struct view text) {
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] < '!' || text.data[i] > '~') {
+            return false;
+        }
+    }
+    return true;
+}

@@ -18,6 +18,8 @@ static inline uint8_t ascii_lower(uint8_t byte) {
 
 /* Whether the text has a control character other than a tab. */
 bool ascii_has_control(struct view text);
+/* Whether all bytes are printable, and none is a space. */
+bool ascii_is_graphic(struct view text);
 
 /* Stores two lower-case digits for each byte. */
 void hex_encode(struct view bytes, void *ret_text);

@@ -151,9 +151,7 @@ static void combine_one(enum bit_operation operation, const uint8_t *from, uint8
 
 void bits_combine(enum bit_operation operation, const struct view *from, size_t count, uint8_t *to, size_t size) {
     memset(to, 0, size);
-    if (from[0].size > 0) {
-        memcpy(to, from[0].data, from[0].size);
-    }
+    view_store(to, from[0]);
     if (operation == BITS_NOT) {
         combine_one(operation, to, to, size);
     }

@@ -145,9 +145,7 @@ struct blob blob_lying_at(void *data, size_t size) {
 
 struct blob blob_copy(struct blobs *blobs, struct view view) {
     struct blob blob = blob_take(blobs, view.size);
-    if (view.size > 0) {
-        memcpy(blob.data, view.data, view.size);
-    }
+    view_store(blob.data, view);
     return blob;
 }
 

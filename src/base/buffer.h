@@ -55,6 +55,16 @@ static inline void buffer_append_view(struct buffer *buffer, struct view view) {
     buffer_append(buffer, view.data, view.size);
 }
 
+static inline void buffer_append_string(struct buffer *buffer, const char *text) {
+    buffer_append_view(buffer, view_of_string(text));
+}
+
+/* Replaces the contents with bytes from outside the buffer. */
+static inline void buffer_set(struct buffer *buffer, struct view view) {
+    buffer_clear(buffer);
+    buffer_append_view(buffer, view);
+}
+
 static inline void buffer_append_byte(struct buffer *buffer, uint8_t byte) {
     *buffer_reserve(buffer, 1) = byte;
     buffer->end++;

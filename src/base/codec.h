@@ -190,9 +190,7 @@ static inline void write_bytes(struct buffer *buffer, struct view bytes) {
 static inline void write_sized(struct buffer *buffer, struct view bytes) {
     uint8_t *to = buffer_reserve(buffer, VARINT_BYTES_MOST + bytes.size);
     uint8_t *after = varint_store(to, bytes.size);
-    if (bytes.size > 0) {
-        memcpy(after, bytes.data, bytes.size);
-    }
+    view_store(after, bytes);
     buffer->end += (size_t)(after - to) + bytes.size;
 }
 

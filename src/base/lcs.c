@@ -12,8 +12,7 @@ bool lcs_fits(struct view a, struct view b) {
 
 /* Where b has that byte. */
 static const uint64_t *places_of(struct view b, uint8_t byte, size_t words, struct arena *arena) {
-    uint64_t *places = ARENA_ARRAY(arena, uint64_t, words);
-    memset(places, 0, words * sizeof(*places));
+    uint64_t *places = ARENA_ZEROED(arena, uint64_t, words);
     for (size_t at = 0; at < b.size; at++) {
         places[at / WORD_BITS] |= (uint64_t)(b.data[at] == byte) << at % WORD_BITS;
     }

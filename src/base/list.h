@@ -61,6 +61,12 @@ static inline void list_remove(struct list_node *node) {
     node->previous = NULL;
 }
 
+static inline void list_remove_if_linked(struct list_node *node) {
+    if (list_node_linked(node)) {
+        list_remove(node);
+    }
+}
+
 static inline struct list_node *list_first(const struct list *list) {
     return list_empty(list) ? NULL : list->head.next;
 }
@@ -68,6 +74,30 @@ static inline struct list_node *list_first(const struct list *list) {
 static inline struct list_node *list_next(const struct list *list, const struct list_node *node) {
     return node->next == &list->head ? NULL : node->next;
 }
+
+static inline void *container_or_null(void *member, size_t offset) {
+    return member != NULL ? (char *)member - offset : NULL;
+}
+
+/* Like CONTAINER_OF(), for a pointer that may be NULL. */
+#define ITEM_OF(pointer, type, member) ((type *)container_or_null((pointer), offsetof(type, member)))
+
+/* NOLINTBEGIN(bugprone-macro-parentheses): the arguments declare a variable */
+/* Visits each `item`, which is linked by its `member`. The body must leave the loop if it removes the item. */
+#define LIST_FOR_EACH(type, item, member, list)                                                                        \
+    for (type *item = ITEM_OF(list_first(list), type, member); item != NULL;                                           \
+         item = ITEM_OF(list_next((list), &item->member), type, member))
+
+/* Like LIST_FOR_EACH(), but the body may remove or free the item. It must not remove the next one. */
+#define LIST_FOR_EACH_SAFE(type, item, member, list)                                                                   \
+    for (type *item = ITEM_OF(list_first(list), type, member), *item##_next;                                           \
+         item != NULL && (item##_next = ITEM_OF(list_next((list), &item->member), type, member), true);                \
+         item = item##_next)
+
+/* Removes and visits the first item until the list is empty. The body may change the list in any way. */
+#define LIST_DRAIN(type, item, member, list)                                                                           \
+    for (type * item; (item = ITEM_OF(list_take_first(list), type, member)) != NULL;)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Moves all of `from` behind all of `to`. */
 static inline void list_append(struct list *to, struct list *from) {

@@ -1,11 +1,13 @@
 /* Intrusive chained hash table. The caller embeds a map_node, brings the hash, and compares keys itself:
  *
- *     for (struct map_node *node = map_first(&map, hash); node != NULL; node = map_next(node)) { ... compare ... }
+ *     MAP_FOR_EACH_MATCH(struct entry, entry, node, &map, hash) { ... compare ... }
  *
  * Iteration order is never exposed in pointer order: map_each() walks buckets, and buckets depend only on hashes and on
  * the order of insertion, so the same history gives the same walk. */
 #ifndef GRAMME_BASE_MAP_H
 #define GRAMME_BASE_MAP_H
+
+#include "base/list.h"
 
 #include <stddef.h>
 #include <stdint.h>
@@ -37,5 +39,12 @@ struct map_cursor {
     struct map_node *following;
 };
 struct map_node *map_each(const struct map *map, struct map_cursor *cursor);
+
+/* NOLINTBEGIN(bugprone-macro-parentheses): the arguments declare a variable */
+/* Visits each `item` whose `member` has this hash. The body must leave the loop if it changes the map. */
+#define MAP_FOR_EACH_MATCH(type, item, member, map, hash)                                                              \
+    for (type *item = ITEM_OF(map_first((map), (hash)), type, member); item != NULL;                                   \
+         item = ITEM_OF(map_next(&item->member), type, member))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 #endif

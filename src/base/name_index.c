@@ -4,8 +4,7 @@
 
 static void make_slots(struct name_index *index, uint32_t mask) {
     index->mask = mask;
-    index->slots = ARENA_ARRAY(index->arena, uint32_t, (size_t)mask + 1);
-    memset(index->slots, 0, sizeof(*index->slots) * ((size_t)mask + 1));
+    index->slots = ARENA_ZEROED(index->arena, uint32_t, (size_t)mask + 1);
 }
 
 struct name_index name_index_new(size_t expected, uint64_t seed, struct arena *arena) {

@@ -47,9 +47,7 @@ static struct prefix *prefix_new(struct prefix_table *table, struct view text) {
     struct blob memory = blob_take(&table->blobs, sizeof(struct prefix) + text.size);
     struct prefix *prefix = (void *)memory.data;
     *prefix = (struct prefix){.memory = memory, .text = view_of(prefix + 1, text.size)};
-    if (text.size > 0) {
-        memcpy(prefix + 1, text.data, text.size);
-    }
+    view_store(prefix + 1, text);
     list_init(&prefix->subscriptions);
     struct hasher hasher = {.text = text};
     map_insert(&table->prefixes, &prefix->node, hash_up_to(&hasher, text.size));

@@ -54,7 +54,7 @@ static void take_block(uint32_t state[WORDS], const uint8_t *block) {
     state[4] += e;
 }
 
-void sha1(struct view bytes, uint8_t ret[SHA1_BYTES]) {
+void sha1_text(struct view bytes, char ret[SHA1_TEXT_BYTES]) {
     uint32_t state[WORDS] = {0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0};
     size_t whole = bytes.size - bytes.size % BLOCK_BYTES;
     for (size_t i = 0; i < whole; i += BLOCK_BYTES) {
@@ -75,13 +75,9 @@ void sha1(struct view bytes, uint8_t ret[SHA1_BYTES]) {
     for (size_t i = 0; i < end_bytes; i += BLOCK_BYTES) {
         take_block(state, end + i);
     }
-    for (size_t i = 0; i < SHA1_BYTES; i++) {
-        ret[i] = (uint8_t)(state[i / 4] >> (24 - 8 * (i % 4)));
-    }
-}
-
-void sha1_text(struct view bytes, char ret[SHA1_TEXT_BYTES]) {
     uint8_t digest[SHA1_BYTES];
-    sha1(bytes, digest);
+    for (size_t i = 0; i < SHA1_BYTES; i++) {
+        digest[i] = (uint8_t)(state[i / 4] >> (24 - 8 * (i % 4)));
+    }
     hex_encode(view_of(digest, sizeof(digest)), ret);
 }

@@ -7,8 +7,7 @@
 
 enum { SHA1_BYTES = 20, SHA1_TEXT_BYTES = 40 };
 
-void sha1(struct view bytes, uint8_t ret[SHA1_BYTES]);
-/* The same in small hexadecimal digits, without a zero at the end. */
+/* The digest in lower-case hexadecimal digits, without a zero at the end. */
 void sha1_text(struct view bytes, char ret[SHA1_TEXT_BYTES]);
 
 #endif

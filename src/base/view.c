@@ -70,3 +70,17 @@ struct view view_take_until(struct view *rest, uint8_t separator) {
     *rest = view_from(*rest, part.size < rest->size ? part.size + 1 : part.size);
     return part;
 }
+
+bool view_ends_with(struct view view, struct view suffix) {
+    return view.size >= suffix.size && view_equal(view_from(view, view.size - suffix.size), suffix);
+}
+
+struct view view_trimmed(struct view text) {
+    while (text.size > 0 && (text.data[0] == ' ' || text.data[0] == '\t')) {
+        text = view_slice(text, 1, text.size - 1);
+    }
+    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t')) {
+        text.size--;
+    }
+    return text;
+}

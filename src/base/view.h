@@ -32,6 +32,16 @@ static inline struct view view_from(struct view view, size_t from) {
     return view_slice(view, from, view.size - from);
 }
 
+/* The first `size_max` bytes, or all of a shorter view. */
+static inline struct view view_truncated(struct view view, size_t size_max) {
+    return view_of(view.data, view.size < size_max ? view.size : size_max);
+}
+
+/* Copies the bytes, and returns the end of the copy. Unlike memcpy(), it takes the null pointer of an empty view. */
+static inline uint8_t *view_store(void *to, struct view view) {
+    return view.size > 0 ? (uint8_t *)memcpy(to, view.data, view.size) + view.size : to;
+}
+
 static inline bool view_equal(struct view a, struct view b) {
     return a.size == b.size && (a.size == 0 || memcmp(a.data, b.data, a.size) == 0);
 }
@@ -47,6 +57,9 @@ static inline int view_compare(struct view a, struct view b) {
 bool view_equal_ignoring_case(struct view a, struct view b);
 
 bool view_starts_with(struct view view, struct view prefix);
+bool view_ends_with(struct view view, struct view suffix);
+/* Without the spaces and tabs at both ends. */
+struct view view_trimmed(struct view text);
 
 /* The place of the first such byte, or view.size when there is none. */
 size_t view_find(struct view view, uint8_t byte);

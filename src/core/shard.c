@@ -166,11 +166,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
 
 /* ---- life ---- */
 
-static void *take_zeroed(struct arena *arena, size_t size) {
-    return memset(arena_take(arena, size), 0, size);
-}
-
-#define ALLOCATE(module) shard->module = take_zeroed(&shard->permanent, sizeof(*shard->module))
+#define ALLOCATE(module) shard->module = arena_take_zeroed(&shard->permanent, sizeof(*shard->module))
 
 static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(roster);
@@ -349,7 +345,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     /* The shard lies in its own permanent arena: its first allocation, and its last release. */
     struct arena permanent;
     arena_init(&permanent);
-    struct shard *shard = take_zeroed(&permanent, sizeof(*shard));
+    struct shard *shard = arena_take_zeroed(&permanent, sizeof(*shard));
     shard->permanent = permanent;
     allocate_cluster_modules(shard);
     allocate_data_modules(shard);

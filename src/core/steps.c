@@ -1,4 +1,5 @@
 /* The steps of a shard, apart from those of its links (core/shard.h). */
+#include "base/numbers.h"
 #include "coordinator/coordinator.h"
 #include "consensus/acceptor.h"
 #include "consensus/expiry_time.h"
@@ -64,12 +65,9 @@
 /* One long reply must not keep its memory for good. */
 enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
 
-static uint64_t least(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 static uint64_t oldest_label(const struct shard *shard) {
-    return least(coordinator_oldest_label(shard), least(transactions_oldest_label(shard), redos_oldest_label(shard)));
+    return min_u64(coordinator_oldest_label(shard),
+                   min_u64(transactions_oldest_label(shard), redos_oldest_label(shard)));
 }
 
 static void tick_leaders(struct shard *shard) {
@@ -93,7 +91,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     forced_removal_tick(shard);
     stage_beat(shard);
     auto_join_tick(shard);
-    moves_beat(shard, least(coordinator_oldest_version(shard), leaders_oldest_version(shard)));
+    moves_beat(shard, min_u64(coordinator_oldest_version(shard), leaders_oldest_version(shard)));
     data_loss_beat(shard);
     advance_beat(shard);
     records_beat(shard);
@@ -117,7 +115,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     entry_node_tick(shard, shard->readiness->state == READINESS_READY);
     redos_tick(shard);
     uint64_t watched_epoch = listeners_oldest_epoch(shard, shard->label->now);
-    fence_beat(shard, least(least(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));
+    fence_beat(shard, min_u64(min_u64(oldest_label(shard), watched_epoch), shipping_oldest_epoch(shard)));
     reaper_beat(shard);
     cache_scan_continue(shard);
     eviction_tick(shard);

@@ -207,9 +207,7 @@ static void finish_call(struct task *task) {
 
 static struct view keep(uint8_t **at, struct view view) {
     const struct view kept = view_of(*at, view.size);
-    if (view.size > 0) {
-        memcpy(*at, view.data, view.size);
-    }
+    view_store(*at, view);
     *at += view.size;
     return kept;
 }

@@ -30,8 +30,7 @@ void busy_keys_release(struct busy_keys *keys) {
 
 /* Two keys of one hash are taken for one: then somebody waits in vain for a moment. */
 static struct busy_key *find(const struct busy_keys *keys, uint64_t session_id, uint64_t hash) {
-    for (struct map_node *node = map_first(&keys->map, hash); node != NULL; node = map_next(node)) {
-        struct busy_key *key = CONTAINER_OF(node, struct busy_key, node);
+    MAP_FOR_EACH_MATCH (struct busy_key, key, node, &keys->map, hash) {
         if (key->session_id == session_id) {
             return key;
         }

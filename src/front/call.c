@@ -30,12 +30,9 @@ void call_error_join(struct call *call, const struct view *pieces, size_t count)
         size += pieces[i].size;
     }
     uint8_t *text = arena_take(call->turn->arena, size);
-    size_t position = 0;
+    uint8_t *to = text;
     for (size_t i = 0; i < count; i++) {
-        if (pieces[i].size > 0) {
-            memcpy(text + position, pieces[i].data, pieces[i].size);
-            position += pieces[i].size;
-        }
+        to = view_store(to, pieces[i]);
     }
     call_error(call, view_of(text, size));
 }
@@ -422,8 +419,7 @@ bool call_finds_redirect(const struct call *call) {
     }
     for (size_t key = command_next_key(call->command, call->arguments, call->count, 0); key != 0;
          key = command_next_key(call->command, call->arguments, call->count, key)) {
-        buffer_clear(text);
-        buffer_append_view(text, VIEW("MOVED "));
+        buffer_set(text, VIEW("MOVED "));
         if (front->port.moved(front->port.self, call->arguments[key], front->options.moved_port_offset, text)) {
             return true;
         }

@@ -158,8 +158,7 @@ static bool is_meant(const struct session *session, const struct client_filter *
 void clients_list(struct front *front, struct reader *question, struct buffer *text) {
     struct client_filter filter = filter_read(question);
     struct list *sessions = &front->sessions;
-    for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
-        const struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (const struct session, session, link, sessions) {
         if (is_meant(session, &filter)) {
             client_append(text, session, front->now);
         }
@@ -170,8 +169,7 @@ uint64_t clients_kill(struct front *front, struct reader *question) {
     struct client_filter filter = filter_read(question);
     struct list *sessions = &front->sessions;
     uint64_t count = 0;
-    for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
-        struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (struct session, session, link, sessions) {
         if (!question->failed && is_meant(session, &filter) &&
             seconds_since(session->opened, front->now) >= filter.age_min_s) {
             session_kill(front, session, session->id == filter.asker);

@@ -105,10 +105,6 @@ static void add(struct front *front, struct denial_entry *entry, const struct se
     buffer_release(&client);
 }
 
-static struct view shortened(struct view object) {
-    return view_slice(object, 0, object.size < OBJECT_BYTES_MOST ? object.size : OBJECT_BYTES_MOST);
-}
-
 void denials_add(const struct call *call, enum denial denial, struct view object) {
     struct front *front = call->front;
     const struct session *session = call->session;
@@ -119,7 +115,8 @@ void denials_add(const struct call *call, enum denial denial, struct view object
     struct denial_entry entry = {
         .denial = denial,
         .is_in_batch = session->batch != NULL,
-        .object = denial == DENIED_COMMAND ? view_of(name, command_full_name(call->command, name)) : shortened(object),
+        .object = denial == DENIED_COMMAND ? view_of(name, command_full_name(call->command, name))
+                                           : view_truncated(object, OBJECT_BYTES_MOST),
         .user = session_user_name(session),
         .last_ms = call->turn->wall.ms,
     };
@@ -138,7 +135,7 @@ void denials_add_from_script(struct front *front, const struct session *session,
     struct denial_entry entry = {
         .denial = (enum denial)denial,
         .is_in_script = true,
-        .object = shortened(object),
+        .object = view_truncated(object, OBJECT_BYTES_MOST),
         .user = session_user_name(session),
         .last_ms = wall.ms,
     };
@@ -148,13 +145,14 @@ void denials_add_from_script(struct front *front, const struct session *session,
 void denials_add_password(struct front *front, const struct session *session, struct wall_time wall,
                           struct view command, struct view user) {
     front->statistics.denied_passwords++;
-    struct denial_entry entry = {.object = command, .user = shortened(user), .last_ms = wall.ms};
+    struct denial_entry entry = {
+        .object = command, .user = view_truncated(user, OBJECT_BYTES_MOST), .last_ms = wall.ms};
     add(front, &entry, session);
 }
 
 void denials_tell(const struct front *front, struct buffer *text) {
     const struct list *list = &front->denials.list;
-    for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
-        write_sized(text, blob_view(&CONTAINER_OF(node, struct denial_record, link)->text));
+    LIST_FOR_EACH (struct denial_record, record, link, list) {
+        write_sized(text, blob_view(&record->text));
     }
 }

@@ -33,9 +33,7 @@ static void add_sessions(struct session_counts *to, struct session_counts more) 
 
 static struct session_counts count_sessions(const struct front *front) {
     struct session_counts counts = {0};
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        const struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (const struct session, session, link, &front->sessions) {
         add_sessions(&counts, (struct session_counts){.subscribed = listening_count(&session->listening) > 0 ? 1 : 0,
                                                       .watching = session->watched_count > 0 ? 1 : 0,
                                                       .input_bytes_max = buffer_size(&session->input),
@@ -46,9 +44,8 @@ static struct session_counts count_sessions(const struct front *front) {
 
 static uint64_t count_blocked(const struct front *front) {
     uint64_t blocked = front->blocked.size;
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        blocked += CONTAINER_OF(node, struct session, link)->waits_paused ? 1 : 0;
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
+        blocked += session->waits_paused ? 1 : 0;
     }
     return blocked;
 }
@@ -109,8 +106,7 @@ void figures_forget(struct front *front) {
 /* ---- adding up ---- */
 
 struct figures *figures_new(uint64_t seed, struct arena *arena) {
-    struct figures *figures = ARENA_ARRAY(arena, struct figures, 1);
-    memset(figures, 0, sizeof(*figures));
+    struct figures *figures = ARENA_ZEROED(arena, struct figures, 1);
     figures->scripts = name_index_new(0, seed, arena);
     return figures;
 }

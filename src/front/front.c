@@ -101,10 +101,6 @@ bool front_has_other_regions(const struct front *front) {
     return count > 1;
 }
 
-uint32_t front_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {
-    return subscriptions_deliver(front, is_sharded, channel, payload);
-}
-
 void front_statistics(const struct front *front, struct front_statistics *ret_statistics) {
     *ret_statistics = front->statistics;
 }

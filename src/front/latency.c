@@ -114,8 +114,8 @@ static void add_slow(struct front *front, struct slow_client client, struct wall
 
 void latency_tell_slow(const struct front *front, struct buffer *text) {
     const struct list *slow = &front->latency.slow;
-    for (struct list_node *node = list_first(slow); node != NULL; node = list_next(slow, node)) {
-        write_sized(text, blob_view(&CONTAINER_OF(node, struct slow_entry, link)->text));
+    LIST_FOR_EACH (struct slow_entry, entry, link, slow) {
+        write_sized(text, blob_view(&entry->text));
     }
 }
 
@@ -175,8 +175,7 @@ void front_share_time_limits(const struct front *front) {
 
 static struct command_times *find_times(struct latency *latency, const struct command *command) {
     uint64_t hash = (uint64_t)(uintptr_t)command * UINT64_C(0x9e3779b97f4a7c15);
-    for (struct map_node *node = map_first(&latency->times, hash); node != NULL; node = map_next(node)) {
-        struct command_times *times = CONTAINER_OF(node, struct command_times, node);
+    MAP_FOR_EACH_MATCH (struct command_times, times, node, &latency->times, hash) {
         if (times->command == command) {
             return times;
         }
@@ -266,7 +265,7 @@ void latency_tell_errors(const struct front *front, struct buffer *text) {
     }
 }
 
-void latency_forget_errors(struct front *front) {
+void front_drop_errors(struct front *front) {
     front->latency.error_names = 0;
     memset(front->latency.errors, 0, sizeof(front->latency.errors));
 }
@@ -339,11 +338,7 @@ void front_take_errors(struct front *front, struct front *from) {
         count_of(&front->latency, view_of_string(error->name))->count += error->count;
         front->statistics.errors += error->count;
     }
-    latency_forget_errors(from);
-}
-
-void front_drop_errors(struct front *from) {
-    latency_forget_errors(from);
+    front_drop_errors(from);
 }
 
 /* ---- measuring ---- */
@@ -425,4 +420,16 @@ void latency_measure(struct answer *answer, bool has_failed) {
     if (latency->threshold_ms > 0 && took_us / 1000 >= latency->threshold_ms) {
         add_sample(latency, answer->wall.ms / 1000, (uint32_t)(took_us / 1000));
     }
+}
+
+bool latency_read_slow(struct view text, struct slow *ret) {
+    struct reader reader = reader_of(text);
+    ret->id = read_u64(&reader);
+    ret->second = read_u64(&reader);
+    ret->us = read_u64(&reader);
+    ret->typed = read_sized(&reader);
+    ret->address = read_sized(&reader);
+    ret->client = read_sized(&reader);
+    ret->phases = read_sized(&reader);
+    return reader_finished(&reader);
 }

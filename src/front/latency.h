@@ -135,9 +135,20 @@ void latency_log_if_slow(struct front *front, struct slow_client client, struct 
                          const struct view *words, size_t count);
 uint32_t latency_bucket(uint64_t us);
 
+struct slow {
+    uint64_t id;
+    uint64_t second;
+    uint64_t us;
+    struct view typed;
+    struct view address;
+    struct view client;
+    struct view phases;
+};
+
 /* Entries as threads tell them to each other, the oldest first: sized { u64 id, u64 second, u64 us, sized typed
  * (latency_read_typed()), sized address, sized client name, sized phases }. */
 void latency_tell_slow(const struct front *front, struct buffer *text);
+bool latency_read_slow(struct view text, struct slow *ret);
 void latency_forget_slow(struct front *front);
 /* What was typed: so many arguments, and of each its size and the bytes that are kept of it, while some are. */
 size_t latency_typed_count(struct reader *typed);
@@ -147,7 +158,6 @@ void latency_tell_times(const struct front *front, struct buffer *text);
 void latency_forget_times(struct front *front);
 /* { sized name, u64 count } */
 void latency_tell_errors(const struct front *front, struct buffer *text);
-void latency_forget_errors(struct front *front);
 /* { u32 longest ms, then u64 second, u32 ms of each sample, oldest first } */
 void latency_tell_samples(const struct front *front, struct buffer *text);
 void latency_forget_samples(struct front *front);

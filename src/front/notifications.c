@@ -106,17 +106,10 @@ bool front_has_subscribers(const struct front *front) {
     return subscriptions_exist(&front->subscriptions);
 }
 
-static uint8_t *append(uint8_t *to, struct view text) {
-    if (text.size > 0) {
-        memcpy(to, text.data, text.size);
-    }
-    return to + text.size;
-}
-
 static struct view channel_name(struct view prefix, uint8_t database, struct view subject, struct arena *arena) {
     const struct view separator = VIEW("__:");
     uint8_t *name = arena_take(arena, prefix.size + DECIMAL_BYTES_MOST + separator.size + subject.size);
-    const uint8_t *end = append(append(decimal_store(append(name, prefix), database), separator), subject);
+    const uint8_t *end = view_store(view_store(decimal_store(view_store(name, prefix), database), separator), subject);
     return view_of(name, (size_t)(end - name));
 }
 

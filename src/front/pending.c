@@ -563,9 +563,7 @@ void pending_add_piece(struct front *front, struct pending *pending, struct view
         pending->pieces = grown;
     }
     uint8_t *to = varint_store(pending->pieces.data + pending->pieces_bytes, piece.size);
-    if (piece.size > 0) {
-        memcpy(to, piece.data, piece.size);
-    }
+    view_store(to, piece);
     pending->pieces_bytes = (size_t)(to - pending->pieces.data) + piece.size;
 }
 
@@ -650,10 +648,7 @@ static void scatter_keep_rest(struct front *front, struct pending *pending, cons
     uint8_t *to = pending->rest.data;
     for (size_t i = 0; i < count; i++) {
         to = varint_store(to, rest[i].size);
-        if (rest[i].size > 0) {
-            memcpy(to, rest[i].data, rest[i].size);
-            to += rest[i].size;
-        }
+        to = view_store(to, rest[i]);
     }
 }
 

@@ -4,7 +4,7 @@
 #include "front/command.h"
 #include "wire/text.h"
 
-enum { LINE_COLUMNS_MAX = 120, SECTION_COMMANDS_MAX = 128 };
+enum { SECTION_COMMANDS_MAX = 128 };
 
 static const char *const introduction[] = {
     "This page lists every command that Gramme supports, what it costs, and how it differs from Redis 7.4. "
@@ -89,67 +89,27 @@ struct entries {
 
 /* ---- Markdown ---- */
 
-static void append(struct buffer *text, const char *words) {
-    buffer_append_view(text, view_of_string(words));
-}
-
-/* The size of the first word. A code span counts as one word, so that no line breaks inside it. */
-static size_t word_size(struct view text) {
-    bool is_in_code = false;
-    size_t size = 0;
-    for (; size < text.size && (is_in_code || text.data[size] != ' '); size++) {
-        is_in_code = is_in_code != (text.data[size] == '`');
-    }
-    return size;
-}
-
-/* Appends a paragraph, wrapped. Every line but the first starts with `indent`. */
-static void append_wrapped(struct buffer *text, struct view paragraph, struct view indent) {
-    size_t column = 0;
-    for (size_t at = 0; at < paragraph.size;) {
-        struct view rest = view_slice(paragraph, at, paragraph.size - at);
-        struct view word = view_slice(rest, 0, word_size(rest));
-        if (column > 0 && column + 1 + word.size > LINE_COLUMNS_MAX) {
-            append(text, "\n");
-            buffer_append_view(text, indent);
-            column = indent.size;
-        } else if (column > 0) {
-            append(text, " ");
-            column++;
-        }
-        buffer_append_view(text, word);
-        column += word.size;
-        at += word.size + 1;
-    }
-    append(text, "\n");
-}
-
-static void append_paragraph(struct buffer *text, const char *paragraph) {
-    append(text, "\n");
-    append_wrapped(text, view_of_string(paragraph), VIEW(""));
-}
-
 /* Appends `CLIENT ID` for "client" and "id". If `parent` is NULL, the name can be "client|id". */
 static void append_name(struct buffer *text, const char *parent, const char *name) {
-    append(text, "`");
+    buffer_append_string(text, "`");
     if (parent != NULL) {
         text_append_upper(text, view_of_string(parent));
-        append(text, " ");
+        buffer_append_string(text, " ");
     }
     for (const char *letter = name; *letter != '\0'; letter++) {
         text_append_upper(text, *letter == '|' ? VIEW(" ") : view_of(letter, 1));
     }
-    append(text, "`");
+    buffer_append_string(text, "`");
 }
 
 /* A list item is collected in its own buffer, names first, because it can only be wrapped as a whole. */
 static void item_add_name(struct buffer *item, const char *parent, const char *name) {
-    append(item, buffer_size(item) == 0 ? "- " : ", ");
+    buffer_append_string(item, buffer_size(item) == 0 ? "- " : ", ");
     append_name(item, parent, name);
 }
 
 static void item_finish(struct buffer *item, struct buffer *text) {
-    append_wrapped(text, buffer_view(item), VIEW("  "));
+    text_append_wrapped(text, buffer_view(item), VIEW("  "));
     buffer_clear(item);
 }
 
@@ -182,15 +142,15 @@ static void entries_collect(struct entries *entries, const struct section *secti
 }
 
 static void append_table(struct buffer *text, const struct entries *entries) {
-    append(text, "\n| command | what it does | cost |\n|---|---|---|\n");
+    buffer_append_string(text, "\n| command | what it does | cost |\n|---|---|---|\n");
     for (size_t i = 0; i < entries->count; i++) {
-        append(text, "| ");
+        buffer_append_string(text, "| ");
         append_name(text, entries->commands[i]->parent, entries->commands[i]->name);
-        append(text, " | ");
-        append(text, entries->commands[i]->summary);
-        append(text, " | ");
-        append(text, entries->commands[i]->cost);
-        append(text, " |\n");
+        buffer_append_string(text, " | ");
+        buffer_append_string(text, entries->commands[i]->summary);
+        buffer_append_string(text, " | ");
+        buffer_append_string(text, entries->commands[i]->cost);
+        buffer_append_string(text, " |\n");
     }
 }
 
@@ -209,9 +169,9 @@ static void append_notes(struct buffer *text, const struct entries *entries, str
                 item_add_name(item, entries->commands[other]->parent, entries->commands[other]->name);
             }
         }
-        append(item, ": ");
-        append(item, note);
-        append(text, before_item);
+        buffer_append_string(item, ": ");
+        buffer_append_string(item, note);
+        buffer_append_string(text, before_item);
         before_item = "";
         item_finish(item, text);
     }
@@ -220,11 +180,11 @@ static void append_notes(struct buffer *text, const struct entries *entries, str
 static void append_section(struct buffer *text, const struct section *section, struct buffer *item) {
     struct entries entries = {0};
     entries_collect(&entries, section);
-    append(text, "\n## ");
-    append(text, section->title);
-    append(text, "\n");
+    buffer_append_string(text, "\n## ");
+    buffer_append_string(text, section->title);
+    buffer_append_string(text, "\n");
     if (section->introduction != NULL) {
-        append_paragraph(text, section->introduction);
+        text_append_paragraphs(text, section->introduction);
     }
     append_table(text, &entries);
     append_notes(text, &entries, item);
@@ -234,13 +194,14 @@ static void append_section(struct buffer *text, const struct section *section, s
 static void append_refusals(struct buffer *text, struct buffer *item) {
     size_t count;
     const struct refusal *table = refusal_table(&count);
-    append(text,
-           "\n## Unsupported commands\n\nGramme refuses these Redis commands with an error that gives the reason.\n\n");
+    buffer_append_string(
+        text,
+        "\n## Unsupported commands\n\nGramme refuses these Redis commands with an error that gives the reason.\n\n");
     for (size_t i = 0; i < count; i++) {
         item_add_name(item, NULL, table[i].name);
         if (i + 1 == count || !is_same_text(table[i].reason, table[i + 1].reason)) {
-            append(item, table[i].reason);
-            append(item, ".");
+            buffer_append_string(item, table[i].reason);
+            buffer_append_string(item, ".");
             item_finish(item, text);
         }
     }
@@ -249,9 +210,9 @@ static void append_refusals(struct buffer *text, struct buffer *item) {
 void reference_write(struct buffer *text) {
     struct buffer item;
     buffer_init(&item);
-    append(text, "# Command reference\n");
+    buffer_append_string(text, "# Command reference\n");
     for (size_t i = 0; i < sizeof(introduction) / sizeof(introduction[0]); i++) {
-        append_paragraph(text, introduction[i]);
+        text_append_paragraphs(text, introduction[i]);
     }
     for (size_t i = 0; i < sizeof(sections) / sizeof(sections[0]); i++) {
         append_section(text, &sections[i], &item);

@@ -20,10 +20,7 @@ void rereads_keep(struct front *front, struct pending *pending, enum read_place 
     uint8_t *to = varint_store(pending->arguments.data, count);
     for (size_t i = 0; i < count; i++) {
         to = varint_store(to, arguments[i].size);
-        if (arguments[i].size > 0) {
-            memcpy(to, arguments[i].data, arguments[i].size);
-            to += arguments[i].size;
-        }
+        to = view_store(to, arguments[i]);
     }
 }
 

@@ -85,8 +85,8 @@ static void recount(struct front *front) {
 /* Many idle sessions may each have a short reply counted that was sent long ago. */
 static void recount_all(struct front *front) {
     const struct list *sessions = &front->sessions;
-    for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
-        count(front, CONTAINER_OF(node, struct session, link));
+    LIST_FOR_EACH (struct session, session, link, sessions) {
+        count(front, session);
     }
 }
 
@@ -123,9 +123,7 @@ static void begin_wait(struct front *front, struct session *session, enum memory
     struct reservation *own = &session->reservation;
     own->wait = wait;
     own->since = front->now;
-    if (list_node_linked(&own->link)) {
-        list_remove(&own->link);
-    }
+    list_remove_if_linked(&own->link);
     relink(front, session);
     core_poll_memory(front->port.core);
 }
@@ -186,9 +184,7 @@ void reservations_forget(struct front *front, struct session *session) {
     memory_permit_give(budget, PERMIT_WRITE, session);
     front->reservations.free_bytes -= session->reservation.free_bytes;
     front->reservations.sent_bytes -= session->reservation.sent_bytes;
-    if (list_node_linked(&session->reservation.link)) {
-        list_remove(&session->reservation.link);
-    }
+    list_remove_if_linked(&session->reservation.link);
     (void)report_clients(front);
 }
 

@@ -327,8 +327,7 @@ static bool allows_command_named(const struct grant *grant, const struct command
 
 void rights_read(struct rights *rights, const struct command_index *commands, struct view rules) {
     clear_grants(rights);
-    buffer_clear(&rights->rules);
-    buffer_append_view(&rights->rules, rules);
+    buffer_set(&rights->rules, rules);
     user_release(&rights->user);
     user_init(&rights->user);
     (void)user_read(&rights->user, rules);

@@ -421,9 +421,7 @@ void front_complete(struct front *front, uint64_t token, const struct result *re
 /* Those whom a pause holds look again whether it does. */
 void front_wake_paused(struct front *front) {
     front->holds_sessions = false;
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
         if (session->waits_paused) {
             session->waits_paused = false;
             front->port.driver.session_wake(front->port.driver.self, session);
@@ -434,9 +432,7 @@ void front_wake_paused(struct front *front) {
 /* Looks at all anew: what was read since their last steps is not counted, and who was stuck may go on. */
 static void front_care_for_backlogs(struct front *front) {
     front->backlogs.has_stuck = false;
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
         if (!session->is_overflown && backlog_is_hopeless(front, session)) {
             session_kill(front, session, false);
         } else {

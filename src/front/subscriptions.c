@@ -30,9 +30,7 @@ struct channel *channel_find(const struct subscriptions *subscriptions, enum cha
     if (subscriptions->channels.size == 0) {
         return NULL;
     }
-    for (struct map_node *node = map_first(&subscriptions->channels, hash_of(kind, name)); node != NULL;
-         node = map_next(node)) {
-        struct channel *channel = CONTAINER_OF(node, struct channel, node);
+    MAP_FOR_EACH_MATCH (struct channel, channel, node, &subscriptions->channels, hash_of(kind, name)) {
         if (channel->kind == kind && view_equal(blob_view(&channel->name), name)) {
             return channel;
         }
@@ -277,9 +275,7 @@ static uint32_t tell(struct front *front, const struct channel *channel, struct 
     uint32_t count = 0;
     told.kind = channel->kind;
     told.pattern = channel->kind == CHANNEL_PATTERN ? blob_view(&channel->name) : (struct view){0};
-    for (struct list_node *node = list_first(&channel->subscriptions); node != NULL;
-         node = list_next(&channel->subscriptions, node)) {
-        const struct subscription *subscription = CONTAINER_OF(node, struct subscription, of_channel);
+    LIST_FOR_EACH (const struct subscription, subscription, of_channel, &channel->subscriptions) {
         struct session *session = subscription->session;
         if (!session->is_closing && !(told.skips_cluster_clients && session->redirects)) {
             bool had_output = buffer_size(&session->output) > 0;
@@ -306,7 +302,7 @@ static uint32_t deliver(struct front *front, bool is_sharded, struct told told) 
     return count;
 }
 
-uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {
+uint32_t front_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload) {
     return deliver(front, is_sharded, (struct told){.channel = channel, .payload = payload});
 }
 
@@ -339,10 +335,9 @@ static void tell_channel(const struct channel *channel, struct buffer *text) {
 /* Each once: where its first subscription is. */
 static void tell_matching(const struct front *front, unsigned kind, const struct view *pattern, struct buffer *text) {
     const struct list *sessions = &front->sessions;
-    for (struct list_node *at = list_first(sessions); at != NULL; at = list_next(sessions, at)) {
-        const struct list *list = &CONTAINER_OF(at, struct session, link)->listening.subscriptions;
-        for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
-            struct subscription *subscription = CONTAINER_OF(node, struct subscription, of_session);
+    LIST_FOR_EACH (struct session, session, link, sessions) {
+        const struct list *list = &session->listening.subscriptions;
+        LIST_FOR_EACH (struct subscription, subscription, of_session, list) {
             const struct channel *channel = subscription->channel;
             bool is_first = list_first(&channel->subscriptions) == &subscription->of_channel;
             if (channel->kind == kind && is_first &&

@@ -82,9 +82,6 @@ const struct channel *subscription_first(const struct session *session, enum cha
  *     { u64 session.received_bytes when it came, u8 kind, sized pattern, channel, payload } ...
  */
 
-/* To all who listen at this front; how many times it was told. */
-uint32_t subscriptions_deliver(struct front *front, bool is_sharded, struct view channel, struct view payload);
-
 /* Delivers a keyspace event (notifications.h). */
 void subscriptions_notify(struct front *front, struct view channel, struct view payload, bool is_own_slot);
 /* How many listeners a message would reach. */

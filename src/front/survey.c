@@ -16,7 +16,8 @@ enum { FORWARDED_ARGUMENTS_MAX = 65536 };
 
 /* ---- single commands ---- */
 
-bool call_is_plain_set(const struct call *call) {
+/* A SET with no option but a time to live, or an MSET. It reads nothing before it writes. */
+static bool call_is_plain_set(const struct call *call) {
     command_handler *run = call->command->run;
     bool has_time = call->count == 5 && call->arguments[3].size > 0 &&
                     ((call->arguments[3].data[0] | 0x20) == 'e' || (call->arguments[3].data[0] | 0x20) == 'p');

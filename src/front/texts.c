@@ -56,9 +56,7 @@ void texts_release(struct texts *texts, struct blobs *blobs) {
 }
 
 static struct text *find(const struct texts *texts, const char name[SCRIPT_NAME_BYTES]) {
-    for (struct map_node *node = map_first(&texts->map, hash64(view_of(name, SCRIPT_NAME_BYTES), 0)); node != NULL;
-         node = map_next(node)) {
-        struct text *text = CONTAINER_OF(node, struct text, node);
+    MAP_FOR_EACH_MATCH (struct text, text, node, &texts->map, hash64(view_of(name, SCRIPT_NAME_BYTES), 0)) {
         if (memcmp(text->name, name, SCRIPT_NAME_BYTES) == 0) {
             return text;
         }
@@ -136,8 +134,7 @@ void texts_write_page(const struct texts *texts, uint32_t page, struct buffer *t
     }
     write_u8(to, 1);
     size_t offset = 0;
-    for (const struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
-        const struct text *text = CONTAINER_OF(node, const struct text, used);
+    LIST_FOR_EACH (const struct text, text, used, list) {
         if (offset / TEXT_PAGE_BYTES == page) {
             write_sized(to, blob_view(&text->bytes));
         }

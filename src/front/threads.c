@@ -105,7 +105,7 @@ static uint64_t unblock(struct front *front, struct reader *question, const stru
 
 static void reset_statistics(struct front *front) {
     latency_forget_times(front);
-    latency_forget_errors(front);
+    front_drop_errors(front);
     figures_forget(front);
 }
 

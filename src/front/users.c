@@ -8,8 +8,7 @@ enum { RIGHTS_PER_SLAB = 16 };
 /* ---- rights that sessions share ---- */
 
 static struct rights *rights_named(const struct front *front, struct view name) {
-    for (struct list_node *node = list_first(&front->rights); node != NULL; node = list_next(&front->rights, node)) {
-        struct rights *rights = CONTAINER_OF(node, struct rights, link);
+    LIST_FOR_EACH (struct rights, rights, link, &front->rights) {
         if (view_equal(buffer_view(&rights->name), name)) {
             return rights;
         }
@@ -36,9 +35,7 @@ static struct rights *rights_hold(struct front *front, struct view name) {
 static void rights_leave(struct front *front, struct rights *rights) {
     rights->holders--;
     if (rights->holders == 0) {
-        if (list_node_linked(&rights->link)) {
-            list_remove(&rights->link);
-        }
+        list_remove_if_linked(&rights->link);
         rights_release(rights);
         pool_give(&front->rights_pool, rights);
     }
@@ -206,8 +203,8 @@ static bool has_its_password(const struct session *session) {
 
 static bool may_listen_on(const struct session *session) {
     const struct list *subscriptions = &session->listening.subscriptions;
-    for (struct list_node *node = list_first(subscriptions); node != NULL; node = list_next(subscriptions, node)) {
-        const struct channel *channel = CONTAINER_OF(node, struct subscription, of_session)->channel;
+    LIST_FOR_EACH (struct subscription, subscription, of_session, subscriptions) {
+        const struct channel *channel = subscription->channel;
         bool is_pattern = channel->kind == CHANNEL_PATTERN;
         bool is_permitted = channel->kind == CHANNEL_MONITOR
                                 ? rights_read_all_keys(session->user)
@@ -240,27 +237,23 @@ void front_take_users(struct front *front, uint64_t version, struct view table) 
     if (version < front->users_version) {
         return;
     }
-    buffer_clear(&front->users);
-    buffer_append_view(&front->users, table);
+    buffer_set(&front->users, table);
     front->users_version = version;
-    for (struct list_node *node = list_first(&front->rights); node != NULL; node = list_next(&front->rights, node)) {
-        struct rights *rights = CONTAINER_OF(node, struct rights, link);
+    LIST_FOR_EACH (struct rights, rights, link, &front->rights) {
         bool is_there = users_find(table, buffer_view(&rights->name), &line);
         struct view rules = is_there ? line.rules : (struct view){0};
         if (!view_equal(rules, buffer_view(&rights->rules))) {
             rights_read(rights, &front->commands, rules);
         }
     }
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        look_at_session(front, CONTAINER_OF(node, struct session, link));
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
+        look_at_session(front, session);
     }
 }
 
 void front_send_away(struct front *front) {
-    for (struct list_node *node = list_first(&front->sessions); node != NULL;
-         node = list_next(&front->sessions, node)) {
-        session_kill(front, CONTAINER_OF(node, struct session, link), false);
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
+        session_kill(front, session, false);
     }
 }
 

@@ -61,9 +61,7 @@ uint64_t front_oldest_watched_epoch(struct front *front, uint64_t epoch, struct 
 }
 
 void watched_clear(struct session *session) {
-    if (list_node_linked(&session->tombstone_hold.link)) {
-        list_remove(&session->tombstone_hold.link);
-    }
+    list_remove_if_linked(&session->tombstone_hold.link);
     session->tombstone_hold.has_expired = false;
     buffer_release(&session->watched);
     session->watched_count = 0;

@@ -11,16 +11,6 @@ static struct view take_line(struct view *rest) {
     return view_slice(line, 0, line.size - (has_return ? 1 : 0));
 }
 
-static struct view without_blanks(struct view text) {
-    while (text.size > 0 && (text.data[0] == ' ' || text.data[0] == '\t')) {
-        text = view_slice(text, 1, text.size - 1);
-    }
-    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t')) {
-        text = view_slice(text, 0, text.size - 1);
-    }
-    return text;
-}
-
 /* Empty lines before the request line are ignored (RFC 9112, 2.2). They count toward the size limit. */
 static size_t leading_empty_lines_size(struct view bytes) {
     size_t size = 0;
@@ -100,13 +90,10 @@ static uint16_t keep_once(struct view *to, struct view value) {
 
 /* Whether a comma-separated list contains the token (RFC 9110, 5.6.1). */
 static bool has_token(struct view list, struct view token) {
-    for (size_t at = 0; at < list.size;) {
-        struct view rest = view_slice(list, at, list.size - at);
-        struct view item = view_slice(rest, 0, view_find(rest, ','));
-        if (view_equal_ignoring_case(without_blanks(item), token)) {
+    while (list.size > 0) {
+        if (view_equal_ignoring_case(view_trimmed(view_take_until(&list, ',')), token)) {
             return true;
         }
-        at += item.size + 1;
     }
     return false;
 }
@@ -117,7 +104,7 @@ static uint16_t read_field(struct view line, struct http_request *request) {
     if (colon == line.size || colon == 0 || view_find(name, ' ') < name.size || view_find(name, '\t') < name.size) {
         return BAD_REQUEST;
     }
-    struct view value = without_blanks(view_slice(line, colon + 1, line.size - colon - 1));
+    struct view value = view_trimmed(view_slice(line, colon + 1, line.size - colon - 1));
     if (view_equal_ignoring_case(name, VIEW("host"))) {
         return keep_once(&request->host, value);
     }

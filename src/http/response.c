@@ -23,38 +23,34 @@ static const struct {
 
 enum { STATUS_COUNT = sizeof(statuses) / sizeof(statuses[0]) };
 
-static void add(struct buffer *output, const char *text) {
-    buffer_append_view(output, view_of_string(text));
-}
-
 void http_response_write(struct buffer *output, const struct http_response *response) {
     size_t at = 0;
     while (at < STATUS_COUNT && statuses[at].status != response->status) {
         at++;
     }
     ENSURE(at < STATUS_COUNT);
-    add(output, "HTTP/1.1 ");
+    buffer_append_string(output, "HTTP/1.1 ");
     text_append_number(output, response->status);
-    add(output, " ");
-    add(output, statuses[at].reason);
-    add(output, "\r\nContent-Type: ");
-    add(output, response->type);
-    add(output, "\r\nContent-Length: ");
+    buffer_append_string(output, " ");
+    buffer_append_string(output, statuses[at].reason);
+    buffer_append_string(output, "\r\nContent-Type: ");
+    buffer_append_string(output, response->type);
+    buffer_append_string(output, "\r\nContent-Length: ");
     text_append_number(output, response->body.size);
-    add(output, "\r\n");
-    add(output, statuses[at].more);
+    buffer_append_string(output, "\r\n");
+    buffer_append_string(output, statuses[at].more);
     if (response->date != NULL) {
-        add(output, "Date: ");
-        add(output, response->date);
-        add(output, "\r\n");
+        buffer_append_string(output, "Date: ");
+        buffer_append_string(output, response->date);
+        buffer_append_string(output, "\r\n");
     }
-    add(output, "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
-                "connect-src 'self'; frame-ancestors 'none'\r\n"
-                "Cross-Origin-Resource-Policy: same-origin\r\n"
-                "X-Content-Type-Options: nosniff\r\n"
-                "Referrer-Policy: no-referrer\r\n"
-                "Cache-Control: no-store\r\n");
-    add(output, response->stays ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n");
+    buffer_append_string(output, "Content-Security-Policy: default-src 'none'; script-src 'self'; style-src 'self'; "
+                                 "connect-src 'self'; frame-ancestors 'none'\r\n"
+                                 "Cross-Origin-Resource-Policy: same-origin\r\n"
+                                 "X-Content-Type-Options: nosniff\r\n"
+                                 "Referrer-Policy: no-referrer\r\n"
+                                 "Cache-Control: no-store\r\n");
+    buffer_append_string(output, response->stays ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n");
     if (!response->is_head) {
         buffer_append_view(output, response->body);
     }

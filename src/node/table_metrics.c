@@ -10,8 +10,8 @@ void table_metrics_init(struct table_metrics *metrics) {
 }
 
 struct table_series *table_metrics_next(const struct table_metrics *metrics, const struct table_series *series) {
-    struct list_node *link = series == NULL ? list_first(&metrics->by_use) : list_next(&metrics->by_use, &series->link);
-    return link == NULL ? NULL : CONTAINER_OF(link, struct table_series, link);
+    return ITEM_OF(series == NULL ? list_first(&metrics->by_use) : list_next(&metrics->by_use, &series->link),
+                   struct table_series, link);
 }
 
 static void drop_oldest(struct table_metrics *metrics) {
@@ -29,8 +29,7 @@ void table_metrics_release(struct table_metrics *metrics) {
 
 /* A NULL operation stands for any. */
 static struct table_series *find(const struct table_metrics *metrics, struct view table, const char *operation) {
-    for (struct map_node *node = map_first(&metrics->series, hash64(table, 0)); node != NULL; node = map_next(node)) {
-        struct table_series *series = CONTAINER_OF(node, struct table_series, node);
+    MAP_FOR_EACH_MATCH (struct table_series, series, node, &metrics->series, hash64(table, 0)) {
         if ((operation == NULL || series->operation == operation) && view_equal(series->table, table)) {
             return series;
         }

@@ -131,7 +131,6 @@ enum catch_up_result catch_up_take(struct catch_up *catch_up, struct orset *set,
         buffer_clear(&catch_up->common);
         dot_set_write(&catch_up->common, common);
     }
-    buffer_clear(&catch_up->paused_at);
-    buffer_append_view(&catch_up->paused_at, result.paused_at);
+    buffer_set(&catch_up->paused_at, result.paused_at);
     return is_done ? CATCH_UP_DONE : is_paused ? CATCH_UP_REPEAT : CATCH_UP_ASK;
 }

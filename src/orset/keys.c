@@ -23,9 +23,7 @@ static struct view key_of_parts(enum value_type kind, uint32_t hash, struct view
     hash = htobe32(hash);
     key[0] = (uint8_t)kind;
     memcpy(key + 1, &hash, head - 1);
-    if (name.size > 0) {
-        memcpy(key + head, name.data, name.size);
-    }
+    view_store(key + head, name);
     return view_of(key, head + name.size);
 }
 

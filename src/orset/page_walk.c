@@ -126,8 +126,9 @@ static bool is_in_every_page(const struct object *ancestor, const struct value *
            (ancestor->floor.value == 0 || value->bytes.size <= SWEPT_STRING_BYTES_MAX);
 }
 
-struct object page_merge_ancestor(const struct object *page, struct page_place place, const struct object *ancestor,
-                                  enum conflict_rule rule, struct arena *arena) {
+/* The page, which may be absent, with what the root or a page above it holds for its place. */
+static struct object page_merge_ancestor(const struct object *page, struct page_place place,
+                                         const struct object *ancestor, enum conflict_rule rule, struct arena *arena) {
     struct value *values = NULL;
     struct object share = *ancestor;
     share.value_count = 0;

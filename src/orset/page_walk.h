@@ -38,9 +38,6 @@ const struct update *page_walk_update(const struct page_walk *walk);
 /* The root without its elements. Merging it with the root removes them there. */
 struct object page_walk_bare_root(const struct page_walk *walk, struct arena *arena);
 
-/* The page, which may be absent, with what the root or a page above it holds for its place. */
-struct object page_merge_ancestor(const struct object *page, struct page_place place, const struct object *ancestor,
-                                  enum conflict_rule rule, struct arena *arena);
 /* The key of the record directly above a page. */
 struct view page_parent(struct view page, struct arena *arena);
 /* The record, which may be absent, marked as split because it has a page below it that was written at that time. */

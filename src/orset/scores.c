@@ -25,9 +25,7 @@ static struct view key_of_bits(uint64_t ordered, struct view member, struct aren
     uint8_t *key = arena_take(arena, SCORE_BYTES + member.size);
     ordered = htobe64(ordered);
     memcpy(key, &ordered, SCORE_BYTES);
-    if (member.size > 0) {
-        memcpy(key + SCORE_BYTES, member.data, member.size);
-    }
+    view_store(key + SCORE_BYTES, member);
     return view_of(key, SCORE_BYTES + member.size);
 }
 

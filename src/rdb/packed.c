@@ -154,14 +154,9 @@ static struct item next_item(struct packed *packed) {
     return read_integer(&packed->reader, packed->integer_bytes);
 }
 
-struct view packed_integer_text(int64_t number, struct arena *arena) {
-    uint8_t text[1 + DECIMAL_BYTES_MOST];
-    return arena_copy(arena, view_of(text, (size_t)(decimal_store_signed(text, number) - text)));
-}
-
 struct view packed_text(struct packed *packed, struct arena *arena) {
     struct item item = next_item(packed);
-    return item.is_integer ? packed_integer_text(item.integer, arena) : item.string;
+    return item.is_integer ? decimal_text(item.integer, arena) : item.string;
 }
 
 int64_t packed_integer(struct packed *packed) {

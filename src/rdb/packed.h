@@ -22,7 +22,6 @@ struct view packed_text(struct packed *packed, struct arena *arena);
 /* The next item, which must be an integer. */
 int64_t packed_integer(struct packed *packed);
 void packed_skip(struct packed *packed);
-struct view packed_integer_text(int64_t number, struct arena *arena);
 
 enum { LISTPACK_HEADER_BYTES = 6, PACKED_END = 0xFF };
 

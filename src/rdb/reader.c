@@ -1,5 +1,6 @@
 #include "rdb/reader.h"
 
+#include "base/decimal.h"
 #include "base/limits.h"
 #include "base/lzf.h"
 #include "rdb/format.h"
@@ -136,11 +137,11 @@ struct view rdb_read_string(struct rdb_reader *reader) {
     uint64_t first = rdb_read_fixed(reader, 1);
     switch (first) {
     case RDB_STRING_INT8:
-        return packed_integer_text((int8_t)rdb_read_fixed(reader, 1), reader->scratch);
+        return decimal_text((int8_t)rdb_read_fixed(reader, 1), reader->scratch);
     case RDB_STRING_INT16:
-        return packed_integer_text((int16_t)rdb_read_fixed(reader, 2), reader->scratch);
+        return decimal_text((int16_t)rdb_read_fixed(reader, 2), reader->scratch);
     case RDB_STRING_INT32:
-        return packed_integer_text((int32_t)rdb_read_fixed(reader, 4), reader->scratch);
+        return decimal_text((int32_t)rdb_read_fixed(reader, 4), reader->scratch);
     case RDB_STRING_LZF:
         return read_compressed(reader);
     default:

@@ -42,8 +42,6 @@ struct view database_stored(uint8_t database, struct view key, struct arena *are
     }
     uint8_t *stored = arena_take(arena, DATABASE_MARK_BYTES + key.size);
     database_mark(database, stored);
-    if (key.size > 0) {
-        memcpy(stored + DATABASE_MARK_BYTES, key.data, key.size);
-    }
+    view_store(stored + DATABASE_MARK_BYTES, key);
     return view_of(stored, DATABASE_MARK_BYTES + key.size);
 }

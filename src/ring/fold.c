@@ -1,13 +1,10 @@
 #include "ring/fold.h"
 
+#include "base/numbers.h"
 #include "ring/memory.h"
 #include "ring/walk.h"
 
 #include "base/limits.h"
-
-static uint32_t least(uint32_t a, size_t b) {
-    return b < a ? (uint32_t)b : a;
-}
 
 /* ---- memory ---- */
 
@@ -129,7 +126,7 @@ static void name_seats(struct fold *fold, struct placement *placement) {
 }
 
 static void list_owners(struct fold *fold, struct placement *placement, struct fold_lists *lists) {
-    uint32_t count = least(placement->replica_count, placement->member_count);
+    uint32_t count = (uint32_t)min_u64(placement->replica_count, placement->member_count);
     uint16_t owners[LIMIT_REPLICAS];
     struct walk walk;
     name_seats(fold, placement);

@@ -85,9 +85,7 @@ static bool read_keyspace(struct reader *reader, struct keyspace *ret_keyspace) 
     if (reader->failed || prefix.size > KEYSPACE_PREFIX_SIZE) {
         return false;
     }
-    if (prefix.size > 0) {
-        memcpy(keyspace.prefix, prefix.data, prefix.size);
-    }
+    view_store(keyspace.prefix, prefix);
     keyspace.prefix_bytes = (uint8_t)prefix.size;
     *ret_keyspace = keyspace;
     return true;
@@ -104,7 +102,7 @@ static void read_budget(struct reader *reader, struct keyspace *keyspace) {
     keyspace->max_bytes = read_varint(reader);
 }
 
-bool keyspace_table_limits_memory(const struct keyspace_table *table) {
+static bool keyspace_table_limits_memory(const struct keyspace_table *table) {
     for (size_t i = 0; i < table->count; i++) {
         if (keyspace_limits_memory(&table->keyspaces[i])) {
             return true;

@@ -93,7 +93,6 @@ struct keyspace_table {
 void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
-bool keyspace_table_limits_memory(const struct keyspace_table *table);
 /* Whether a keyspace is linearizable or switching. Release 0.3.0 cannot decode such a table. */
 bool keyspace_table_has_leaders(const struct keyspace_table *table);
 /* Whether releases before 0.3.0 cannot decode it. */

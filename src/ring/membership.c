@@ -1,8 +1,10 @@
 #include "ring/membership.h"
 
+#include "base/ascii.h"
 #include "base/codec.h"
 #include "base/ensure.h"
 #include "base/limits.h"
+#include "base/numbers.h"
 
 #include <stdlib.h>
 
@@ -59,15 +61,7 @@ bool membership_changes_zone(const struct membership_event *event) {
 /* Text that fits its field, is not empty and has no byte that would break a line or a column. */
 static bool text_is_plain(const char *text, size_t size) {
     size_t length = strnlen(text, size);
-    if (length == 0 || length == size) {
-        return false;
-    }
-    for (size_t i = 0; i < length; i++) {
-        if (text[i] <= ' ' || text[i] > '~') {
-            return false;
-        }
-    }
-    return true;
+    return length > 0 && length < size && ascii_is_graphic(view_of(text, length));
 }
 
 bool member_address_is_plain(const char *address) {
@@ -141,19 +135,15 @@ static struct membership_event canonical(const struct membership_event *event) {
     return plain;
 }
 
-static int compare_numbers(uint64_t a, uint64_t b) {
-    return (a > b) - (a < b);
-}
-
 /* The documented order, then the remaining fields: an issuer that says two things at one Lamport time has issued two
  * events, and every log keeps both in the same places. */
 static int event_compare(const struct membership_event *a, const struct membership_event *b) {
-    int order = compare_numbers(a->lamport, b->lamport);
+    int order = compare_u64(a->lamport, b->lamport);
     order = order != 0 ? order : node_id_compare(a->issuer, b->issuer);
-    order = order != 0 ? order : compare_numbers(a->kind, b->kind);
+    order = order != 0 ? order : compare_u64(a->kind, b->kind);
     order = order != 0 ? order : node_id_compare(a->member.id, b->member.id);
-    order = order != 0 ? order : compare_numbers(a->member.weight, b->member.weight);
-    order = order != 0 ? order : compare_numbers(a->replica_count, b->replica_count);
+    order = order != 0 ? order : compare_u64(a->member.weight, b->member.weight);
+    order = order != 0 ? order : compare_u64(a->replica_count, b->replica_count);
     order = order != 0 ? order : node_id_compare(a->replaces, b->replaces);
     order = order != 0 ? order : strcmp(a->member.zone, b->member.zone);
     order = order != 0 ? order : strcmp(a->member.client_address, b->member.client_address);
@@ -200,13 +190,13 @@ enum membership_status membership_add(struct membership *log, const struct membe
     return MEMBERSHIP_ADDED;
 }
 
-bool membership_has_joined(const struct membership *log, struct node_id id) {
+const struct member *membership_find_join(const struct membership *log, struct node_id id) {
     for (size_t i = 0; i < log->count; i++) {
         if (log->events[i].kind == MEMBERSHIP_JOIN && node_id_equal(log->events[i].member.id, id)) {
-            return true;
+            return &log->events[i].member;
         }
     }
-    return false;
+    return NULL;
 }
 
 size_t membership_merge(struct membership *log, const struct membership *other) {
@@ -276,9 +266,7 @@ static bool read_text(struct reader *reader, char *text, size_t size) {
     if (bytes.size >= size || (bytes.size > 0 && memchr(bytes.data, 0, bytes.size) != NULL)) {
         return false;
     }
-    if (bytes.size > 0) {
-        memcpy(text, bytes.data, bytes.size);
-    }
+    view_store(text, bytes);
     return true;
 }
 

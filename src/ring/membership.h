@@ -89,8 +89,8 @@ void membership_init(struct membership *log);
 void membership_release(struct membership *log);
 /* Keeps the order; a second copy of an event is KNOWN; an event with impossible fields is INVALID. */
 enum membership_status membership_add(struct membership *log, const struct membership_event *event);
-/* Whether the node is a member, or has ever been one. */
-bool membership_has_joined(const struct membership *log, struct node_id id);
+/* The member as it first joined, or NULL if it never has. */
+const struct member *membership_find_join(const struct membership *log, struct node_id id);
 /* Set union. Returns how many events were new. */
 size_t membership_merge(struct membership *log, const struct membership *other);
 struct digest membership_digest(const struct membership *log);

@@ -58,9 +58,7 @@ struct view page_name(struct view root, struct page_place place, struct arena *a
     for (size_t index = 0; index < place_bytes(place.digits); index++) {
         name[PAGE_MARK_BYTES + 1 + index] = (uint8_t)(place.hash >> (HASH_BITS - 8 * (index + 1)));
     }
-    if (root.size > 0) {
-        memcpy(name + size, root.data, root.size);
-    }
+    view_store(name + size, root);
     return view_of(name, size + root.size);
 }
 

@@ -1,5 +1,6 @@
 #include "ring/picture.h"
 
+#include "base/numbers.h"
 #include "ring/memory.h"
 
 #include "base/limits.h"
@@ -113,10 +114,6 @@ static const char *mark_of(const struct picture_options *options, struct node_id
     return "";
 }
 
-static size_t most(size_t a, size_t b) {
-    return a > b ? a : b;
-}
-
 static void make_rows(struct picture *picture) {
     /* Every member stands in every preference list. */
     const struct member_index *all = ring_preference(picture->ring, (struct partition){0});
@@ -131,9 +128,9 @@ static void make_rows(struct picture *picture) {
         *row = (struct row){.member = member, .index = all[i], .mark = mark_of(picture->options, member->id)};
         row->slots = &picture->slots[i * picture->options->width];
         picture->weight += member->weight;
-        picture->mark_width = most(picture->mark_width, columns_of(row->mark));
-        picture->address_width = most(picture->address_width, strlen(member->client_address));
-        picture->zone_width = most(picture->zone_width, strlen(member->zone));
+        picture->mark_width = max_u64(picture->mark_width, columns_of(row->mark));
+        picture->address_width = max_u64(picture->address_width, strlen(member->client_address));
+        picture->zone_width = max_u64(picture->zone_width, strlen(member->zone));
     }
     qsort(picture->rows, picture->row_count, sizeof(*picture->rows), compare_rows);
 }

@@ -1,5 +1,6 @@
 #include "ring/ring.h"
 
+#include "base/numbers.h"
 #include "ring/regions.h"
 #include "ring/snapshot.h"
 #include "ring/memory.h"
@@ -8,10 +9,6 @@
 #include "base/codec.h"
 #include "base/limits.h"
 #include "ring/member_number.h"
-
-static uint32_t least(uint32_t a, size_t b) {
-    return b < a ? (uint32_t)b : a;
-}
 
 static bool options_are_legal(struct ring_options options) {
     uint32_t count = options.partition_count;
@@ -148,7 +145,7 @@ static struct preferences preferences_new(const struct ring *ring, const struct 
     struct preferences preferences = {
         .length = placement->member_count,
         .configured = placement->replica_count,
-        .owners = least(placement->replica_count, placement->member_count),
+        .owners = (uint32_t)min_u64(placement->replica_count, placement->member_count),
         .lists = ZEROED(struct member_index, placement->member_count * ring->fold.options.partition_count),
     };
     uint16_t *index_of_seat = ZEROED(uint16_t, placement->seat_count);
@@ -192,7 +189,8 @@ static void count_owners(struct ring *ring, const struct preferences *read, size
         for (uint32_t i = 0; i < read->owners; i++) {
             ring->replica_owned[owners[i].value]++;
         }
-        ring->zone_violations += count_owner_zones(ring, owners, read->owners) < least(read->owners, zone_count);
+        ring->zone_violations +=
+            count_owner_zones(ring, owners, read->owners) < (uint32_t)min_u64(read->owners, zone_count);
     }
 }
 

@@ -86,6 +86,5 @@ void cursor_find_resume(rocksdb_t *database, rocksdb_column_family_handle_t *fam
     uint64_t prefix = htobe64(start + good);
     bool is_inside = good < span || (span > 0 && view_compare(view_of(&prefix, sizeof(prefix)), to) < 0 &&
                                      can_read_from(database, family, start + good, to));
-    buffer_clear(resume);
-    buffer_append_view(resume, is_inside ? view_of(&prefix, sizeof(prefix)) : to);
+    buffer_set(resume, is_inside ? view_of(&prefix, sizeof(prefix)) : to);
 }

@@ -1,5 +1,6 @@
 #include "rocksdb/damage.h"
 
+#include "base/heap.h"
 #include "rocksdb/journal_files.h"
 #include "rocksdb/log_tail.h"
 #include "rocksdb/small_file.h"
@@ -269,8 +270,7 @@ static bool mend_log(const char *path, const char *name, bool is_newest, struct 
 }
 
 bool damage_mend_logs(const char *path, struct buffer *report, bool *ret_is_torn, char *ret_text, size_t text_bytes) {
-    struct log_file *files = calloc(LOGS_MOST, sizeof(*files));
-    ENSURE(files != NULL);
+    struct log_file *files = heap_take_zeroed(LOGS_MOST * sizeof(*files));
     size_t count = list_logs(path, files);
     unsigned long newest = 0;
     bool is_done = true;
@@ -287,6 +287,6 @@ bool damage_mend_logs(const char *path, struct buffer *report, bool *ret_is_torn
                            files[i].name, strerrordesc_np(errno));
         }
     }
-    free(files);
+    heap_give(files);
     return is_done;
 }

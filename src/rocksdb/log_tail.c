@@ -134,9 +134,7 @@ static void encode_fragment(const struct crc32c *crc, uint8_t type, struct view 
     head[4] = (uint8_t)bytes.size;
     head[5] = (uint8_t)(bytes.size >> 8);
     head[6] = type;
-    if (bytes.size > 0) {
-        memcpy(head + HEADER_BYTES, bytes.data, bytes.size);
-    }
+    view_store(head + HEADER_BYTES, bytes);
     uint32_t checksum = htole32(masked(crc32c_of(crc, view_of(head + 6, 1 + bytes.size))));
     memcpy(head, &checksum, sizeof(checksum));
     buffer_commit(to, HEADER_BYTES + bytes.size);

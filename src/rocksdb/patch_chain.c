@@ -124,8 +124,7 @@ struct view patch_chain_value(const struct generation *generation, const struct 
     }
     while (count > 0) {
         buffer_swap(&scratch->value, &scratch->previous);
-        buffer_clear(&scratch->value);
-        buffer_append_view(&scratch->value, seal);
+        buffer_set(&scratch->value, seal);
         if (!patch_apply(&scratch->value, view_slice(value, SEAL_BYTES, value.size - SEAL_BYTES), patches[--count])) {
             return seal;
         }

@@ -23,8 +23,7 @@ bool room_is_exhausted(int number) {
 }
 
 static bool ends_with_reason(struct view error, int number) {
-    struct view reason = view_of_string(strerrordesc_np(number));
-    return error.size >= reason.size && view_equal(view_slice(error, error.size - reason.size, reason.size), reason);
+    return view_ends_with(error, view_of_string(strerrordesc_np(number)));
 }
 
 /* RocksDB's C interface has only text: "IO error: While OPERATION: PATH: REASON". The path may contain any words, so

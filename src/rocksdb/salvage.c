@@ -51,8 +51,7 @@ static void note_loss(struct salvage *salvage, const char *description) {
 }
 
 static void move_to(struct salvage *salvage, struct view key) {
-    buffer_clear(&salvage->position);
-    buffer_append_view(&salvage->position, key);
+    buffer_set(&salvage->position, key);
 }
 
 static void move_past(struct salvage *salvage, struct view key) {

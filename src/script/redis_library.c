@@ -10,7 +10,7 @@
 
 /* The table `redis`. What its functions refuse is an error in a table, as that of a command. */
 
-enum { CALL_STEPS = 20, BYTES_A_STEP = 64, LOG_LEVELS = 4 };
+enum { CALL_STEPS = 20, LOG_LEVELS = 4 };
 
 static int raise(lua_State *lua, const char *text) {
     reply_push_error(lua, view_of_string(text));

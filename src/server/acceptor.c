@@ -252,9 +252,7 @@ void acceptor_turn_away(struct node *node, struct arrival *arrival) {
 
 /* Of clients that were never counted. */
 void arrivals_turn_away(struct list *arrivals) {
-    struct list_node *node;
-    while ((node = list_take_first(arrivals)) != NULL) {
-        struct arrival *arrival = CONTAINER_OF(node, struct arrival, node);
+    LIST_DRAIN (struct arrival, arrival, node, arrivals) {
         close(arrival->descriptor);
         arrival_free(arrival);
     }

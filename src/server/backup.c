@@ -1,6 +1,7 @@
 #include "server/backup.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "rocksdb/backup/snapshots.h"
 #include "rocksdb/backup/staged_checkpoint.h"
 #include "server/folder.h"
@@ -153,8 +154,7 @@ static void serve(uv_work_t *work) {
 #define IS_RUNNING "BUSY a backup of this node is already running; try again when it has finished"
 
 static struct backup *backup_new(struct loop *loop, uint64_t token) {
-    struct backup *backup = calloc(1, sizeof(*backup));
-    ENSURE(backup != NULL);
+    struct backup *backup = heap_take_zeroed(sizeof(*backup));
     backup->work.data = backup;
     backup->loop = loop;
     backup->ring = ring_retain(shard_ring(loop->shard));
@@ -174,7 +174,7 @@ static void answer_and_free(struct backup *backup) {
     buffer_release(&backup->argument);
     buffer_release(&backup->reply);
     ring_free(backup->ring);
-    free(backup);
+    heap_give(backup);
 }
 
 static void made(uv_work_t *work, int status) {

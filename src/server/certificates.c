@@ -1,6 +1,7 @@
 #include "server/certificates.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "server/health/file_stamp.h"
 #include "server/log.h"
 #include "tls/acceptance.h"
@@ -126,8 +127,7 @@ bool certificates_open(const struct config *config, struct certificates **ret_ce
     if (config->tls.certificate[0] == '\0') {
         return true;
     }
-    struct certificates *certificates = calloc(1, sizeof(*certificates));
-    ENSURE(certificates != NULL);
+    struct certificates *certificates = heap_take_zeroed(sizeof(*certificates));
     pthread_mutex_init(&certificates->mutex, NULL);
     certificates->options = (struct tls_options){
         .certificate_file = config->tls.certificate,
@@ -154,7 +154,7 @@ void certificates_close(struct certificates *certificates) {
     if (certificates != NULL) {
         tls_credentials_release(certificates->now);
         pthread_mutex_destroy(&certificates->mutex);
-        free(certificates);
+        heap_give(certificates);
     }
 }
 

@@ -1,6 +1,7 @@
 #include "server/client_tls.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -75,8 +76,7 @@ struct client_trust *client_trust_new(const struct client_tls_files *files, char
         SSL_CTX_free(context);
         return NULL;
     }
-    struct client_trust *trust = calloc(1, sizeof(*trust));
-    ENSURE(trust != NULL);
+    struct client_trust *trust = heap_take_zeroed(sizeof(*trust));
     trust->context = context;
     return trust;
 }
@@ -84,7 +84,7 @@ struct client_trust *client_trust_new(const struct client_tls_files *files, char
 void client_trust_free(struct client_trust *trust) {
     if (trust != NULL) {
         SSL_CTX_free(trust->context);
-        free(trust);
+        heap_give(trust);
     }
 }
 
@@ -178,8 +178,7 @@ const char *client_tls_problem(const struct client_tls *tls) {
 /* ---- talking ---- */
 
 struct client_tls *client_tls_new(const struct client_trust *trust, const char *host) {
-    struct client_tls *tls = calloc(1, sizeof(*tls));
-    ENSURE(tls != NULL);
+    struct client_tls *tls = heap_take_zeroed(sizeof(*tls));
     tls->server = trust->server;
     tls->ssl = SSL_new(trust->context);
     tls->input = BIO_new(BIO_s_mem());
@@ -202,7 +201,7 @@ struct client_tls *client_tls_new(const struct client_trust *trust, const char *
 void client_tls_free(struct client_tls *tls) {
     if (tls != NULL) {
         SSL_free(tls->ssl);
-        free(tls);
+        heap_give(tls);
     }
 }
 
@@ -212,16 +211,10 @@ enum client_tls_status client_tls_greet(struct client_tls *tls) {
 }
 
 enum client_tls_status client_tls_write(struct client_tls *tls, struct view bytes) {
-    while (bytes.size > 0) {
-        int size = bytes.size < PIECE_BYTES ? (int)bytes.size : PIECE_BYTES;
-        ERR_clear_error();
-        int written = SSL_write(tls->ssl, bytes.data, size);
-        if (written <= 0) {
-            return fail(tls);
-        }
-        bytes = view_slice(bytes, (size_t)written, bytes.size - (size_t)written);
-    }
-    return CLIENT_TLS_DONE;
+    size_t written;
+    ERR_clear_error();
+    return bytes.size == 0 || SSL_write_ex(tls->ssl, bytes.data, bytes.size, &written) == 1 ? CLIENT_TLS_DONE
+                                                                                            : fail(tls);
 }
 
 enum client_tls_status client_tls_read(struct client_tls *tls, struct buffer *to) {

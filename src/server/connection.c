@@ -227,9 +227,7 @@ static void on_closed(uv_handle_t *handle) {
 }
 
 static void connection_unmark_dirty(struct connection *connection) {
-    if (list_node_linked(&connection->dirty)) {
-        list_remove(&connection->dirty);
-    }
+    list_remove_if_linked(&connection->dirty);
 }
 
 void connection_close(struct connection *connection) {
@@ -490,9 +488,7 @@ void connections_tidy(struct loop *loop) {
 }
 
 void connections_drain_clients(struct loop *loop) {
-    for (struct list_node *node = list_first(&loop->connections); node != NULL;
-         node = list_next(&loop->connections, node)) {
-        struct connection *connection = CONTAINER_OF(node, struct connection, all);
+    LIST_FOR_EACH (struct connection, connection, all, &loop->connections) {
         if (connection->session != NULL) {
             connection_drain(connection);
         }
@@ -502,10 +498,7 @@ void connections_drain_clients(struct loop *loop) {
 
 void connections_drain_on(struct loop *loop) {
     uint64_t now = loop_now(loop).ns;
-    struct list_node *next;
-    for (struct list_node *node = list_first(&loop->connections); node != NULL; node = next) {
-        struct connection *connection = CONTAINER_OF(node, struct connection, all);
-        next = list_next(&loop->connections, node);
+    LIST_FOR_EACH_SAFE (struct connection, connection, all, &loop->connections) {
         if (connection->parting && now - connection->ending_since.ns > PARTING_WHILE_STOPPING_MS * NS_PER_MS) {
             connection_close(connection);
         } else if (connection->session != NULL && now - connection->draining_since.ns > DRAIN_READ_MS * NS_PER_MS) {
@@ -518,9 +511,8 @@ void connections_drain_on(struct loop *loop) {
 }
 
 bool connections_are_sent(const struct loop *loop) {
-    for (struct list_node *node = list_first(&loop->connections); node != NULL;
-         node = list_next(&loop->connections, node)) {
-        if (CONTAINER_OF(node, struct connection, all)->writing) {
+    LIST_FOR_EACH (struct connection, connection, all, &loop->connections) {
+        if (connection->writing) {
             return false;
         }
     }
@@ -528,9 +520,7 @@ bool connections_are_sent(const struct loop *loop) {
 }
 
 bool connections_have_clients(const struct loop *loop) {
-    for (struct list_node *node = list_first(&loop->connections); node != NULL;
-         node = list_next(&loop->connections, node)) {
-        const struct connection *connection = CONTAINER_OF(node, struct connection, all);
+    LIST_FOR_EACH (const struct connection, connection, all, &loop->connections) {
         if (connection->session != NULL || connection->parting) {
             return true;
         }
@@ -539,9 +529,7 @@ bool connections_have_clients(const struct loop *loop) {
 }
 
 void connections_lose_all(struct loop *loop) {
-    for (struct list_node *node = list_first(&loop->connections); node != NULL;
-         node = list_next(&loop->connections, node)) {
-        struct connection *connection = CONTAINER_OF(node, struct connection, all);
+    LIST_FOR_EACH (struct connection, connection, all, &loop->connections) {
         if (!connection->closing) {
             connection_lose(connection);
         }

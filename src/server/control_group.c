@@ -1,5 +1,7 @@
 #include "server/control_group.h"
 
+#include "base/numbers.h"
+
 #include <limits.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -14,10 +16,6 @@ enum { NUMBERS_TEXT_SIZE = 64, DECIMAL = 10 };
 
 /* Reads the limit that the folder of one group sets. */
 typedef uint64_t limit_reader(const char *folder);
-
-static uint64_t smaller(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
 
 /* The nth number on a file's first line. 0 when the file is missing or says "max" or -1, which mean no limit. */
 static uint64_t read_number(const char *folder, const char *name, unsigned nth) {
@@ -52,7 +50,7 @@ static uint64_t read_memory_bytes(const char *folder) {
     uint64_t limit = NO_LIMIT;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         uint64_t bytes = read_number(folder, names[i], 0);
-        limit = bytes != 0 ? smaller(limit, bytes) : limit;
+        limit = bytes != 0 ? min_u64(limit, bytes) : limit;
     }
     return limit;
 }
@@ -65,7 +63,7 @@ static uint64_t tightest_limit(const char *root, const char *controller, char *g
         char folder[PATH_MAX];
         *end = '\0';
         if (snprintf(folder, sizeof(folder), "%s/sys/fs/cgroup/%s%s", root, controller, group) < PATH_MAX) {
-            limit = smaller(limit, read_limit(folder));
+            limit = min_u64(limit, read_limit(folder));
         }
     }
     return limit;
@@ -95,9 +93,9 @@ static uint64_t find_limit(const char *root, const char *controller, limit_reade
         char *controllers = strsep(&rest, ":");
         char *group = strsep(&rest, "\n");
         if (group != NULL && controllers[0] == '\0') {
-            limit = smaller(limit, tightest_limit(root, "", group, read_limit));
+            limit = min_u64(limit, tightest_limit(root, "", group, read_limit));
         } else if (group != NULL && lists_controller(controllers, controller)) {
-            limit = smaller(limit, tightest_limit(root, controller, group, read_limit));
+            limit = min_u64(limit, tightest_limit(root, controller, group, read_limit));
         }
     }
     (void)fclose(file);
@@ -117,5 +115,5 @@ uint32_t usable_processors(void) {
     /* The call fails on a machine with more processors than a cpu_set_t holds. */
     long count =
         sched_getaffinity(0, sizeof(allowed), &allowed) == 0 ? CPU_COUNT(&allowed) : sysconf(_SC_NPROCESSORS_ONLN);
-    return (uint32_t)smaller(count < 1 ? 1 : (uint64_t)count, control_group_processors(""));
+    return (uint32_t)min_u64(count < 1 ? 1 : (uint64_t)count, control_group_processors(""));
 }

@@ -259,9 +259,7 @@ void encryption_end(struct connection *connection) {
     if (encryption->is_open) {
         certificates_count(connection->loop->node->certificates, -1);
     }
-    if (list_node_linked(&encryption->waiting)) {
-        list_remove(&encryption->waiting);
-    }
+    list_remove_if_linked(&encryption->waiting);
     tls_free(encryption->tls);
     buffer_release(&encryption->came);
     free(encryption);

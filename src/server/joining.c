@@ -137,7 +137,7 @@ static bool take(struct joining *joining, struct view answer, enum joining_end *
     } else if (ring_find_member(ring, self_of(joining)->id, &self) && ring_is_awaited(ring, self)) {
         compare_records(joining, ring_member(ring, self));
         *ret_end = take_settings(joining, &found);
-    } else if (membership_has_joined(joining->log, self_of(joining)->id)) {
+    } else if (membership_find_join(joining->log, self_of(joining)->id) != NULL) {
         *ret_end = refuse(joining, "the node with this node-id was removed from the cluster",
                           "join as a new node, with a new node-id and an empty data folder");
     } else if (take_settings(joining, &found) == JOINING_REFUSED) {

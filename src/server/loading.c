@@ -1,6 +1,7 @@
 #include "server/loading.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "base/redis_version.h"
 #include "server/certificates.h"
 #include "server/clock.h"
@@ -288,8 +289,7 @@ static void *run(void *argument) {
 }
 
 struct loading *loading_begin(struct listening *listening, const struct node *node) {
-    struct loading *loading = calloc(1, sizeof(*loading));
-    ENSURE(loading != NULL);
+    struct loading *loading = heap_take_zeroed(sizeof(*loading));
     loading->listening = listening;
     loading->node = node;
     loading->since_ms = clock_now_ms();
@@ -333,6 +333,6 @@ bool loading_end(struct loading *loading, struct list *ret_early) {
         }
     }
     buffer_release(&loading->plain);
-    free(loading);
+    heap_give(loading);
     return listens;
 }

@@ -91,8 +91,7 @@ static void *run(void *argument) {
     query->status = status;
     query->is_done = true;
     list_remove(&query->node);
-    for (struct list_node *at = list_first(&query->lookups); at != NULL; at = list_next(&query->lookups, at)) {
-        const struct lookup *lookup = CONTAINER_OF(at, struct lookup, node);
+    LIST_FOR_EACH (const struct lookup, lookup, node, &query->lookups) {
         if (lookup->wake != NULL) {
             lookup->wake(lookup->self);
         }
@@ -107,8 +106,7 @@ static void *run(void *argument) {
 }
 
 static struct query *find(const char *host) {
-    for (struct list_node *at = list_first(&queries); at != NULL; at = list_next(&queries, at)) {
-        struct query *query = CONTAINER_OF(at, struct query, node);
+    LIST_FOR_EACH (struct query, query, node, &queries) {
         if (strcmp(query->host, host) == 0) {
             return query;
         }

@@ -102,8 +102,8 @@ static void job_free(struct job *job) {
 
 static bool is_asked_already(const struct password_thread *passwords, const uint8_t tag[16]) {
     const struct list *waiting = &passwords->waiting;
-    for (struct list_node *node = list_first(waiting); node != NULL; node = list_next(waiting, node)) {
-        if (memcmp(CONTAINER_OF(node, struct job, node)->tag, tag, 16) == 0) {
+    LIST_FOR_EACH (struct job, job, node, waiting) {
+        if (memcmp(job->tag, tag, 16) == 0) {
             return true;
         }
     }
@@ -167,8 +167,7 @@ static void tell(struct password_thread *passwords, const uint8_t tag[16], struc
         next = list_next(waiting, node);
         if (memcmp(job->tag, tag, sizeof(job->tag)) == 0) {
             OPENSSL_cleanse(job->question.data, job->question.capacity);
-            buffer_clear(&job->question);
-            buffer_append_view(&job->question, told);
+            buffer_set(&job->question, told);
             list_remove(node);
             list_push_back(&passwords->answered, node);
             loop_wake(job->loop);

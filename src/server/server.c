@@ -1,6 +1,7 @@
 #include "server/server.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "members/roster.h"
 #include "members/users.h"
 #include "server/acceptor.h"
@@ -472,8 +473,7 @@ static bool make_loops(struct stage *stage) {
         .pacing_bytes = options.budget.unwritten_bytes,
         .hash_seed = place_seed(config),
     };
-    struct loop *loops = calloc(node->shard_count, sizeof(*loops));
-    ENSURE(loops != NULL);
+    struct loop *loops = heap_take_zeroed(node->shard_count * sizeof(*loops));
     for (uint32_t index = 0; index < node->shard_count; index++) {
         options.seed = seeds[index];
         loop_init(&loops[index], node, index, node_leaf_port(node->leaf, index), &options,
@@ -492,7 +492,7 @@ static void release_loops(struct stage *stage) {
         loop_release(&loops[index]);
     }
     atomic_store(&node->loops, NULL);
-    free(loops);
+    heap_give(loops);
 }
 
 /* ---- stop ---- */

@@ -56,9 +56,7 @@ uint8_t *leaf_batch_put_room(struct leaf_batch *batch, enum leaf_family family, 
 
 void leaf_batch_put(struct leaf_batch *batch, enum leaf_family family, struct view key, struct view value) {
     uint8_t *to = leaf_batch_put_room(batch, family, key, value.size);
-    if (value.size > 0) {
-        memcpy(to, value.data, value.size);
-    }
+    view_store(to, value);
 }
 
 void leaf_batch_delete(struct leaf_batch *batch, enum leaf_family family, struct view key) {

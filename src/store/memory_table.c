@@ -90,9 +90,7 @@ static struct place place_of(const struct memory_table *table, struct view key) 
         return (struct place){.spread = hash64(key, 0)};
     }
     if (__builtin_expect(key.size < sizeof(padded), 0)) {
-        if (key.size > 0) {
-            memcpy(padded, key.data, key.size);
-        }
+        view_store(padded, key);
         from = padded;
     }
     memcpy(&order, from + 2, sizeof(order));
@@ -311,12 +309,8 @@ static void give_record(struct memory_table *table, struct memory_record *record
 static void copy_in(struct memory_record *record, const uint8_t *lengths, size_t length_bytes, struct view key,
                     struct view value) {
     memcpy(record->bytes, lengths, length_bytes);
-    if (key.size > 0) {
-        memcpy(record->bytes + length_bytes, key.data, key.size);
-    }
-    if (value.size > 0) {
-        memcpy(record->bytes + length_bytes + key.size, value.data, value.size);
-    }
+    view_store(record->bytes + length_bytes, key);
+    view_store(record->bytes + length_bytes + key.size, value);
 }
 
 void memory_table_put(struct memory_table *table, struct view key, struct view value) {

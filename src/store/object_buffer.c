@@ -53,8 +53,7 @@ struct object_entry *object_buffer_find(const struct object_buffer *buffer, cons
     if (buffer->map.size == 0) {
         return NULL;
     }
-    for (struct map_node *node = map_first(&buffer->map, name->hash); node != NULL; node = map_next(node)) {
-        struct object_entry *entry = CONTAINER_OF(node, struct object_entry, node);
+    MAP_FOR_EACH_MATCH (struct object_entry, entry, node, &buffer->map, name->hash) {
         if (view_equal(object_entry_key(entry), name->key) && entry->family == name->family &&
             (entry->leaf_key[0] << 8 | entry->leaf_key[1]) == name->partition.value) {
             return entry;
@@ -76,9 +75,7 @@ struct object_entry *object_buffer_add(struct object_buffer *buffer, const struc
     *entry = (struct object_entry){
         .leaf_bytes = (uint32_t)leaf_bytes, .state = OBJECT_READING, .family = (uint8_t)name->family};
     object_place_write(entry->leaf_key, name->partition, name->hash);
-    if (key.size > 0) {
-        memcpy(entry->leaf_key + PLACE_BYTES, key.data, key.size);
-    }
+    view_store(entry->leaf_key + PLACE_BYTES, key);
     map_insert(&buffer->map, &entry->node, name->hash);
     return entry;
 }
@@ -88,9 +85,7 @@ static struct blob blob_of_entry(const struct object_entry *entry) {
 }
 
 static void unlink_entry(struct object_entry *entry) {
-    if (list_node_linked(&entry->link)) {
-        list_remove(&entry->link);
-    }
+    list_remove_if_linked(&entry->link);
 }
 
 static void drop_entry(struct object_buffer *buffer, struct object_entry *entry) {

@@ -1,6 +1,7 @@
 #include "store/patch.h"
 
 #include "base/codec.h"
+#include "base/numbers.h"
 
 /* After a difference, the two versions count as equal again where ANCHOR_BYTES match. That place is looked for only
  * within SEARCH_BYTES, which bounds the time for unrelated versions. */
@@ -35,14 +36,10 @@ static size_t common_suffix(const uint8_t *a, const uint8_t *b, size_t max) {
     return size;
 }
 
-static size_t smaller(size_t a, size_t b) {
-    return a < b ? a : b;
-}
-
 /* Most changes overwrite bytes in place, so the first attempt assumes that nothing has moved. */
 static bool find_anchor(struct view base, struct view record, struct match from, bool may_move, struct match *ret) {
-    const size_t window = smaller(base.size - from.in_base, 2 * SEARCH_BYTES);
-    const size_t reach = smaller(record.size - from.in_record, may_move ? SEARCH_BYTES : SEARCH_BYTES / 4);
+    const size_t window = min_u64(base.size - from.in_base, 2 * SEARCH_BYTES);
+    const size_t reach = min_u64(record.size - from.in_record, may_move ? SEARCH_BYTES : SEARCH_BYTES / 4);
     const uint8_t *start = base.data + from.in_base;
     for (size_t ahead = 0; ahead + ANCHOR_BYTES <= reach; ahead += SEARCH_STEP) {
         const uint8_t *anchor = record.data + from.in_record + ahead;
@@ -51,7 +48,7 @@ static bool find_anchor(struct view base, struct view record, struct match from,
                                : may_move  ? memmem(start, window, anchor, ANCHOR_BYTES)
                                            : NULL;
         if (found != NULL) {
-            const size_t back = common_suffix(found, anchor, smaller(ahead, (size_t)(found - start)));
+            const size_t back = common_suffix(found, anchor, min_u64(ahead, (size_t)(found - start)));
             *ret = (struct match){from.in_record + ahead - back, (size_t)(found - base.data) - back, 0};
             return true;
         }
@@ -66,20 +63,20 @@ static void write_step(struct buffer *patch, struct view record, size_t from, st
 }
 
 bool patch_make(struct buffer *patch, struct view base, struct view record) {
-    if (smaller(base.size, record.size) < PATCH_RECORD_BYTES_MIN || base.size > PATCH_RECORD_BYTES_MAX ||
+    if (min_u64(base.size, record.size) < PATCH_RECORD_BYTES_MIN || base.size > PATCH_RECORD_BYTES_MAX ||
         record.size > PATCH_RECORD_BYTES_MAX) {
         return false;
     }
     const size_t begin = buffer_size(patch);
     const size_t tail =
-        common_suffix(base.data + base.size, record.data + record.size, smaller(base.size, record.size));
+        common_suffix(base.data + base.size, record.data + record.size, min_u64(base.size, record.size));
     base.size -= tail;
     record.size -= tail;
     struct match done = {0};
     struct match next;
     while (find_anchor(base, record, done, false, &next) || find_anchor(base, record, done, true, &next)) {
         next.size = common_prefix(base.data + next.in_base, record.data + next.in_record,
-                                  smaller(base.size - next.in_base, record.size - next.in_record));
+                                  min_u64(base.size - next.in_base, record.size - next.in_record));
         write_step(patch, record, done.in_record, next);
         done = (struct match){next.in_record + next.size, next.in_base + next.size, 0};
     }

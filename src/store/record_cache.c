@@ -360,9 +360,7 @@ static struct cached *new_cached(struct record_cache *cache, const struct record
                               .partition = name->partition,
                               .family = (uint8_t)name->family,
                               .state = CACHED_UNUSED};
-    if (name->key.size > 0) {
-        memcpy(cached->bytes, name->key.data, name->key.size);
-    }
+    view_store(cached->bytes, name->key);
     if (slot == NULL) {
         add_slot(cache, index_of(cache, name->partition), value);
     } else {

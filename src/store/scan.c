@@ -75,9 +75,7 @@ void scans_begin(struct scans *scans, enum leaf_family family, struct partition 
         .bytes_most = bytes_most,
         .pattern_bytes = pattern.size,
     };
-    if (pattern.size > 0) {
-        memcpy(scan->pattern, pattern.data, pattern.size);
-    }
+    view_store(scan->pattern, pattern);
     list_push_back(&scans->waiting, &scan->waiting);
     if (!scans->port->synchronous) {
         scan_submit(scans, scan);
@@ -86,8 +84,7 @@ void scans_begin(struct scans *scans, enum leaf_family family, struct partition 
 
 void scans_disturb(struct scans *scans, const struct record_name *name) {
     const uint64_t hash = name->hash;
-    for (struct list_node *node = list_first(&scans->waiting); node != NULL; node = list_next(&scans->waiting, node)) {
-        struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
+    LIST_FOR_EACH (struct scan, scan, waiting, &scans->waiting) {
         bool is_in_range = scan->family == name->family && scan->partition.value == name->partition.value &&
                            hash >= scan->hash_from && hash <= scan->hash_last &&
                            storage_scan_selects(pattern_of(scan), name->key);
@@ -100,8 +97,7 @@ void scans_disturb(struct scans *scans, const struct record_name *name) {
 
 void scans_set_locked(struct scans *scans, struct partition partition, bool is_locked) {
     scans->is_locked[partition.value] = is_locked;
-    for (struct list_node *node = list_first(&scans->waiting); node != NULL; node = list_next(&scans->waiting, node)) {
-        struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
+    LIST_FOR_EACH (struct scan, scan, waiting, &scans->waiting) {
         if (scan->is_held) {
             scan_submit(scans, scan);
         } else if (is_locked && scan->partition.value == partition.value) {
@@ -175,8 +171,7 @@ static void insert_record(struct scans *scans, const struct storage_scanned *rec
 
 static void overlay(struct scans *scans, const struct scan *scan, uint64_t hash_last) {
     const struct list *dirty = &scans->objects->dirty;
-    for (struct list_node *node = list_first(dirty); node != NULL; node = list_next(dirty, node)) {
-        const struct object_entry *entry = CONTAINER_OF(node, struct object_entry, link);
+    LIST_FOR_EACH (const struct object_entry, entry, link, dirty) {
         struct partition partition;
         struct storage_scanned record = {.status = STORAGE_FOUND};
         bool is_place = object_place_read(object_entry_leaf_key(entry), &partition, &record.hash, &record.key);

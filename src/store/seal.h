@@ -18,9 +18,7 @@ static inline void seal_write_header(uint8_t to[SEAL_BYTES], struct view record,
 /* `to` has room for SEAL_BYTES and the record. */
 static inline void seal_write(uint8_t *to, struct view record, uint64_t place) {
     seal_write_header(to, record, place);
-    if (record.size > 0) {
-        memcpy(to + SEAL_BYTES, record.data, record.size);
-    }
+    view_store(to + SEAL_BYTES, record);
 }
 
 /* What was sealed here, and has not left memory since or was checked when it came back: it need not be checked again.

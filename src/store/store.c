@@ -652,8 +652,7 @@ struct storage store_storage(struct store *store) {
  * is asked again, or it would miss these writes. */
 static void disturb_by_settling(struct store *store, uint64_t batch) {
     const struct list *dirty = &store->objects.dirty;
-    for (struct list_node *node = list_first(dirty); node != NULL; node = list_next(dirty, node)) {
-        const struct object_entry *entry = CONTAINER_OF(node, struct object_entry, link);
+    LIST_FOR_EACH (const struct object_entry, entry, link, dirty) {
         struct partition partition;
         uint64_t hash;
         struct view key;

@@ -65,9 +65,7 @@ void catalogue_release(struct catalogue *catalogue) {
 }
 
 static struct cached_table *find(const struct catalogue *catalogue, struct view name) {
-    for (struct map_node *node = map_first(&catalogue->cached, hash64(name, catalogue->hash_seed)); node != NULL;
-         node = map_next(node)) {
-        struct cached_table *cached = CONTAINER_OF(node, struct cached_table, node);
+    MAP_FOR_EACH_MATCH (struct cached_table, cached, node, &catalogue->cached, hash64(name, catalogue->hash_seed)) {
         if (view_equal(cached->name, name)) {
             return cached;
         }

@@ -23,7 +23,7 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
             }
             if (parcels->of_index[i] == NULL) {
                 const size_t bytes = directory_count(table, index) * sizeof(struct buffer);
-                parcels->of_index[i] = memset(arena_take(arena, bytes), 0, bytes);
+                parcels->of_index[i] = arena_take_zeroed(arena, bytes);
             }
             const uint32_t target = directory_find(table, index, row_hash(change.row)).bucket;
             struct buffer *parcel =

@@ -1,13 +1,10 @@
 #include "tables/rebuild.h"
 
+#include "base/numbers.h"
 #include "items/text.h"
 #include "tables/directory.h"
 
 enum { PROTOCOL_WITH_REBUILDS = 12 };
-
-static uint64_t later(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
 
 uint64_t table_first_version(const struct shard *core) {
     return (core_majority_lost_ms(core) << VERSION_COUNTER_BITS) + 1;
@@ -53,6 +50,6 @@ void table_begin_rebuild(struct shard *core, struct table *table, struct arena *
         table->rebuilt_in = table->version;
     }
     if (table->stream.is_enabled) {
-        table->stream.began_ms = later(table->stream.began_ms + 1, loss_ms_of_version(table->version));
+        table->stream.began_ms = max_u64(table->stream.began_ms + 1, loss_ms_of_version(table->version));
     }
 }

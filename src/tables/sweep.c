@@ -257,8 +257,7 @@ void sweep_tables(struct tables *tables, struct task *task) {
             if (table != NULL) {
                 sweep_table(&sweep, table);
             }
-            buffer_clear(&after);
-            buffer_append_view(&after, page.rows[i].name);
+            buffer_set(&after, page.rows[i].name);
         }
     }
     if (sweep.may_miss_tables) {

@@ -46,9 +46,7 @@ struct waiter {
 };
 
 static void release_waiters(struct list *waiters) {
-    struct list_node *node;
-    while ((node = list_take_first(waiters)) != NULL) {
-        const struct waiter *waiter = CONTAINER_OF(node, struct waiter, link);
+    LIST_DRAIN (const struct waiter, waiter, link, waiters) {
         if (--*waiter->awaited == 0) {
             task_wake(waiter->task);
         }
@@ -198,8 +196,7 @@ static struct job *want_job(struct tables *tables, struct job_name name, struct 
     if (table.size > NAME_BYTES_MAX) {
         return NULL;
     }
-    for (struct map_node *node = map_first(&tables->jobs, hash); node != NULL; node = map_next(node)) {
-        struct job *job = CONTAINER_OF(node, struct job, node);
+    MAP_FOR_EACH_MATCH (struct job, job, node, &tables->jobs, hash) {
         if (memcmp(&job->name, &name, sizeof(name)) == 0) {
             job->wants++;
             return job;
@@ -247,8 +244,7 @@ static void keep_latest_outbox(struct job *job, const struct written_bucket *wri
     }
     const uint64_t end = row_number(entries.rows[entries.count - 1].name, 0) + 1;
     if (end > job->outbox_end) {
-        buffer_clear(&job->outbox);
-        buffer_append_view(&job->outbox, written->outbox);
+        buffer_set(&job->outbox, written->outbox);
         job->outbox_version = written->table->version;
         job->outbox_end = end;
     }
@@ -283,9 +279,7 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
         waits = task_sleep(task) && task_moment(task).now.ns < instant_after_ms(now, DELIVERY_WAIT_MS).ns;
     }
     for (size_t i = 0; i < count; i++) {
-        if (list_node_linked(&waiters[i].link)) {
-            list_remove(&waiters[i].link);
-        }
+        list_remove_if_linked(&waiters[i].link);
     }
 }
 

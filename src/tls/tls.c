@@ -1,5 +1,6 @@
 #include "tls/tls.h"
 
+#include "base/heap.h"
 #include "tls/internal.h"
 #include "tls/names.h"
 
@@ -149,8 +150,7 @@ enum tls_greeting tls_greeting_shard(struct tls_credentials *credentials, struct
 /* ---- life ---- */
 
 struct tls *tls_new(struct tls_credentials *credentials, enum tls_role role) {
-    struct tls *tls = calloc(1, sizeof(*tls));
-    ENSURE(tls != NULL);
+    struct tls *tls = heap_take_zeroed(sizeof(*tls));
     tls->credentials = tls_credentials_retain(credentials);
     tls->ssl = SSL_new(credentials->contexts[role]);
     BIO *bytes = BIO_new(credentials->bytes);
@@ -172,7 +172,7 @@ void tls_free(struct tls *tls) {
         SSL_free(tls->ssl);
         buffer_release(&tls->output);
         tls_credentials_release(tls->credentials);
-        free(tls);
+        heap_give(tls);
     }
 }
 
@@ -285,8 +285,7 @@ struct node_id tls_peer(const struct tls *tls) {
 
 static void copy_uri(void *context, struct view uri) {
     struct buffer *to = context;
-    buffer_clear(to);
-    buffer_append_view(to, uri);
+    buffer_set(to, uri);
 }
 
 bool tls_uri(const struct tls *tls, size_t nth, struct buffer *ret_uri) {

@@ -44,8 +44,7 @@ static struct forest_record **find_slot(const struct forest *forest, struct tree
 
 static void grow_table(struct forest *forest) {
     forest->slot_count = forest->slot_count == 0 ? SLOTS_MIN : 2 * forest->slot_count;
-    forest->slots = ARENA_ARRAY(forest->arena, struct forest_record *, forest->slot_count);
-    memset(forest->slots, 0, forest->slot_count * sizeof(struct forest_record *));
+    forest->slots = ARENA_ZEROED(forest->arena, struct forest_record *, forest->slot_count);
     for (struct forest_record *record = forest->first; record != NULL; record = record->next) {
         *find_slot(forest, record->node.id) = record;
     }

@@ -1,6 +1,7 @@
 #include "tree/node.h"
 
 #include "base/codec.h"
+#include "base/numbers.h"
 
 enum {
     ENTRY_HEADER_BYTES_MAX = 3 * VARINT_BYTES_MOST,
@@ -12,10 +13,6 @@ enum {
 struct entry_header {
     uint8_t data[ENTRY_HEADER_BYTES_MAX];
 };
-
-static size_t smaller(size_t a, size_t b) {
-    return a < b ? a : b;
-}
 
 static bool is_inner(struct view node) {
     return node.data[1] != 0;
@@ -99,7 +96,7 @@ static bool copy_inherited(struct view node, size_t from, size_t to, size_t low,
             return false;
         }
         if (entry.shared < high && entry.shared <= known) {
-            known = smaller(entry.shared + entry.suffix.size, high);
+            known = min_u64(entry.shared + entry.suffix.size, high);
             memcpy(ret_bytes + (entry.shared - low), entry.suffix.data, known - entry.shared);
         }
     }
@@ -129,13 +126,6 @@ void key_buffer_grow(struct key_buffer *key, size_t bytes, struct arena *arena) 
     key->data = data;
 }
 
-static uint8_t *store(uint8_t *to, struct view bytes) {
-    if (bytes.size > 0) {
-        memcpy(to, bytes.data, bytes.size);
-    }
-    return to + bytes.size;
-}
-
 uint8_t *node_splice(struct tree_node *node, size_t offset, size_t removed, size_t added, struct arena *arena) {
     struct view old = node->bytes;
     ENSURE(offset <= old.size && removed <= old.size - offset);
@@ -150,10 +140,10 @@ uint8_t *node_splice(struct tree_node *node, size_t offset, size_t removed, size
         return gap;
     }
     /* Most nodes are edited only once, so only a node that outgrows its first copy gets much spare capacity. */
-    node->capacity = size + SPARE_BYTES_MIN + (node->capacity == 0 ? 0 : smaller(size, SPARE_BYTES_MAX));
+    node->capacity = size + SPARE_BYTES_MIN + (node->capacity == 0 ? 0 : min_u64(size, SPARE_BYTES_MAX));
     uint8_t *data = arena_take(arena, node->capacity);
-    uint8_t *gap = store(data, view_slice(old, 0, offset));
-    store(gap + added, tail);
+    uint8_t *gap = view_store(data, view_slice(old, 0, offset));
+    view_store(gap + added, tail);
     node->bytes = view_of(data, size);
     return gap;
 }
@@ -172,7 +162,7 @@ static void replace(struct tree_node *node, size_t from, size_t to, const struct
     }
     uint8_t *gap = node_splice(node, from, to - from, added, arena);
     for (size_t i = 0; i < count; i++) {
-        gap = store(gap, parts[i]);
+        gap = view_store(gap, parts[i]);
     }
 }
 
@@ -218,7 +208,7 @@ bool node_set_value(struct tree_node *node, size_t offset, struct view value, st
         return false;
     }
     size_t suffix_offset = offset_of(node, entry.suffix);
-    store(node_splice(node, offset_of(node, entry.value), entry.value.size, value.size, arena), value);
+    view_store(node_splice(node, offset_of(node, entry.value), entry.value.size, value.size, arena), value);
     if (value.size != entry.value.size) {
         struct entry_header header;
         struct view part = header_encode(&header, entry.shared, entry.suffix.size, value.size);
@@ -234,7 +224,7 @@ static bool remove_before(struct tree_node *node, size_t from, size_t to, size_t
     if (!node_read(node->bytes, to, &next)) {
         return false;
     }
-    shared = smaller(shared, next.shared);
+    shared = min_u64(shared, next.shared);
     uint8_t short_prefix[64];
     size_t size = next.shared - shared;
     uint8_t *prefix = size <= sizeof(short_prefix) ? short_prefix : arena_take(arena, size);
@@ -284,7 +274,7 @@ bool node_remove(struct tree_node *node, size_t from, size_t to, struct arena *a
         if (!node_read(node->bytes, at, &entry)) {
             return false;
         }
-        shared = smaller(shared, entry.shared);
+        shared = min_u64(shared, entry.shared);
     }
     return remove_before(node, from, to, shared, arena);
 }

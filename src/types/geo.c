@@ -22,7 +22,7 @@ static struct place place_of(const struct item *item) {
 /* ---- arguments ---- */
 
 static bool read_number(struct type_call *call, size_t argument, struct view problem, double *ret) {
-    if (score_parse(call->arguments[argument], ret)) {
+    if (double_read(call->arguments[argument], ret)) {
         return true;
     }
     type_error(call, problem);

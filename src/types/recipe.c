@@ -3,26 +3,11 @@
 #include "types/fill.h"
 #include "types/sorted_set.h"
 #include "types/stream_groups.h"
+#include "wire/script_message.h"
 #include "wire/transfer_message.h"
 #include "types/sort.h"
 
 /* ---- encoding ---- */
-
-static void write_views(struct buffer *buffer, const struct view *views, size_t count) {
-    write_varint(buffer, count);
-    for (size_t i = 0; i < count; i++) {
-        write_sized(buffer, views[i]);
-    }
-}
-
-static const struct view *read_views(struct reader *reader, struct arena *arena, size_t *ret_count) {
-    *ret_count = (size_t)read_varint(reader);
-    struct view *views = ARENA_ARRAY(arena, struct view, *ret_count);
-    for (size_t i = 0; i < *ret_count; i++) {
-        views[i] = read_sized(reader);
-    }
-    return views;
-}
 
 void recipe_encode(struct buffer *buffer, const struct recipe *recipe) {
     write_u8(buffer, (uint8_t)recipe->kind);
@@ -30,8 +15,8 @@ void recipe_encode(struct buffer *buffer, const struct recipe *recipe) {
     write_u8(buffer, (uint8_t)recipe->element_kind);
     write_varint(buffer, recipe->expires_at_ms);
     write_varint(buffer, recipe->backdated_to.value);
-    write_views(buffer, recipe->sources, recipe->source_count);
-    write_views(buffer, recipe->arguments, recipe->argument_count);
+    view_list_write(buffer, recipe->sources, recipe->source_count);
+    view_list_write(buffer, recipe->arguments, recipe->argument_count);
     write_bytes(buffer, recipe->elements);
 }
 
@@ -42,8 +27,8 @@ struct recipe recipe_decode(struct view bytes, struct arena *arena) {
     recipe.element_kind = (enum value_type)read_u8(&reader);
     recipe.expires_at_ms = read_varint(&reader);
     recipe.backdated_to.value = read_varint(&reader);
-    recipe.sources = read_views(&reader, arena, &recipe.source_count);
-    recipe.arguments = read_views(&reader, arena, &recipe.argument_count);
+    recipe.sources = view_list_read(&reader, arena, &recipe.source_count);
+    recipe.arguments = view_list_read(&reader, arena, &recipe.argument_count);
     recipe.elements = read_bytes(&reader, reader_left(&reader));
     ENSURE(reader_finished(&reader));
     return recipe;

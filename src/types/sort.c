@@ -105,7 +105,7 @@ static bool read_sort_keys(struct type_call *call, const struct collection *sour
     for (const struct item *item; (item = collection_next(&cursor)) != NULL; keys++) {
         double number = 0;
         *keys = (struct item){.name = text_of(source, item)};
-        if (is_numeric && !score_parse_freely(keys->name, &number)) {
+        if (is_numeric && !double_read_freely(keys->name, &number)) {
             type_error(call, VIEW(SORT_ERROR_NOT_A_NUMBER));
             return false;
         }

@@ -73,7 +73,7 @@ static bool options_agree(struct type_call *call, const struct additions *additi
 }
 
 static bool read_score(struct type_call *call, size_t argument, double *ret) {
-    if (score_parse(call->arguments[argument], ret)) {
+    if (double_read(call->arguments[argument], ret)) {
         *ret = *ret == 0 ? 0 : *ret; /* turns -0 into 0 */
         return true;
     }

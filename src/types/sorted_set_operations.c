@@ -71,7 +71,7 @@ static bool open_sources(struct type_call *call, struct combination *combination
 
 static bool read_weights(struct type_call *call, size_t first, struct combination *combination) {
     for (size_t i = 0; i < combination->count; i++) {
-        if (!score_parse(call->arguments[first + i], &combination->sources[i].weight)) {
+        if (!double_read(call->arguments[first + i], &combination->sources[i].weight)) {
             type_error(call, VIEW("ERR weight value is not a float"));
             return false;
         }

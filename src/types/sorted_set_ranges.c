@@ -31,7 +31,7 @@ struct range {
 static bool read_score_bound(struct view text, struct bound *ret) {
     bool is_exclusive = text.size > 0 && text.data[0] == '(';
     *ret = (struct bound){.is_exclusive = is_exclusive};
-    return score_parse_freely(is_exclusive ? view_slice(text, 1, text.size - 1) : text, &ret->score);
+    return double_read_freely(is_exclusive ? view_slice(text, 1, text.size - 1) : text, &ret->score);
 }
 
 static bool read_name_bound(struct view text, struct bound *ret) {

@@ -160,13 +160,6 @@ bool type_pop_count(struct type_call *call, uint64_t *ret);
 /* Formats a score as Redis does. `to` has room for SCORE_TEXT_BYTES_MOST. */
 enum { SCORE_TEXT_BYTES_MOST = DOUBLE_TEXT_BYTES_MOST };
 struct view score_text(double score, uint8_t *to);
-/* Parses a score as Redis does, which accepts 1e3, inf and -inf, but not nan. */
-static inline bool score_parse(struct view text, double *ret) {
-    return double_read(text, ret);
-}
-static inline bool score_parse_freely(struct view text, double *ret) {
-    return double_read_freely(text, ret);
-}
 void type_write_score(struct type_call *call, double score);
 
 /* ---- for the callers of commands ---- */

@@ -13,7 +13,7 @@
  * of a stream's entry. */
 enum { DUMPED_BYTES_MIN = 2, UNDUMPED_BYTES_MAX = 32 };
 
-void type_dump(struct type_call *call) {
+static void type_dump(struct type_call *call) {
     enum value_type kind = type_key_kind(call);
     size_t reply_max = call->reply_bytes_max != 0 ? call->reply_bytes_max : LIMIT_OUTPUT_BYTES;
     size_t count = call->stored != NULL ? call->stored->count : 0;

@@ -5,6 +5,4 @@
 
 #include "types/type_call.h"
 
-void type_dump(struct type_call *call);
-
 #endif

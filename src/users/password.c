@@ -47,7 +47,7 @@ static void number_write(uint8_t number, struct buffer *text) {
     buffer_append_byte(text, ':');
 }
 
-void password_hash_write(const struct password_hash *hash, struct buffer *text) {
+static void password_hash_write(const struct password_hash *hash, struct buffer *text) {
     buffer_append_view(text, VIEW("scrypt:"));
     number_write(hash->log_n, text);
     number_write(hash->r, text);

@@ -23,7 +23,6 @@ struct password_hash {
 
 /* False: it is none, or asks for more memory or time than one may be made to spend. */
 bool password_hash_read(struct view text, struct password_hash *ret_hash);
-void password_hash_write(const struct password_hash *hash, struct buffer *text);
 /* ---- questions: as which word does the table of users keep this password? ---- */
 
 struct password_question {

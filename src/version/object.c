@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "version/counter.h"
 #include "version/fold.h"
 
@@ -26,20 +27,16 @@ static struct expiry expiry_merge(struct expiry a, struct expiry b) {
     return a.at.ms >= b.at.ms ? a : b;
 }
 
-static int compare_numbers(uint64_t a, uint64_t b) {
-    return (a > b) - (a < b);
-}
-
 /* Two copies of one dot's value are equal, unless one is a folded counter, whose later timestamp wins (fold.h). Merges
  * must agree even on the values of a broken node, so the rest is ordered too. Comparing the bytes instead of their hash
  * and size would cost milliseconds for a large value. */
 static int value_compare_contents(const struct value *a, const struct value *b) {
-    int order = compare_numbers(a->time.value, b->time.value);
-    order = order != 0 ? order : compare_numbers(a->type, b->type);
-    order = order != 0 ? order : compare_numbers(a->format, b->format);
-    order = order != 0 ? order : compare_numbers(a->hash.high, b->hash.high);
-    order = order != 0 ? order : compare_numbers(a->hash.low, b->hash.low);
-    return order != 0 ? order : compare_numbers(a->bytes.size, b->bytes.size);
+    int order = compare_u64(a->time.value, b->time.value);
+    order = order != 0 ? order : compare_u64(a->type, b->type);
+    order = order != 0 ? order : compare_u64(a->format, b->format);
+    order = order != 0 ? order : compare_u64(a->hash.high, b->hash.high);
+    order = order != 0 ? order : compare_u64(a->hash.low, b->hash.low);
+    return order != 0 ? order : compare_u64(a->bytes.size, b->bytes.size);
 }
 
 static struct value value_merge(const struct value *a, const struct value *b) {

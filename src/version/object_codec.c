@@ -175,9 +175,7 @@ static uint8_t *store_value(uint8_t *to, const struct context *context, const st
     }
     memcpy(to, hash, sizeof(hash));
     to = varint_store(to + sizeof(hash), bytes.size);
-    if (bytes.size > 0) {
-        memcpy(to, bytes.data, bytes.size);
-    }
+    view_store(to, bytes);
     return to + bytes.size;
 }
 

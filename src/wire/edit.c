@@ -91,9 +91,7 @@ static const char *apply_fields(struct reader steps, struct view before, struct 
     }
     size_t size = end > before.size ? end : before.size;
     *ret_value = blob_take(blobs, size);
-    if (before.size > 0) {
-        memcpy(ret_value->data, before.data, before.size);
-    }
+    view_store(ret_value->data, before);
     if (size > before.size) {
         memset(ret_value->data + before.size, 0, size - before.size);
     }

@@ -98,10 +98,6 @@ void message_add_partition(struct buffer *buffer, struct partition partition) {
     write_u16(buffer, partition.value);
 }
 
-void message_end(struct buffer *buffer, size_t begun) {
-    frame_end(buffer, begun);
-}
-
 bool message_decode_roots(struct view body, struct message_roots *ret_message) {
     struct reader reader = reader_of(body);
     struct message_roots message = {.ring = read_digest(&reader)};

@@ -80,8 +80,6 @@ size_t message_begin_same(struct buffer *buffer, uint32_t losses);
 size_t message_begin_sync_offer(struct buffer *buffer);
 /* To SAME or SYNC_OFFER. */
 void message_add_partition(struct buffer *buffer, struct partition partition);
-/* Ends what a message_begin_...() began. */
-void message_end(struct buffer *buffer, size_t begun);
 
 bool message_decode_roots(struct view body, struct message_roots *ret_message);
 bool message_decode_same(struct view body, uint32_t *ret_losses, struct reader *ret_same);

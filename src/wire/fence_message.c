@@ -56,10 +56,6 @@ void message_add_proof(struct buffer *buffer, const struct proof_key *key) {
     write_digest(buffer, key->what);
 }
 
-void message_end_proof(struct buffer *buffer, size_t begun) {
-    frame_end(buffer, begun);
-}
-
 bool proof_next_key(struct reader *list, struct proof_key *ret_key) {
     if (reader_left(list) == 0) {
         return false;

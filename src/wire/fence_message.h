@@ -72,7 +72,6 @@ size_t message_begin_proof(struct buffer *buffer, enum fence_message_kind kind, 
 /* The same without a frame: a body, whose list follows. */
 void message_add_proof_head(struct buffer *buffer, const struct message_proof *head);
 void message_add_proof(struct buffer *buffer, const struct proof_key *key);
-void message_end_proof(struct buffer *buffer, size_t begun);
 /* False on anything malformed, the list included. */
 bool message_decode_proof(struct view body, struct message_proof *ret_message);
 /* False at the end of a list that was decoded. */

@@ -16,9 +16,7 @@ static bool read_address(struct reader *reader, char *address) {
         return false;
     }
     memset(address, 0, MEMBER_ADDRESS_SIZE);
-    if (text.size > 0) {
-        memcpy(address, text.data, text.size);
-    }
+    view_store(address, text);
     return member_address_is_plain(address);
 }
 

@@ -64,3 +64,18 @@ void resp_write_command(struct buffer *buffer, const struct view *arguments, siz
         resp_write_bulk(buffer, arguments[i]);
     }
 }
+
+void resp_write_decimal(struct buffer *buffer, uint64_t number) {
+    uint8_t digits[DECIMAL_BYTES_MOST];
+    resp_write_bulk(buffer, view_of(digits, (size_t)(decimal_store(digits, number) - digits)));
+}
+
+void resp_write_text_field(struct buffer *buffer, struct view name, struct view value) {
+    resp_write_bulk(buffer, name);
+    resp_write_bulk(buffer, value);
+}
+
+void resp_write_count_field(struct buffer *buffer, struct view name, uint64_t value) {
+    resp_write_bulk(buffer, name);
+    resp_write_integer(buffer, (int64_t)value);
+}

@@ -58,10 +58,7 @@ static inline void resp_write_bulk(struct buffer *buffer, struct view bytes) {
     }
     uint8_t *to = buffer_reserve(buffer, RESP_LINE_BYTES_MOST + bytes.size + 2);
     uint8_t *after = resp_line_store(to, '$', bytes.size);
-    if (bytes.size > 0) {
-        memcpy(after, bytes.data, bytes.size);
-        after += bytes.size;
-    }
+    after = view_store(after, bytes);
     *after++ = '\r';
     *after++ = '\n';
     buffer_commit(buffer, (size_t)(after - to));
@@ -129,5 +126,10 @@ void resp_write_verbatim(struct buffer *buffer, const char format[3], struct vie
 
 /* A request, as clients send them. */
 void resp_write_command(struct buffer *buffer, const struct view *arguments, size_t count);
+/* A number as a bulk string. */
+void resp_write_decimal(struct buffer *buffer, uint64_t number);
+/* One entry of a map. */
+void resp_write_text_field(struct buffer *buffer, struct view name, struct view value);
+void resp_write_count_field(struct buffer *buffer, struct view name, uint64_t value);
 
 #endif

@@ -8,7 +8,7 @@ enum { READ_ONLY = 0x80, HAS_MORE = 0x40, HAS_RIGHTS = 0x20, REPORTING_BITS = 0x
 /* Beside the kind. */
 enum { WATCHES_FIELDS = 0x80 };
 
-static void write_views(struct buffer *buffer, const struct view *views, size_t count) {
+void view_list_write(struct buffer *buffer, const struct view *views, size_t count) {
     write_varint(buffer, count);
     for (size_t i = 0; i < count; i++) {
         write_sized(buffer, views[i]);
@@ -48,8 +48,8 @@ void script_message_encode(struct buffer *buffer, const struct script_message *m
                        (message->rights.size > 0 ? HAS_RIGHTS : 0) | (int)message->reporting << REPORTING_SHIFT));
     write_u8(buffer, message->database);
     write_sized(buffer, message->text);
-    write_views(buffer, message->keys, message->key_count);
-    write_views(buffer, message->arguments, message->argument_count);
+    view_list_write(buffer, message->keys, message->key_count);
+    view_list_write(buffer, message->arguments, message->argument_count);
     if (has_more) {
         write_more(buffer, message);
     }
@@ -61,7 +61,7 @@ void script_message_encode(struct buffer *buffer, const struct script_message *m
     }
 }
 
-static const struct view *read_views(struct reader *reader, struct arena *arena, size_t *ret_count) {
+const struct view *view_list_read(struct reader *reader, struct arena *arena, size_t *ret_count) {
     uint64_t count = read_varint(reader);
     if (reader->failed || count > reader_left(reader)) {
         reader->failed = true;
@@ -109,8 +109,8 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
     message.is_read_only = (protocol & READ_ONLY) != 0;
     message.database = read_u8(&reader);
     message.text = read_sized(&reader);
-    message.keys = read_views(&reader, arena, &message.key_count);
-    message.arguments = read_views(&reader, arena, &message.argument_count);
+    message.keys = view_list_read(&reader, arena, &message.key_count);
+    message.arguments = view_list_read(&reader, arena, &message.argument_count);
     if ((protocol & HAS_MORE) != 0) {
         read_more(&reader, arena, &message);
     }
@@ -131,7 +131,7 @@ bool script_message_decode(struct view bytes, struct arena *arena, struct script
 
 void batch_add_command(struct buffer *buffer, const struct view *arguments, size_t count) {
     write_u8(buffer, BATCH_COMMAND);
-    write_views(buffer, arguments, count);
+    view_list_write(buffer, arguments, count);
 }
 
 void batch_add_bytes(struct buffer *buffer, enum batch_entry_kind kind, struct view bytes) {
@@ -146,7 +146,7 @@ bool batch_read(struct reader *reader, struct arena *arena, struct batch_entry *
     uint8_t kind = read_u8(reader);
     *ret_entry = (struct batch_entry){.kind = (enum batch_entry_kind)kind};
     if (kind == BATCH_COMMAND) {
-        ret_entry->arguments = read_views(reader, arena, &ret_entry->count);
+        ret_entry->arguments = view_list_read(reader, arena, &ret_entry->count);
         reader->failed = reader->failed || ret_entry->count == 0;
     } else {
         ret_entry->bytes = read_sized(reader);

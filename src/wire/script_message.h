@@ -81,4 +81,8 @@ void script_message_encode(struct buffer *buffer, const struct script_message *m
 /* Borrows from the bytes; arrays lie in the arena. */
 bool script_message_decode(struct view bytes, struct arena *arena, struct script_message *ret_message);
 
+/* A count, and each view with its size. */
+void view_list_write(struct buffer *buffer, const struct view *views, size_t count);
+const struct view *view_list_read(struct reader *reader, struct arena *arena, size_t *ret_count);
+
 #endif

@@ -28,3 +28,41 @@ static void take_figure(void *self, struct view name, enum figure_kind kind, uin
 struct figure_list text_figures(struct buffer *text) {
     return (struct figure_list){.self = text, .take = take_figure};
 }
+
+/* The size of the first word. A code span counts as one word, so that no line breaks inside it. */
+static size_t word_size(struct view text) {
+    bool is_in_code = false;
+    size_t size = 0;
+    for (; size < text.size && (is_in_code || text.data[size] != ' '); size++) {
+        is_in_code = is_in_code != (text.data[size] == '`');
+    }
+    return size;
+}
+
+void text_append_wrapped(struct buffer *text, struct view paragraph, struct view indent) {
+    enum { LINE_COLUMNS_MAX = 120 };
+    size_t column = 0;
+    for (size_t at = 0; at < paragraph.size;) {
+        struct view rest = view_slice(paragraph, at, paragraph.size - at);
+        struct view word = view_slice(rest, 0, word_size(rest));
+        if (column > 0 && column + 1 + word.size > LINE_COLUMNS_MAX) {
+            buffer_append_string(text, "\n");
+            buffer_append_view(text, indent);
+            column = indent.size;
+        } else if (column > 0) {
+            buffer_append_string(text, " ");
+            column++;
+        }
+        buffer_append_view(text, word);
+        column += word.size;
+        at += word.size + 1;
+    }
+    buffer_append_string(text, "\n");
+}
+
+void text_append_paragraphs(struct buffer *text, const char *paragraphs) {
+    for (struct view rest = view_of_string(paragraphs); rest.size > 0;) {
+        buffer_append_byte(text, '\n');
+        text_append_wrapped(text, view_take_until(&rest, '\n'), VIEW(""));
+    }
+}

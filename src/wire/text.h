@@ -12,4 +12,9 @@ void text_append_line(struct buffer *text, struct view name, uint64_t number);
 /* Takes figures as such lines, onto the end of the text. */
 struct figure_list text_figures(struct buffer *text);
 
+/* Appends a paragraph of the manual, wrapped. Every line but the first starts with `indent`. */
+void text_append_wrapped(struct buffer *text, struct view paragraph, struct view indent);
+/* Appends each line of `paragraphs` as a wrapped paragraph after an empty line. */
+void text_append_paragraphs(struct buffer *text, const char *paragraphs);
+
 #endif

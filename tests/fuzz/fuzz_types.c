@@ -409,7 +409,7 @@ static void check_order(struct fuzzed_program *program, struct replica *replica,
     for (size_t i = 0; i + 3 < all->count; i += 2) {
         double score;
         double next;
-        ENSURE(score_parse(all->items[i + 1].text, &score) && score_parse(all->items[i + 3].text, &next));
+        ENSURE(double_read(all->items[i + 1].text, &score) && double_read(all->items[i + 3].text, &next));
         ENSURE(score < next || (score == next && view_compare(all->items[i].text, all->items[i + 2].text) < 0));
     }
     size_t last = all->count / 2 - 1;

@@ -468,7 +468,7 @@ void peer_proves(struct rig *rig, char peer, enum fence_message_kind kind, const
     buffer_init(&frames);
     size_t begun = message_begin_proof(&frames, kind, &head);
     message_add_proof(&frames, &(struct proof_key){name, hash_tree_entry(0, name, bytes)});
-    message_end_proof(&frames, begun);
+    frame_end(&frames, begun);
     send_and_release(rig, peer, 0, &frames);
 }
 
@@ -484,7 +484,7 @@ void peer_prunes(struct rig *rig, char peer, enum fence_message_kind kind, const
     buffer_init(&frames);
     size_t begun = message_begin_proof(&frames, kind, &head);
     message_add_proof(&frames, &(struct proof_key){rig_key_name(rig, key), proof_of_entry(context.vector[0])});
-    message_end_proof(&frames, begun);
+    frame_end(&frames, begun);
     send_and_release(rig, peer, 0, &frames);
 }
 

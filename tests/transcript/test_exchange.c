@@ -130,7 +130,7 @@ static void roots_of_one_who_has_not_heard_of_a_loss_are_no_meeting(void **state
         buffer_init(&frames);
         size_t begun = message_begin_roots(&frames, &head);
         message_add_root(&frames, &(struct exchange_root){.partition = {0}, .root = (struct digest){0}});
-        message_end(&frames, begun);
+        frame_end(&frames, begun);
         peer_sends(rig, 'B', 0, false, &frames);
         buffer_release(&frames);
         assert_int_equal(met_with(rig, 0) != 0, heard == 1);
@@ -144,7 +144,7 @@ static void root_from(struct rig *rig, char peer, struct partition partition, st
     buffer_init(&frames);
     size_t begun = message_begin_roots(&frames, &head);
     message_add_root(&frames, &(struct exchange_root){.partition = partition, .root = digest});
-    message_end(&frames, begun);
+    frame_end(&frames, begun);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }

@@ -20,7 +20,7 @@ static void root_from(struct rig *rig, char peer, struct partition partition) {
     struct buffer frames = {0};
     const size_t begun = message_begin_roots(&frames, &(struct message_roots){.ring = ring_digest(rig->ring)});
     message_add_root(&frames, &(struct exchange_root){.partition = partition, .root = {7, 7}});
-    message_end(&frames, begun);
+    frame_end(&frames, begun);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }

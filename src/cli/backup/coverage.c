@@ -56,9 +56,7 @@ static struct ring *newest_ring(const struct backup_reader *reader) {
             newest = ring;
             ring = older;
         }
-        if (ring != NULL) {
-            ring_free(ring);
-        }
+        ring_free(ring);
     }
     return newest;
 }
@@ -308,9 +306,7 @@ struct backup_coverage *backup_coverage_new(const struct backup_reader *reader, 
 }
 
 void backup_coverage_free(struct backup_coverage *coverage) {
-    if (coverage->ring != NULL) {
-        ring_free(coverage->ring);
-    }
+    ring_free(coverage->ring);
     heap_give(coverage->states);
     heap_give(coverage);
 }

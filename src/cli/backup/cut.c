@@ -61,8 +61,7 @@ static void await_snapshot(const struct cut_plan *plan, struct cut_node *node) {
             job_sleep(plan->job, BUSY_DELAY_MS);
             request_snapshot(node);
         } else {
-            buffer_clear(&node->reply);
-            buffer_append_view(&node->reply, reply->text);
+            buffer_set(&node->reply, reply->text);
             node->state = reply_is_error(reply) ? CUT_NODE_REFUSED : CUT_NODE_READY;
             return;
         }

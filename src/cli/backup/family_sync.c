@@ -139,8 +139,7 @@ static bool apply_page(struct sync *sync) {
         return false;
     }
     delete_below(sync, item.key);
-    buffer_clear(&sync->from);
-    buffer_append_view(&sync->from, item.key);
+    buffer_set(&sync->from, item.key);
     return sync->totals->digest - digest_before == item.digest;
 }
 

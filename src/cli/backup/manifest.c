@@ -20,9 +20,9 @@ struct backup_path backup_path(const char *folder, const char *name) {
 
 struct view manifest_value(struct view manifest, const char *name) {
     while (manifest.size > 0) {
-        struct view line = text_split(&manifest, '\n');
-        if (view_equal(text_split(&line, ' '), view_of_string(name))) {
-            return text_split(&line, '\r');
+        struct view line = view_take_until(&manifest, '\n');
+        if (view_equal(view_take_until(&line, ' '), view_of_string(name))) {
+            return view_take_until(&line, '\r');
         }
     }
     return VIEW("");

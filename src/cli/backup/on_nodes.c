@@ -58,9 +58,7 @@ static void take_field(struct view manifest, const char *name, char field[FIELD_
 
 /* The reason is at the end of the error. The path before it may contain any words. */
 static bool blames_read_only_disk(struct view error) {
-    const char *reason = strerrordesc_np(EROFS);
-    size_t size = strlen(reason);
-    return error.size >= size && memcmp(error.data + error.size - size, reason, size) == 0;
+    return view_ends_with(error, view_of_string(strerrordesc_np(EROFS)));
 }
 
 static void take_refusal(struct copy *copy, struct view error) {

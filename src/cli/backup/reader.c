@@ -1,6 +1,7 @@
 #include "cli/backup/reader.h"
 
 #include "base/arena.h"
+#include "base/heap.h"
 #include "cli/remote/reply.h"
 #include "replica/hint_record.h"
 #include "replica/tree_nodes.h"
@@ -231,10 +232,8 @@ static void backup_close(struct backup *backup) {
 
 struct backup_reader *backup_reader_open(const char *const *folders, size_t count, struct restore_report *report,
                                          char ret_error[BACKUP_ERROR_SIZE]) {
-    struct backup_reader *reader = calloc(1, sizeof(*reader));
-    ENSURE(reader != NULL);
-    reader->backups = calloc(count, sizeof(*reader->backups));
-    ENSURE(reader->backups != NULL);
+    struct backup_reader *reader = heap_take_zeroed(sizeof(*reader));
+    reader->backups = heap_take_zeroed(count * sizeof(*reader->backups));
     arena_init(&reader->arena);
     buffer_init(&reader->key);
     reader->report = report;
@@ -264,8 +263,8 @@ void backup_reader_close(struct backup_reader *reader) {
     }
     arena_release(&reader->arena);
     buffer_release(&reader->key);
-    free(reader->backups);
-    free(reader);
+    heap_give(reader->backups);
+    heap_give(reader);
 }
 
 /* ---- reading ---- */
@@ -350,8 +349,7 @@ bool backup_reader_next(struct backup_reader *reader, struct backup_key *ret_key
         return false;
     }
     *ret_key = (struct backup_key){.object = object_empty()};
-    buffer_clear(&reader->key);
-    buffer_append_view(&reader->key, least);
+    buffer_set(&reader->key, least);
     bool is_place = object_place_read(buffer_view(&reader->key), &ret_key->partition, &hash, &ret_key->name);
     ENSURE(is_place); /* a run has no others */
     struct backup_copy *copies = ARENA_ARRAY(&reader->arena, struct backup_copy, reader->count * 2);
@@ -378,9 +376,7 @@ static bool get(struct leaf_port *port, enum leaf_family family, struct view pla
 static struct view place_of(struct partition partition, uint64_t hash, struct view name, struct arena *arena) {
     uint8_t *place = arena_take(arena, PLACE_BYTES + name.size);
     object_place_write(place, partition, hash);
-    if (name.size > 0) {
-        memcpy(place + PLACE_BYTES, name.data, name.size);
-    }
+    view_store(place + PLACE_BYTES, name);
     return view_of(place, PLACE_BYTES + name.size);
 }
 

@@ -1,5 +1,7 @@
 #include "cli/copy/limit_replies.h"
 
+#include "cli/remote/reply.h"
+
 /* A script's wrapping adds a few words, so a long error of its own need not be searched to the end. */
 enum { SEARCHED_BYTES_MAX = 1024 };
 
@@ -31,19 +33,10 @@ static const char *const phrases[] = {
     "SORT with patterns and STORE can read",
 };
 
-static bool contains(struct view text, struct view phrase) {
-    for (size_t at = 0; at + phrase.size <= text.size; at++) {
-        if (text.data[at] == phrase.data[0] && view_equal(view_slice(text, at, phrase.size), phrase)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool error_reports_limit(struct view text) {
     struct view start = view_slice(text, 0, text.size < SEARCHED_BYTES_MAX ? text.size : SEARCHED_BYTES_MAX);
     for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++) {
-        if (contains(start, view_of_string(phrases[i]))) {
+        if (text_contains(start, phrases[i])) {
             return true;
         }
     }

@@ -30,9 +30,9 @@ static struct view read_file(const char *path, struct arena *arena) {
 /* AWS serves streams from another host. Other servers have one endpoint for both. */
 static void take_endpoint(struct aws_settings *settings, const char *url, struct arena *arena) {
     struct view authority = text_after(view_of_string(url), "://", '/');
-    struct view domain = text_split(&authority, ':');
-    const bool is_dynamodb = text_is_among(text_split(&domain, '.'), "dynamodb");
-    const struct view region = text_split(&domain, '.');
+    struct view domain = view_take_until(&authority, ':');
+    const bool is_dynamodb = text_is_among(view_take_until(&domain, '.'), "dynamodb");
+    const struct view region = view_take_until(&domain, '.');
     if (is_dynamodb && text_is_among(domain, "amazonaws.com amazonaws.com.cn api.aws")) {
         const bool is_dual_stack = text_is_among(domain, "api.aws");
         settings->region = arena_string(arena, region);

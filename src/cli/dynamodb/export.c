@@ -5,6 +5,7 @@
 #include "cli/dynamodb/transfer.h"
 #include "cli/random_number.h"
 #include "dynamodb/request/item_json.h"
+#include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "server/clock.h"
 #include "server/folder.h"
@@ -147,12 +148,7 @@ static struct view s3_key(struct table_export *export, const char *name) {
 }
 
 static struct view iso_time(uint64_t ms, struct arena *arena) {
-    const time_t seconds = (time_t)(ms / 1000);
-    struct tm civil = {0};
-    char text[32] = "";
-    (void)gmtime_r(&seconds, &civil);
-    (void)strftime(text, sizeof(text), "%Y-%m-%dT%H:%M:%S", &civil);
-    return view_of_string(arena_printf(arena, "%s.%03uZ", text, (unsigned)(ms % 1000)));
+    return FORMAT(arena, "%Z", text_of_time(ms, arena));
 }
 
 /* Releases the text. */

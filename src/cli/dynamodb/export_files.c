@@ -1,5 +1,7 @@
 #include "cli/dynamodb/export_files.h"
 
+#include "base/ascii.h"
+#include "base/base64url.h"
 #include "base/ensure.h"
 #include "dynamodb/request/item_json.h"
 
@@ -29,10 +31,8 @@ const char *arena_printf(struct arena *arena, const char *format, ...) {
 /* ---- checksums ---- */
 
 static struct view hex_of(struct view bytes, struct arena *arena) {
-    char *text = arena_take(arena, 2 * bytes.size + 1);
-    for (size_t i = 0; i < bytes.size; i++) {
-        (void)snprintf(text + 2 * i, 3, "%02x", bytes.data[i]);
-    }
+    char *text = arena_take(arena, 2 * bytes.size);
+    hex_encode(bytes, text);
     return view_of(text, 2 * bytes.size);
 }
 

@@ -42,11 +42,6 @@ static void add_path(struct search *search, struct paths *paths, const char *pat
     paths->all[paths->count++] = path;
 }
 
-static const char *name_of(const char *path) {
-    const char *slash = strrchr(path, '/');
-    return slash != NULL ? slash + 1 : path;
-}
-
 static void add_file(struct import_plan *plan, struct data_file file) {
     plan->files = arena_grow(&plan->arena, plan->files, plan->count, sizeof(*plan->files));
     plan->files[plan->count++] = file;
@@ -82,7 +77,7 @@ static bool check_manifest(struct search *search, const char *folder, const char
             continue;
         }
         struct view text = read_text(search, checksum);
-        const struct view digest = text_split(&text, ' ');
+        const struct view digest = view_take_until(&text, ' ');
         if (digest.size != md5.hex.size && digest.size != md5.base64.size) {
             command_complain(search->job->command, "ignoring %s, which has no MD5 checksum", checksum);
         } else if (!view_equal_ignoring_case(digest, md5.hex) && !view_equal(digest, md5.base64)) {
@@ -112,7 +107,7 @@ static const char *find_data_file(struct search *search, const struct export *ex
     static const char *const places[] = {"data", "../data", "."};
     struct view name = key;
     while (key.size > 0) {
-        name = text_split(&key, '/');
+        name = view_take_until(&key, '/');
     }
     for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
         const char *path =
@@ -194,7 +189,7 @@ static bool have_same_table(const struct export *one, const struct export *other
 /* The name of an export's folder begins with the time at which the export began. Returns 0 for any other name. */
 static uint64_t start_of_export(const char *folder) {
     enum { TIME_DIGITS = 14 };
-    const char *name = name_of(folder);
+    const char *name = basename(folder);
     return strspn(name, "0123456789") == TIME_DIGITS ? strtoull(name, NULL, 10) : 0;
 }
 
@@ -248,9 +243,9 @@ static void plan_exports(struct search *search) {
 
 /* The endings are separated by spaces. */
 static bool has_ending(const char *path, struct view endings) {
-    const char *ending = strrchr(name_of(path), '.');
+    const char *ending = strrchr(basename(path), '.');
     while (ending != NULL && endings.size > 0) {
-        if (view_equal_ignoring_case(view_of_string(ending), text_split(&endings, ' '))) {
+        if (view_equal_ignoring_case(view_of_string(ending), view_take_until(&endings, ' '))) {
             return true;
         }
     }
@@ -259,12 +254,12 @@ static bool has_ending(const char *path, struct view endings) {
 
 /* Ion and Zstandard files are included, so that the import names their format instead of finding nothing. */
 static bool is_data_file(const char *path) {
-    return name_of(path)[0] != '.' && has_ending(path, VIEW(".json .jsonl .ndjson .gz .ion .zst"));
+    return basename(path)[0] != '.' && has_ending(path, VIEW(".json .jsonl .ndjson .gz .ion .zst"));
 }
 
 /* Opening a pipe could block, and a broken link may stand for a disk that is not mounted. */
 static void leave_out(struct search *search, const char *path, const char *reason) {
-    const bool is_hidden = name_of(path)[0] == '.';
+    const bool is_hidden = basename(path)[0] == '.';
     const bool has_other_format =
         !is_hidden && has_ending(path, VIEW(".csv .tsv .parquet .ion .zst .zip .tar .tgz .bz2 .xz .lz4 .7z"));
     struct stat status;
@@ -312,7 +307,7 @@ static void add_listed_names(struct search *search, const struct export *export)
         const struct json_value *entry = NULL;
         if (json_value_parse(line, SIZE_MAX, search->arena, &entry) == NULL) {
             add_path(search, &search->listed,
-                     name_of(arena_string(search->arena, member_text(entry, "dataFileS3Key"))));
+                     basename(arena_string(search->arena, member_text(entry, "dataFileS3Key"))));
         }
     }
     line_reader_close(&list);
@@ -334,7 +329,7 @@ static void check_unlisted_files(struct search *search) {
     qsort((void *)listed->all, listed->count, sizeof(*listed->all), compare_names);
     for (size_t i = 0; i < search->files.count && job_ok(search->job); i++) {
         const char *path = search->files.all[i];
-        const char *name = name_of(path);
+        const char *name = basename(path);
         if (bsearch((const void *)&name, (const void *)listed->all, listed->count, sizeof(name), compare_names) ==
             NULL) {
             leave_out(search, path, "no export's manifest lists it (a download may be unfinished)");
@@ -348,7 +343,7 @@ static bool has_begun_export(struct search *search, const char *folder) {
     struct view names =
         VIEW(EXPORT_STARTED " " EXPORT_FILE_LIST ".json " EXPORT_FILE_LIST ".md5 " EXPORT_FILE_LIST ".checksum");
     while (names.size > 0) {
-        if (exists(search, folder, arena_string(search->arena, text_split(&names, ' ')))) {
+        if (exists(search, folder, arena_string(search->arena, view_take_until(&names, ' ')))) {
             return true;
         }
     }
@@ -419,7 +414,7 @@ static void check_data_files(const struct import_plan *plan, struct job *job) {
 bool import_plan_make(struct import_plan *plan, struct job *job, const char *source) {
     struct search search = {.plan = plan, .job = job, .arena = &plan->arena};
     const char *slash = strrchr(source, '/');
-    const char *name = name_of(source);
+    const char *name = basename(source);
     struct stat status;
     if (stat(source, &status) != 0) {
         return job_fail(job, "cannot read %s: %s", source, strerror(errno));

@@ -19,11 +19,6 @@ struct stream_shard {
     struct buffer sequence; /* of the last record that was read */
 };
 
-static void set_text(struct buffer *buffer, struct view text) {
-    buffer_clear(buffer);
-    buffer_append_view(buffer, text);
-}
-
 static bool works(const struct stream_reader *reader) {
     return job_ok(reader->source->job) && reader->status.gap == NULL;
 }
@@ -41,7 +36,7 @@ static void add_shard(struct stream_reader *reader, const struct json_value *jso
     if (map_first(&reader->shards, hash64(id, 0)) == NULL) {
         struct stream_shard *shard = heap_take_zeroed(sizeof(*shard));
         shard->state = is_closed && state == SHARD_SKIPS_TO_END ? SHARD_ENDED : state;
-        set_text(&shard->id, id);
+        buffer_set(&shard->id, id);
         map_insert(&reader->shards, &shard->node, hash64(id, 0));
     }
 }
@@ -95,12 +90,12 @@ static int64_t take_page(struct stream_reader *reader, struct stream_shard *shar
     for (const struct json_value *record = member_first(page, "Records"); record != NULL; record = record->next) {
         change = member(record, "dynamodb");
         items_add_json(keys, member(change, "Keys"), reader->source->job, arena);
-        set_text(&shard->sequence, member_text(change, "SequenceNumber"));
+        buffer_set(&shard->sequence, member_text(change, "SequenceNumber"));
         /* The TTL goes on deleting items after the clients have stopped, which must not hold up the cut-over. */
         reader->status.writes += text_is_among(member_text(member(record, "userIdentity"), "Type"), "Service") ? 0 : 1;
     }
-    set_text(&shard->iterator,
-             member_text(page, shard->state == SHARD_READING ? "NextShardIterator" : "ShardIterator"));
+    buffer_set(&shard->iterator,
+               member_text(page, shard->state == SHARD_READING ? "NextShardIterator" : "ShardIterator"));
     shard->state = buffer_size(&shard->iterator) > 0 ? SHARD_READING : SHARD_ENDED;
     reader->list_at_ms = shard->state == SHARD_ENDED ? 0 : reader->list_at_ms;
     const double time_s = strtod(arena_string(arena, member_text(change, "ApproximateCreationDateTime")), NULL);

@@ -46,9 +46,7 @@ static struct tracked_key *find_or_add(struct changes *changes, uint64_t databas
     }
     key = heap_take(sizeof(*key) + name.size);
     *key = (struct tracked_key){.database = (uint32_t)database, .size = (uint32_t)name.size};
-    if (name.size > 0) {
-        memcpy(key->name, name.data, name.size);
-    }
+    view_store(key->name, name);
     map_insert(&changes->keys, &key->node, hash64(name, database));
     changes->bytes += sizeof(*key) + name.size;
     return key;

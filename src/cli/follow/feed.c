@@ -129,9 +129,9 @@ void feed_free(struct feed *feed) {
 
 static void take_sync_reply(struct feed *feed, struct view line) {
     struct view rest = line;
-    struct view word = text_split(&rest, ' ');
+    struct view word = view_take_until(&rest, ' ');
     if (view_equal(word, VIEW("+FULLRESYNC"))) {
-        feed->position.history = hash64(text_split(&rest, ' '), 0);
+        feed->position.history = hash64(view_take_until(&rest, ' '), 0);
         feed->position.offset = text_number(rest);
         feed->state = FEED_AWAITING_SNAPSHOT;
         return;

@@ -147,8 +147,7 @@ static void check_records(struct dump_file *file, struct rdb_reader *reader) {
             check_aof_base(file->window.job, file->window.path);
         }
         if (record.kind == RDB_RECORD_KEY) {
-            buffer_clear(&key);
-            buffer_append_view(&key, record.name);
+            buffer_set(&key, record.name);
         }
         if (record.kind == RDB_RECORD_KEY || record.kind == RDB_RECORD_MODULE_DATA) {
             rdb_read_value(reader, record.type, (struct rdb_visitor){0});

@@ -20,8 +20,8 @@ static bool check_target(struct import *import) {
     struct remote *target = &import->target;
     const struct resp_reply *marker = remote_ask(target, NULL, 0, WORDS(VIEW("GET"), VIEW(IMPORT_MARKER_KEY)));
     struct view history = marker->text;
-    const bool has_history = view_equal(text_split(&history, '\n'), VIEW(MARKER_FORMAT_2));
-    import->resumes = view_equal(has_history ? text_split(&history, '\n') : marker->text, import->source_name);
+    const bool has_history = view_equal(view_take_until(&history, '\n'), VIEW(MARKER_FORMAT_2));
+    import->resumes = view_equal(has_history ? view_take_until(&history, '\n') : marker->text, import->source_name);
     buffer_append_view(&import->history, import->resumes ? history : VIEW(""));
     if (!remote_expect(target, marker, "GET")) {
         return false;

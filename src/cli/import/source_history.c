@@ -24,9 +24,9 @@ struct source_state {
 
 static struct shard_identity take_identity(struct view *history) {
     struct shard_identity identity;
-    struct view line = text_split(history, '\n');
+    struct view line = view_take_until(history, '\n');
     for (int i = 0; i < FIELD_COUNT; i++) {
-        identity.fields[i] = text_number(text_split(&line, ' '));
+        identity.fields[i] = text_number(view_take_until(&line, ' '));
     }
     return identity;
 }

@@ -26,7 +26,7 @@ static bool percent_decode(struct view text, char ret_text[LOGIN_PASSWORD_SIZE])
 
 const char *source_url_parse(const char *text, struct source_url *ret_url) {
     struct view rest = view_of_string(text);
-    struct view scheme = text_split(&rest, ':');
+    struct view scheme = view_take_until(&rest, ':');
     char address[ADDRESS_TEXT_SIZE];
     *ret_url = (struct source_url){.uses_tls = text_is_among(scheme, "rediss valkeys")};
     if ((!ret_url->uses_tls && !text_is_among(scheme, "redis valkey")) || !view_starts_with(rest, VIEW("//"))) {
@@ -36,12 +36,12 @@ const char *source_url_parse(const char *text, struct source_url *ret_url) {
     const char *at = strrchr(start, '@');
     /* Without a colon it is a password, as for redis-cli. */
     struct view password = view_of(start, at == NULL ? 0 : (size_t)(at - start));
-    struct view user = text_contains(password, ":") ? text_split(&password, ':') : VIEW("");
+    struct view user = text_contains(password, ":") ? view_take_until(&password, ':') : VIEW("");
     if (!percent_decode(user, ret_url->user) || !percent_decode(password, ret_url->password)) {
         return "the user or password in the source's URL is too long, or has a zero byte";
     }
     rest = view_of_string(at == NULL ? start : at + 1);
-    struct view host = text_split(&rest, '/');
+    struct view host = view_take_until(&rest, '/');
     if (text_contains(host, "?") || (rest.size > 0 && !view_equal(rest, VIEW("0")))) {
         return "the source's URL must end after the port: all databases are imported";
     }

@@ -35,8 +35,7 @@ static void scan_database(struct scan *scan, struct remote_node *node, uint32_t 
         pipeline_command(&pipeline, WORDS(VIEW("SCAN"), buffer_view(&cursor), VIEW("COUNT"), VIEW("1000")));
         remote_run(scan->remote, &pipeline);
         const struct resp_reply *reply = pipeline.requests[0].reply;
-        buffer_clear(&cursor);
-        buffer_append_view(&cursor, reply_item(reply, 0)->text);
+        buffer_set(&cursor, reply_item(reply, 0)->text);
         if (remote_expect(scan->remote, reply, "SCAN")) {
             handle_page(scan, &pipeline, reply_item(reply, 1));
         }
@@ -63,7 +62,7 @@ static void scan_redis_node(struct scan *scan, struct remote_node *node) {
     remote_expect(scan->remote, info, "INFO");
     buffer_append_view(&lines, info->text);
     for (struct view text = buffer_view(&lines); text.size > 0 && goes_on(scan);) {
-        struct view line = text_split(&text, '\n');
+        struct view line = view_take_until(&text, '\n');
         uint64_t database;
         if (view_starts_with(line, VIEW("db")) && view_to_uint64(text_after(line, "db", ':'), &database)) {
             scan_database(scan, node, (uint32_t)database);

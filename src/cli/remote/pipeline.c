@@ -1,5 +1,6 @@
 #include "cli/remote/pipeline.h"
 
+#include "base/decimal.h"
 #include "cli/remote/reply.h"
 #include "rdb/packed.h"
 #include "types/stream_id.h"
@@ -43,7 +44,7 @@ struct view pipeline_commands_of(const struct pipeline *pipeline, size_t index) 
 }
 
 struct view pipeline_number(struct pipeline *pipeline, uint64_t number) {
-    return packed_integer_text((int64_t)number, &pipeline->arena);
+    return decimal_text((int64_t)number, &pipeline->arena);
 }
 
 struct view pipeline_id(struct pipeline *pipeline, struct rdb_id id) {

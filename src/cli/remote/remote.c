@@ -29,8 +29,8 @@ static void note_error(struct remote *remote, const struct remote_node *node, co
 
 static void redirect(struct remote *remote, const struct remote_node *from, struct request *request,
                      struct view error) {
-    bool is_permanent = view_equal(text_split(&error, ' '), VIEW("MOVED"));
-    uint64_t slot = text_number(text_split(&error, ' '));
+    bool is_permanent = view_equal(view_take_until(&error, ' '), VIEW("MOVED"));
+    uint64_t slot = text_number(view_take_until(&error, ' '));
     struct remote_node *to = topology_node(remote, error, from);
     if (is_permanent) {
         remote->slots[slot % SLOT_COUNT] = to;

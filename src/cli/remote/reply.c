@@ -4,7 +4,7 @@ const struct resp_reply reply_null = {.kind = RESP_REPLY_NULL};
 
 bool reply_has_code(const struct resp_reply *reply, const char *codes) {
     struct view text = reply->text;
-    return reply_is_error(reply) && text_is_among(text_split(&text, ' '), codes);
+    return reply_is_error(reply) && text_is_among(view_take_until(&text, ' '), codes);
 }
 
 const struct resp_reply *reply_item(const struct resp_reply *array, size_t index) {
@@ -21,9 +21,9 @@ const struct resp_reply *reply_field(const struct resp_reply *array, const char 
 
 struct view reply_info(const struct resp_reply *info, const char *name) {
     for (struct view text = info->text; text.size > 0;) {
-        struct view line = text_split(&text, '\n');
-        if (view_equal(text_split(&line, ':'), view_of_string(name))) {
-            return text_split(&line, '\r');
+        struct view line = view_take_until(&text, '\n');
+        if (view_equal(view_take_until(&line, ':'), view_of_string(name))) {
+            return view_take_until(&line, '\r');
         }
     }
     return VIEW("");
@@ -39,13 +39,6 @@ struct resp_reply reply_copy(const struct resp_reply *reply, struct arena *arena
     return copy;
 }
 
-struct view text_split(struct view *text, char separator) {
-    struct view first = view_slice(*text, 0, view_find(*text, (uint8_t)separator));
-    size_t used = first.size < text->size ? first.size + 1 : first.size;
-    *text = view_slice(*text, used, text->size - used);
-    return first;
-}
-
 static const uint8_t *find(struct view text, const char *part) {
     return text.size == 0 ? NULL : memmem(text.data, text.size, part, strlen(part));
 }
@@ -54,7 +47,7 @@ struct view text_after(struct view text, const char *mark, char separator) {
     const uint8_t *found = find(text, mark);
     size_t from = found == NULL ? text.size : (size_t)(found - text.data) + strlen(mark);
     text = view_slice(text, from, text.size - from);
-    return text_split(&text, separator);
+    return view_take_until(&text, (uint8_t)separator);
 }
 
 bool text_contains(struct view text, const char *part) {
@@ -63,7 +56,7 @@ bool text_contains(struct view text, const char *part) {
 
 bool text_is_among(struct view word, const char *words) {
     for (struct view rest = view_of_string(words); rest.size > 0;) {
-        if (view_equal_ignoring_case(text_split(&rest, ' '), word)) {
+        if (view_equal_ignoring_case(view_take_until(&rest, ' '), word)) {
             return true;
         }
     }

@@ -19,8 +19,6 @@ const struct resp_reply *reply_field(const struct resp_reply *array, const char 
 struct view reply_info(const struct resp_reply *info, const char *name);
 struct resp_reply reply_copy(const struct resp_reply *reply, struct arena *arena);
 
-/* Removes the text up to the first separator, and returns it without the separator. */
-struct view text_split(struct view *text, char separator);
 /* Returns what follows the first occurrence of `mark`, up to the separator. */
 struct view text_after(struct view text, const char *mark, char separator);
 bool text_contains(struct view text, const char *part);

@@ -91,14 +91,14 @@ static void read_cluster_node(struct remote *remote, struct view line, const str
     enum { ADDRESS = 1, FLAGS = 2, FIELDS = 8 };
     struct view fields[FIELDS];
     for (int i = 0; i < FIELDS; i++) {
-        fields[i] = text_split(&line, ' ');
+        fields[i] = view_take_until(&line, ' ');
     }
     /* A primary without slots has keys while it imports its first slot. */
     bool is_sound = text_is_among(fields[FLAGS], "master myself,master master,nofailover myself,master,nofailover");
     if (!is_sound && line.size == 0) {
         return;
     }
-    struct view address = text_split(&fields[ADDRESS], '@');
+    struct view address = view_take_until(&fields[ADDRESS], '@');
     struct view hostname = text_after(fields[ADDRESS], ",", ',');
     const uint8_t *colon = memrchr(address.data, ':', address.size);
     /* Certificates name hosts more often than addresses. */
@@ -112,8 +112,8 @@ static void read_cluster_node(struct remote *remote, struct view line, const str
     }
     node->is_shard = true;
     while (line.size > 0 && line.data[0] != '[') {
-        struct view range = text_split(&line, ' ');
-        uint64_t first = text_number(text_split(&range, '-'));
+        struct view range = view_take_until(&line, ' ');
+        uint64_t first = text_number(view_take_until(&range, '-'));
         uint64_t last = range.size > 0 ? text_number(range) : first;
         for (uint64_t slot = first; slot <= last && slot < SLOT_COUNT; slot++) {
             remote->slots[slot] = node;
@@ -144,7 +144,7 @@ static bool read_cluster(struct remote *remote, struct remote_node *reporter) {
         node->is_shard = false;
     }
     for (struct view text = reply->text; text.size > 0;) {
-        read_cluster_node(remote, text_split(&text, '\n'), reporter);
+        read_cluster_node(remote, view_take_until(&text, '\n'), reporter);
     }
     remote->generation += hash_of_shards(remote) == before ? 0 : 1;
     return true;
@@ -210,7 +210,7 @@ bool remote_open_redis(struct remote *remote, struct job *job, const struct addr
         return job_fail(job, "the source %s is a Sentinel; give the address of the primary", address->text);
     }
     struct view version = reply_info(info, "redis_version");
-    remote->has_expiry_times = text_number(text_split(&version, '.')) >= 7;
+    remote->has_expiry_times = text_number(view_take_until(&version, '.')) >= 7;
     remote->current->is_shard = true;
     if (text_contains(info->text, "_mode:cluster")) {
         remote->kind = REMOTE_REDIS_CLUSTER;
@@ -240,7 +240,7 @@ static bool read_members(struct remote *remote) {
     snprintf(remote->member_id, sizeof(remote->member_id), "%.*s", (int)id.size, (const char *)id.data);
     for (struct view text = info->text; text.size > 0;) {
         /* Another region has the same keys, but not yet the writes of this job. */
-        struct view line = text_split(&text, '\n');
+        struct view line = view_take_until(&text, '\n');
         struct remote_node *node =
             text_contains(line, ",remote=1") ? NULL : node_at(remote, VIEW(""), text_after(line, "address=", ','));
         if (node != NULL) {

@@ -45,8 +45,7 @@ struct restore_collection {
 };
 
 static void continue_at(struct restore_collection *collection, struct view key) {
-    buffer_clear(&collection->from);
-    buffer_append_view(&collection->from, key);
+    buffer_set(&collection->from, key);
 }
 
 /* ---- reading the copies ---- */

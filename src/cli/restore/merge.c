@@ -157,8 +157,7 @@ static void keep_sample(struct merger *merger, struct view key, const struct obj
         return;
     }
     struct sampled *sampled = &merger->sample[place];
-    buffer_clear(&sampled->key);
-    buffer_append_view(&sampled->key, key);
+    buffer_set(&sampled->key, key);
     sampled->expires_at = (struct wall_time){0};
     for (uint32_t i = 0; i < object->value_count; i++) {
         sampled->expires_at = expiry_sooner(sampled->expires_at, object->values[i].expiry.at);

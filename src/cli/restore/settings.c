@@ -28,7 +28,7 @@ static const struct resp_reply *try_change(struct restore *sender, struct view r
     bool is_answered = false;
     buffer_append(&words, head, count * sizeof(*head));
     for (; rest.size > 0; count++) {
-        struct view word = text_split(&rest, ' ');
+        struct view word = view_take_until(&rest, ' ');
         buffer_append(&words, &word, sizeof(word));
     }
     for (int i = 0; i < ATTEMPTS; i++, (void)poll(NULL, 0, PAUSE_MS)) {
@@ -142,7 +142,7 @@ static bool find_newest_users(const struct backup_reader *reader, struct view *r
 /* Takes the next word that is not a password hash. Hashes are salted, so equal passwords have different ones. */
 static struct view next_rule(struct view *line) {
     while (line->size > 0) {
-        struct view word = text_split(line, ' ');
+        struct view word = view_take_until(line, ' ');
         if (word.size > 0 && word.data[0] != '#') {
             return word;
         }

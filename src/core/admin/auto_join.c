@@ -39,7 +39,7 @@ static bool can_join(const struct shard *shard, const struct seeker *seeker) {
     return region_rules_problem(shard->ring, &(struct membership){&join, 1, 1}, &join) == NULL &&
            seeker->heard.ns >= instant_after_ms(seeker->first_heard, ASKED_FOR_MS).ns &&
            shard_now(shard).ns < instant_after_ms(seeker->heard, SILENT_FOR_MS).ns &&
-           !membership_has_joined(&shard->roster->log, seeker->member.id);
+           membership_find_join(&shard->roster->log, seeker->member.id) == NULL;
 }
 
 void auto_join_tick(struct shard *shard) {

@@ -17,8 +17,7 @@ void stage_init(struct shard *shard) {
     membership_init(&stage->list);
     if (shard_is_first(shard)) {
         size_t members = shard_member_capacity(shard);
-        stage->told = ARENA_ARRAY(&shard->permanent, uint32_t, members);
-        memset(stage->told, 0, sizeof(*stage->told) * members);
+        stage->told = ARENA_ZEROED(&shard->permanent, uint32_t, members);
         stage->seekers = ARENA_ARRAY(&shard->permanent, struct seeker, STAGE_SEEKERS_MOST);
     }
 }

@@ -149,12 +149,8 @@ static struct blob splice(const struct operation *operation, struct view before,
     if (spliced.size > 0) {
         memset(spliced.data, 0, spliced.size);
     }
-    if (before.size > 0) {
-        memcpy(spliced.data, before.data, before.size);
-    }
-    if (operation->value.size > 0) {
-        memcpy(spliced.data + splice_offset(operation, before), operation->value.data, operation->value.size);
-    }
+    view_store(spliced.data, before);
+    view_store(spliced.data + splice_offset(operation, before), operation->value);
     return spliced;
 }
 

@@ -33,9 +33,7 @@ static void set_list(struct shard *shard, struct acceptor *acceptor, const struc
     acceptor->intents = intents;
     acceptor->list.intents = blob_view(&intents);
     acceptor->lingers_from = instant_after_ms(shard_now(shard), LINGER_MS);
-    if (list_node_linked(&acceptor->with_intents)) {
-        list_remove(&acceptor->with_intents);
-    }
+    list_remove_if_linked(&acceptor->with_intents);
     if (intents.size > 0) {
         list_push_back(&shard->acceptors->with_intents, &acceptor->with_intents);
     }
@@ -143,8 +141,7 @@ void acceptors_update(struct shard *shard) {
     struct acceptors *acceptors = shard->acceptors;
     const uint32_t count = ring_partition_count(shard->ring);
     if (acceptors->of == NULL && shard->has_leaders) {
-        acceptors->of =
-            memset(ARENA_ARRAY(&shard->permanent, struct acceptor, count), 0, count * sizeof(struct acceptor));
+        acceptors->of = ARENA_ZEROED(&shard->permanent, struct acceptor, count);
         list_init(&acceptors->with_intents);
     }
     for (uint32_t i = 0; acceptors->of != NULL && i < count; i++) {
@@ -188,8 +185,8 @@ uint64_t acceptors_oldest_epoch(const struct shard *shard) {
     if (acceptors->of == NULL || MUTANT(INTENT_RELEASES_EPOCH)) {
         return UINT64_MAX;
     }
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const uint64_t epoch = CONTAINER_OF(node, struct acceptor, with_intents)->list.oldest_epoch;
+    LIST_FOR_EACH (struct acceptor, acceptor, with_intents, all) {
+        const uint64_t epoch = acceptor->list.oldest_epoch;
         oldest = epoch < oldest ? epoch : oldest;
     }
     return oldest;

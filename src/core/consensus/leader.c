@@ -39,8 +39,7 @@ static struct leader *find_or_add(struct shard *shard, struct partition partitio
     struct leaders *leaders = shard->leaders;
     if (leaders->of == NULL) {
         const uint32_t count = ring_partition_count(shard->ring);
-        leaders->of =
-            memset(ARENA_ARRAY(&shard->permanent, struct leader *, count), 0, count * sizeof(struct leader *));
+        leaders->of = ARENA_ZEROED(&shard->permanent, struct leader *, count);
     }
     if (leaders->of[partition.value] == NULL) {
         struct leader *leader = ARENA_ARRAY(&shard->permanent, struct leader, 1);
@@ -96,11 +95,9 @@ static void resign(struct shard *shard, struct leader *leader) {
 
 static void call_waiters(struct shard *shard, struct list *waiters, enum round_end end) {
     struct list taken;
-    struct list_node *node;
     list_init(&taken);
     list_append(&taken, waiters);
-    while ((node = list_take_first(&taken)) != NULL) {
-        struct round_waiter *waiter = CONTAINER_OF(node, struct round_waiter, link);
+    LIST_DRAIN (struct round_waiter, waiter, link, &taken) {
         waiter->on_end(shard, waiter, end);
     }
 }
@@ -255,9 +252,7 @@ static struct intent_list next_list(struct shard *shard, struct leader *leader) 
     leader->list.round++;
     leader->list.oldest_epoch = list_empty(&leader->intents) ? 0 : UINT64_MAX;
     buffer_clear(encoded);
-    for (const struct list_node *node = list_first(&leader->intents); node != NULL;
-         node = list_next(&leader->intents, node)) {
-        const struct listed_intent *intent = CONTAINER_OF(node, struct listed_intent, link);
+    LIST_FOR_EACH (const struct listed_intent, intent, link, &leader->intents) {
         write_sized(encoded, intent->bytes);
         leader->list.oldest_epoch =
             intent->epoch < leader->list.oldest_epoch ? intent->epoch : leader->list.oldest_epoch;
@@ -652,12 +647,10 @@ static void on_round_alarm(struct shard *shard, struct alarm *alarm) {
 
 void leaders_run(struct shard *shard) {
     struct list ready;
-    struct list_node *node;
     timers_cancel(&shard->timers, &shard->leaders->next_step.timer);
     list_init(&ready);
     list_append(&ready, &shard->leaders->ready);
-    while ((node = list_take_first(&ready)) != NULL) {
-        struct leader *leader = CONTAINER_OF(node, struct leader, ready);
+    LIST_DRAIN (struct leader, leader, ready, &ready) {
         if (leader->role == LEADER_ENDS) {
             finish_term(shard, leader);
         } else if (leader->role == LEADER_PRE_VOTES && leader->round.id == 0) {

@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "replica/collections.h"
@@ -44,10 +45,6 @@ void expiry_queue_stop(struct shard *shard) {
     shard->expiry_queue = NULL;
 }
 
-static uint64_t lesser(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 /* ---- entries ---- */
 
 /* A key, and what the queue knows about it. */
@@ -69,11 +66,10 @@ static struct lookup look_up(const struct shard *shard, struct partition partiti
     struct lookup found = {.partition = partition, .key = key, .hash = trees_place(shard, key)};
     found.taken_ms = expiry_position_ms(queue->partitions[partition.value].taken - tie_breaker(found.hash));
     found.announced_ms = found.taken_ms;
-    for (struct map_node *node = map_first(&queue->entries, found.hash); node != NULL; node = map_next(node)) {
-        struct expiry_entry *entry = CONTAINER_OF(node, struct expiry_entry, node);
+    MAP_FOR_EACH_MATCH (struct expiry_entry, entry, node, &queue->entries, found.hash) {
         if (view_equal(expiry_entry_key(entry), key)) {
             found.entry = entry;
-            found.announced_ms = lesser(found.taken_ms, expiry_position_ms(entry->earliest.due.ns) - 1);
+            found.announced_ms = min_u64(found.taken_ms, expiry_position_ms(entry->earliest.due.ns) - 1);
         }
     }
     return found;
@@ -113,7 +109,7 @@ static void drop_latest(struct shard *shard) {
         struct timer *latest = timers_expire(&queue->latest, (struct instant){UINT64_MAX});
         struct expiry_entry *entry = CONTAINER_OF(latest, struct expiry_entry, latest);
         if (!MUTANT(EXPIRY_OVERFLOW_LOST)) {
-            queue->limit = lesser(queue->limit, entry->earliest.due.ns - 1);
+            queue->limit = min_u64(queue->limit, entry->earliest.due.ns - 1);
         }
         expiry_queue_remove(shard, entry);
     }
@@ -124,7 +120,7 @@ static void drop_latest(struct shard *shard) {
 static void set_entry(struct shard *shard, const struct lookup *found, uint64_t at_ms, size_t record_bytes) {
     struct expiry_queue *queue = shard->expiry_queue;
     const uint64_t position =
-        lesser(at_ms, expiry_position_ms(UINT64_MAX)) << EXPIRY_HASH_BITS | tie_breaker(found->hash);
+        min_u64(at_ms, expiry_position_ms(UINT64_MAX)) << EXPIRY_HASH_BITS | tie_breaker(found->hash);
     if (found->entry != NULL && found->entry->earliest.due.ns == position) {
         return;
     }
@@ -145,9 +141,7 @@ static void set_entry(struct shard *shard, const struct lookup *found, uint64_t 
                                    .key_bytes = (uint32_t)found->key.size,
                                    .partition = found->partition,
                                    .is_exact = at_ms > found->taken_ms + 1};
-    if (found->key.size > 0) {
-        memcpy(entry->key, found->key.data, found->key.size);
-    }
+    view_store(entry->key, found->key);
     map_insert(&queue->entries, &entry->node, found->hash);
     queue->bytes += memory.size + (size_t)INDEX_BYTES_PER_ENTRY;
     expiry_queue_put_back(shard, entry);
@@ -290,7 +284,7 @@ void expiry_queue_changed(struct shard *shard, struct partition partition, struc
     /* A key can arrive after its expiry: with a short TTL, from another region, or while this replica catches up. No
      * other replica has announced it if it was written or has expired since this one took over. */
     if (new_ms != 0 && (new_ms > expiry_position_ms(state->inherited) || written_ms(&after) >= state->in_touch.ms)) {
-        from_ms = lesser(from_ms, new_ms - 1);
+        from_ms = min_u64(from_ms, new_ms - 1);
     }
     set_entry(shard, &found, next_expiry_ms(shard, &after, from_ms, NULL), encoded.size);
 }
@@ -304,8 +298,8 @@ void expiry_queue_lost(struct shard *shard, struct partition partition) {
 bool expiry_queue_take(struct shard *shard, struct partition partition, struct expiry_entry **check) {
     struct expiry_queue *queue = shard->expiry_queue;
     struct expiry_partition *state = &queue->partitions[partition.value];
-    const uint64_t known = lesser(state->complete, queue->limit);
-    uint64_t reached = lesser(known > state->taken ? known : state->taken, expiry_position_after(shard_wall(shard)));
+    const uint64_t known = min_u64(state->complete, queue->limit);
+    uint64_t reached = min_u64(known > state->taken ? known : state->taken, expiry_position_after(shard_wall(shard)));
     struct timer *due = timers_expire(&state->entries, (struct instant){reached});
     if (due != NULL) {
         *check = CONTAINER_OF(due, struct expiry_entry, earliest);
@@ -405,7 +399,7 @@ static bool begin_refill(struct shard *shard) {
         return false;
     }
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        queue->partitions[index].complete = lesser(queue->partitions[index].complete, queue->limit);
+        queue->partitions[index].complete = min_u64(queue->partitions[index].complete, queue->limit);
     }
     queue->limit = UINT64_MAX;
     return true;

@@ -1,6 +1,7 @@
 #include "members/advance.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "members/cluster_table.h"
 #include "members/council.h"
@@ -12,8 +13,7 @@ void advance_init(struct shard *shard) {
     struct advance *advance = shard->advance;
     size_t members = shard_member_capacity(shard);
     if (shard_is_first(shard)) {
-        advance->of = ARENA_ARRAY(&shard->permanent, struct message_report, members);
-        memset(advance->of, 0, sizeof(*advance->of) * members);
+        advance->of = ARENA_ZEROED(&shard->permanent, struct message_report, members);
     }
     advance->own.run = shard->options.run;
 }
@@ -36,26 +36,22 @@ static bool is_news(const struct message_report *report, const struct message_re
     return memcmp(report, told, sizeof(*report)) != 0;
 }
 
-static uint64_t least(uint64_t a, uint64_t b) {
-    return a < b ? a : b;
-}
-
 /* What all shards of this node say together; of what is not durable it says nothing. */
 static struct message_report report_of_node(const struct shard *shard) {
     struct message_report report = shard->advance->own;
     for (uint32_t index = 1; index < shard->options.shard_count; index++) {
         const struct message_report *of = &shard->advance->of_shards[index];
-        report.drained = least(report.drained, of->drained);
-        report.filled = least(report.filled, of->filled);
-        report.clean = least(report.clean, of->clean);
+        report.drained = min_u64(report.drained, of->drained);
+        report.filled = min_u64(report.filled, of->filled);
+        report.clean = min_u64(report.clean, of->clean);
         report.to_fill += of->to_fill;
         report.former += of->former;
         report.copied_mib += of->copied_mib;
     }
-    report.drained = least(report.drained, roster_durable(shard));
-    report.clean = least(report.clean, shard->roster->cleaned);
+    report.drained = min_u64(report.drained, roster_durable(shard));
+    report.clean = min_u64(report.clean, shard->roster->cleaned);
     if (!cluster_tables_have_current_voters(shard)) {
-        report.clean = least(report.clean, roster_version(shard) - 1); /* a leaving member still votes on a table */
+        report.clean = min_u64(report.clean, roster_version(shard) - 1); /* a leaving member still votes on a table */
     }
     report.all_drained = 0;
     return report;
@@ -64,7 +60,7 @@ static struct message_report report_of_node(const struct shard *shard) {
 uint64_t advance_clean_of_node(const struct shard *shard) {
     uint64_t clean = shard->advance->own.clean;
     for (uint32_t index = 1; index < shard->options.shard_count; index++) {
-        clean = least(clean, shard->advance->of_shards[index].clean);
+        clean = min_u64(clean, shard->advance->of_shards[index].clean);
     }
     return clean;
 }
@@ -133,7 +129,7 @@ static void look_at_all(struct shard *shard) {
     uint64_t all_drained = UINT64_MAX;
     for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
         if (ring_is_awaited(shard->ring, (struct member_index){index})) {
-            all_drained = least(all_drained, advance->of[index].drained);
+            all_drained = min_u64(all_drained, advance->of[index].drained);
         }
     }
     bool is_news = all_drained != advance->all_drained;

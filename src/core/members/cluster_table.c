@@ -269,8 +269,7 @@ void cluster_table_init(struct shard *shard, const struct table_kind *kind, stru
     }
     if (shard_is_first(shard)) {
         size_t members = shard_member_capacity(shard);
-        table->peers = ARENA_ARRAY(&shard->permanent, struct table_peer, members);
-        memset(table->peers, 0, sizeof(*table->peers) * members);
+        table->peers = ARENA_ZEROED(&shard->permanent, struct table_peer, members);
         table_changes_init(table, record_of(shard->options.table_promises, kind->id), stored.abstains_below);
         table->reported = own_progress(table);
     }

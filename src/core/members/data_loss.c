@@ -1,5 +1,6 @@
 #include "members/data_loss.h"
 
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/member_records.h"
@@ -9,17 +10,13 @@
 /* Format 1 of the stored record is the first report alone, without a number. Release 0.4.0 ignores what follows it. */
 enum { FORMAT_WITH_MAJORITY = 2 };
 
-static uint64_t later(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 static bool reports_equal(struct loss_report a, struct loss_report b) {
     return a.found_ms == b.found_ms && a.acknowledged_ms == b.acknowledged_ms;
 }
 
 static void merge_report(struct loss_report *report, struct loss_report other) {
-    report->found_ms = later(report->found_ms, other.found_ms);
-    report->acknowledged_ms = later(report->acknowledged_ms, other.acknowledged_ms);
+    report->found_ms = max_u64(report->found_ms, other.found_ms);
+    report->acknowledged_ms = max_u64(report->acknowledged_ms, other.acknowledged_ms);
 }
 
 void data_loss_init(struct shard *shard) {
@@ -101,11 +98,11 @@ void data_loss_beat(struct shard *shard) {
         }
     }
     if (loss->is_provisional) {
-        report->found_ms = later(report->found_ms, report->acknowledged_ms + 1);
+        report->found_ms = max_u64(report->found_ms, report->acknowledged_ms + 1);
         loss->is_provisional = !has_all_records;
     }
     if (loss->has_new_majority_loss) {
-        loss->majority.found_ms = later(shard_wall(shard).ms, loss->majority.found_ms + 1);
+        loss->majority.found_ms = max_u64(shard_wall(shard).ms, loss->majority.found_ms + 1);
         loss->has_new_majority_loss = !has_all_records;
     }
     if (!data_loss_is_open(shard)) {
@@ -123,7 +120,7 @@ void data_loss_found(struct shard *shard, uint32_t partitions) {
         frame_end(output, begun);
         return;
     }
-    loss->report.found_ms = later(shard_wall(shard).ms, loss->report.found_ms + 1);
+    loss->report.found_ms = max_u64(shard_wall(shard).ms, loss->report.found_ms + 1);
     loss->is_provisional = true;
     loss->partitions_found += partitions;
     data_loss_beat(shard);

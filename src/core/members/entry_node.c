@@ -8,16 +8,12 @@
 /* How long the choice waits for the first vote on a new connection. */
 enum { FIRST_VOTE_MS = 1000 };
 
-static void *take_zeroed(struct arena *arena, size_t bytes) {
-    return memset(arena_take(arena, bytes), 0, bytes);
-}
-
 void entry_node_init(struct shard *shard) {
     struct entry_election *election = shard->entry_election;
     const size_t capacity = shard_member_capacity(shard);
-    election->is_candidate = take_zeroed(&shard->permanent, capacity * sizeof(bool));
+    election->is_candidate = arena_take_zeroed(&shard->permanent, capacity * sizeof(bool));
     if (shard_is_first(shard)) {
-        election->voters = take_zeroed(&shard->permanent, capacity * sizeof(struct entry_voter));
+        election->voters = arena_take_zeroed(&shard->permanent, capacity * sizeof(struct entry_voter));
     }
 }
 
@@ -69,7 +65,7 @@ struct tally {
 
 static struct tally count_votes(struct shard *shard, enum fitness own) {
     const size_t members = ring_member_count(shard->ring);
-    struct tally tally = {.of = take_zeroed(&shard->scratch, members * sizeof(struct standing))};
+    struct tally tally = {.of = arena_take_zeroed(&shard->scratch, members * sizeof(struct standing))};
     for (struct member_index member = {0}; member.value < (uint16_t)members; member.value++) {
         const struct entry_voter *voter = &shard->entry_election->voters[member.value];
         const struct lane *lane = voter_lane(shard, member);

@@ -73,7 +73,6 @@ static void trace_risen(struct shard *shard, uint16_t databases) {
 }
 
 void flush_hear(struct shard *shard, struct floors floors) {
-    struct flush *flush = shard->flush;
     for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
         floors.of[database].value = hybrid_time_is_possible(floors.of[database]) ? floors.of[database].value : 0;
     }
@@ -85,7 +84,6 @@ void flush_hear(struct shard *shard, struct floors floors) {
         clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
     }
     shard->floor.is_any = true;
-    flush->flushes++;
     floor_sweep_again(&shard->floor);
     trace_risen(shard, risen);
     keep_floor(shard);

@@ -77,7 +77,6 @@ struct flush {
     uint16_t begun;             /* databases of the flush that this node asks for; 0: none */
     struct buffer running;      /* the requests that this flush serves */
     struct buffer waiting;      /* the requests that the next one will serve */
-    uint64_t flushes;
 };
 
 void flush_init(struct shard *shard);

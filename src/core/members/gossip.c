@@ -11,8 +11,7 @@ static uint64_t id_hash(struct node_id id) {
 }
 
 static struct gossip_seat *find(const struct gossip *gossip, struct node_id id) {
-    for (struct map_node *node = map_first(&gossip->by_id, id_hash(id)); node != NULL; node = map_next(node)) {
-        struct gossip_seat *seat = CONTAINER_OF(node, struct gossip_seat, by_id);
+    MAP_FOR_EACH_MATCH (struct gossip_seat, seat, by_id, &gossip->by_id, id_hash(id)) {
         if (node_id_equal(seat->id, id)) {
             return seat;
         }
@@ -60,9 +59,7 @@ static void store(struct gossip *gossip, struct gossip_seat *seat, struct gossip
     hash_replace(&gossip->hash, seat->id, seat->stamp, stamp);
     seat->stamp = stamp;
     seat->learnt = gossip->now;
-    if (list_node_linked(&seat->recent)) {
-        list_remove(&seat->recent);
-    }
+    list_remove_if_linked(&seat->recent);
     list_push_front(&gossip->recent, &seat->recent);
     expect_rounds(gossip);
 }
@@ -412,9 +409,7 @@ void gossip_drop_member(struct gossip *gossip, struct member_index member) {
     hash_replace(&gossip->hash, seat->id, seat->stamp, (struct gossip_stamp){0});
     blob_give(gossip->blobs, &seat->payload);
     map_remove(&gossip->by_id, &seat->by_id);
-    if (list_node_linked(&seat->recent)) {
-        list_remove(&seat->recent);
-    }
+    list_remove_if_linked(&seat->recent);
     memset(seat, 0, sizeof(*seat));
     gossip->member_count--;
 }

@@ -157,8 +157,7 @@ void records_init(struct shard *shard) {
         .chain_differs = port_chain_differs,
     };
     records->seats = ARENA_ARRAY(&shard->permanent, struct gossip_seat, capacity);
-    records->of = ARENA_ARRAY(&shard->permanent, struct member_facts, capacity);
-    memset(records->of, 0, sizeof(*records->of) * capacity);
+    records->of = ARENA_ZEROED(&shard->permanent, struct member_facts, capacity);
     records->of[shard->self.value].condition = own_condition(shard);
     gossip_init(&records->gossip, port, &shard->blobs, shard->self, (uint32_t)capacity, records->seats,
                 own_generation(shard), shard->options.seed ^ UINT64_C(0x676f73736970), shard_now(shard));

@@ -1,5 +1,6 @@
 #include "members/region_reports.h"
 
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "members/member_records.h"
 #include "shared/shard_state.h"
@@ -28,10 +29,6 @@ struct region_reports {
     struct dated_report regions[LIMIT_REGIONS];     /* this node's own region has the total that was last sent */
     uint32_t reachable_when_sent;
 };
-
-static uint64_t greater(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
 
 static uint64_t age_ms(const struct shard *shard, const struct dated_report *dated) {
     return dated == NULL || dated->at.ns == 0 ? UINT64_MAX : (shard_now(shard).ns - dated->at.ns) / NS_PER_MS;
@@ -67,8 +64,8 @@ static void add_report(const struct shard *shard, struct region_report *total, c
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         struct region_figures part = is_valid ? dated->report.of[i] : (struct region_figures){.unknown_ms = 1};
         struct region_figures *sum = &total->of[i];
-        sum->lag_ms = greater(sum->lag_ms, part.lag_ms);
-        sum->unknown_ms = greater(sum->unknown_ms, part.unknown_ms);
+        sum->lag_ms = max_u64(sum->lag_ms, part.lag_ms);
+        sum->unknown_ms = max_u64(sum->unknown_ms, part.unknown_ms);
         sum->round_trip_us = sum->round_trip_us != 0 ? sum->round_trip_us : part.round_trip_us;
         sum->backlog_bytes += part.backlog_bytes;
         sum->received_bytes_per_s += part.received_bytes_per_s;
@@ -145,7 +142,7 @@ static const struct dated_report *take_sample(struct shard *shard, const struct 
         figures->round_trip_us = round_trip_us(shard, region);
         figures->received_bytes = lanes_bytes_received_from(shard, region);
         figures->received_bytes_per_s =
-            (greater(figures->received_bytes, earlier_bytes) - earlier_bytes) * 1000 / age_ms(shard, base);
+            (max_u64(figures->received_bytes, earlier_bytes) - earlier_bytes) * 1000 / age_ms(shard, base);
     }
     *oldest = sample;
     return oldest;
@@ -198,8 +195,7 @@ static void send_to_other_regions(struct shard *shard) {
 
 static struct region_reports *get_reports(struct shard *shard) {
     if (shard->records->regions == NULL) {
-        shard->records->regions = ARENA_ARRAY(&shard->permanent, struct region_reports, 1);
-        memset(shard->records->regions, 0, sizeof(struct region_reports));
+        shard->records->regions = ARENA_ZEROED(&shard->permanent, struct region_reports, 1);
     }
     return shard->records->regions;
 }

@@ -239,8 +239,7 @@ void roster_tell_link(struct shard *shard, struct link *link) {
 }
 
 void roster_tell_all(struct shard *shard) {
-    for (struct list_node *node = list_first(&shard->links); node != NULL; node = list_next(&shard->links, node)) {
-        struct link *link = CONTAINER_OF(node, struct link, all);
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
         if (link->state == LINK_UP) {
             roster_tell_link(shard, link);
         }

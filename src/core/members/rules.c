@@ -113,7 +113,7 @@ static const char *change_problem(const struct shard *shard, const struct member
             return "the node to be replaced is not a member";
         }
         return is_there ? "a node with that id is already a member"
-               : membership_has_joined(&shard->roster->log, event->member.id)
+               : membership_find_join(&shard->roster->log, event->member.id) != NULL
                    ? "a node with that id was a member before, and ids cannot be reused: give the node a new node-id "
                      "and an empty data folder"
                    : NULL;

@@ -22,8 +22,7 @@ static void take_up(struct shard *shard, struct view written) {
 void witness_init(struct shard *shard) {
     struct witness *witness = shard->witness;
     size_t members = shard_member_capacity(shard);
-    witness->of = ARENA_ARRAY(&shard->permanent, struct witnessed, members);
-    memset(witness->of, 0, sizeof(*witness->of) * members);
+    witness->of = ARENA_ZEROED(&shard->permanent, struct witnessed, members);
     shard->is_rolled_back = shard->options.is_rolled_back && !MUTANT(ROLLED_BACK_SERVES);
     witness->own = (struct witnessed){.store = shard->options.lineage.store};
     take_up(shard, shard->options.witnessed);

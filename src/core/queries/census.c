@@ -61,9 +61,7 @@ static void release_buffers(struct census *census) {
 }
 
 void census_release(struct shard *shard) {
-    struct list_node *node;
-    while ((node = list_take_first(&shard->listing->censuses)) != NULL) {
-        struct census *census = CONTAINER_OF(node, struct census, link);
+    LIST_DRAIN (struct census, census, link, &shard->listing->censuses) {
         release_buffers(census);
         ring_free(census->ring);
     }
@@ -393,11 +391,10 @@ static uint64_t live_count(struct partition_counts *counts) {
 }
 
 static uint64_t keys_counted(struct shard *shard, const struct census *census, const struct tallies *tallies) {
-    struct partition_counts *counts = ARENA_ARRAY(&shard->scratch, struct partition_counts, census->window);
+    struct partition_counts *counts = ARENA_ZEROED(&shard->scratch, struct partition_counts, census->window);
     struct reader answers = reader_of(buffer_view(&census->answers));
     struct share share;
     uint64_t sum = 0;
-    memset(counts, 0, census->window * sizeof(*counts));
     while (share_next(&answers, &share)) {
         struct reader entries = reader_of(share.entries);
         struct share_count count;
@@ -429,8 +426,7 @@ static bool is_better(const struct share_key *key, const struct share_key *other
 
 static void take_key(struct shard *shard, struct map *keys, const struct share_key *key) {
     uint64_t hash = hash64(key->key, 0);
-    for (struct map_node *node = map_first(keys, hash); node != NULL; node = map_next(node)) {
-        struct found *found = CONTAINER_OF(node, struct found, node);
+    MAP_FOR_EACH_MATCH (struct found, found, node, keys, hash) {
         if (view_equal(found->latest.key, key->key)) {
             found->latest = is_better(key, &found->latest) ? *key : found->latest;
             return;
@@ -604,9 +600,7 @@ static void conclude(struct shard *shard, struct census *census) {
 }
 
 static struct census *find(const struct shard *shard, uint64_t id) {
-    for (struct list_node *node = list_first(&shard->listing->censuses); node != NULL;
-         node = list_next(&shard->listing->censuses, node)) {
-        struct census *census = CONTAINER_OF(node, struct census, link);
+    LIST_FOR_EACH (struct census, census, link, &shard->listing->censuses) {
         if (census->id == id) {
             return census;
         }

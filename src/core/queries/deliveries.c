@@ -41,8 +41,7 @@ static uint32_t deliver_here(struct shard *shard, const struct message_publicati
 static bool note_number(struct shard *shard, struct deliveries *deliveries, struct member_index origin,
                         const struct message_publication *message) {
     if (deliveries->last == NULL) {
-        deliveries->last = ARENA_ARRAY(&shard->permanent, struct last_delivery, shard_member_capacity(shard));
-        memset(deliveries->last, 0, shard_member_capacity(shard) * sizeof(*deliveries->last));
+        deliveries->last = ARENA_ZEROED(&shard->permanent, struct last_delivery, shard_member_capacity(shard));
     }
     struct last_delivery *last = &deliveries->last[origin.value];
     if (last->run == message->run && last->number >= message->number) {

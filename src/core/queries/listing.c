@@ -424,9 +424,7 @@ static void take(struct shard *shard, struct listing_request *request, struct pa
 }
 
 static struct listing_request *find(const struct shard *shard, uint64_t id) {
-    for (struct list_node *node = list_first(&shard->listing->requests); node != NULL;
-         node = list_next(&shard->listing->requests, node)) {
-        struct listing_request *request = CONTAINER_OF(node, struct listing_request, link);
+    LIST_FOR_EACH (struct listing_request, request, link, &shard->listing->requests) {
         if (request->id == id) {
             return request;
         }

@@ -46,8 +46,7 @@ static struct publication *publication_of(struct list_node *node) {
 }
 
 static struct publication *find_publication(const struct publish *publish, uint64_t number) {
-    struct map_node *node = map_first(&publish->by_number, number);
-    return node != NULL ? CONTAINER_OF(node, struct publication, node) : NULL;
+    return ITEM_OF(map_first(&publish->by_number, number), struct publication, node);
 }
 
 static struct publication *first_publication(const struct publish *publish) {

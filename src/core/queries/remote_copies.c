@@ -38,8 +38,7 @@ static const struct requester requester = {.answer = on_answer};
 
 static struct waiter *next_waiter(const struct shard *shard, const struct waiter *previous) {
     const struct list *waiters = &shard->remote_copies->waiters;
-    struct list_node *node = previous == NULL ? list_first(waiters) : list_next(waiters, &previous->node);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct waiter, node);
+    return ITEM_OF(previous == NULL ? list_first(waiters) : list_next(waiters, &previous->node), struct waiter, node);
 }
 
 static struct wait_progress *progress_of(const struct waiter *waiter) {
@@ -131,8 +130,7 @@ static bool read_poll(struct shard *shard, struct view answers, struct poll *pol
     struct shipping_report report;
     struct member_index member;
     struct view bytes;
-    poll->nodes = ARENA_ARRAY(&shard->scratch, struct node_reports, members);
-    memset(poll->nodes, 0, members * sizeof(*poll->nodes));
+    poll->nodes = ARENA_ZEROED(&shard->scratch, struct node_reports, members);
     for (struct reader reader = reader_of(answers); threads_read(&reader, &bytes);) {
         if (!shipping_report_decode(bytes, &report) || !ring_find_member(shard->ring, report.node, &member)) {
             return false;
@@ -370,9 +368,7 @@ void remote_copies_await(struct shard *shard, const struct operation *operation,
     memset(waiter->progress.data, 0, waiter->progress.size);
     progress_of(waiter)->began = shard_now(shard);
     progress_of(waiter)->first_poll = shard->remote_copies->polls + 1;
-    if (operation->context.size > 0) {
-        memcpy(waiter->progress.data, operation->context.data, operation->context.size);
-    }
+    view_store(waiter->progress.data, operation->context);
     choose_regions(shard, waiter);
     list_push_back(&shard->remote_copies->waiters, &waiter->node);
     timers_schedule(&shard->timers, &waiter->alarm.timer,

@@ -144,8 +144,7 @@ static struct view item_of(struct shard *shard, const struct operation *operatio
 /* An item has at most one removal in doubt. Returns NULL if it has none. */
 static struct removal *find_in_doubt(const struct shard *shard, struct view key, struct view item) {
     const struct list *in_doubt = &shard->item_leases->in_doubt;
-    for (struct list_node *node = list_first(in_doubt); node != NULL; node = list_next(in_doubt, node)) {
-        struct removal *removal = CONTAINER_OF(node, struct removal, link);
+    LIST_FOR_EACH (struct removal, removal, link, in_doubt) {
         if (view_equal(removal->item, item) && view_equal(removal->operation.key, key)) {
             return removal;
         }

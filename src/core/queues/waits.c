@@ -130,8 +130,7 @@ static bool must_await_turn(const struct shard *shard, const struct crowd *crowd
 /* Whoever waits anew is done with what he asked before. */
 static struct wait *find_earlier(const struct crowd *crowd, const struct wait *than) {
     const struct list *waits = &crowd->waits;
-    for (struct list_node *node = list_first(waits); node != NULL; node = list_next(waits, node)) {
-        struct wait *wait = CONTAINER_OF(node, struct wait, link);
+    LIST_FOR_EACH (struct wait, wait, link, waits) {
         if (wait != than && wait->waiter == than->waiter && wait->origin.source.lane == than->origin.source.lane) {
             return wait;
         }
@@ -249,8 +248,7 @@ void waits_wake_partition(struct shard *shard, struct partition partition) {
 
 void waits_leave(struct shard *shard, struct view key, int64_t waiter) {
     for (struct crowd *crowd = next_crowd(shard, key, NULL); crowd != NULL; crowd = next_crowd(shard, key, crowd)) {
-        for (struct list_node *node = list_first(&crowd->waits); node != NULL; node = list_next(&crowd->waits, node)) {
-            struct wait *wait = CONTAINER_OF(node, struct wait, link);
+        LIST_FOR_EACH (struct wait, wait, link, &crowd->waits) {
             if (wait->waiter == waiter && wait->state != WAIT_ASLEEP) {
                 free_wait(shard, wait);
                 return;

@@ -114,8 +114,7 @@ void inbox_on_put_answer(struct shard *shard, struct member_index from, uint64_t
 /* The next tick sends the receipts that are complete. */
 void inbox_peer_lost(struct shard *shard, struct member_index member) {
     struct list *all = &shard->shipping->inbox->all;
-    for (struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        struct delivery *delivery = CONTAINER_OF(node, struct delivery, node);
+    LIST_FOR_EACH (struct delivery, delivery, node, all) {
         for (uint32_t i = 0; i < delivery->put_count; i++) {
             note_answer(delivery, &puts_of(delivery)[i], member, ANSWER_FAILED);
         }

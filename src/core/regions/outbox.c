@@ -304,7 +304,7 @@ static void send_queue(struct shard *shard, struct destination *to, struct outbo
     }
 }
 
-void outbox_send(struct shard *shard, struct destination *to) {
+static void outbox_send(struct shard *shard, struct destination *to) {
     for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
         send_queue(shard, to, queue);
     }
@@ -314,7 +314,7 @@ void outbox_send(struct shard *shard, struct destination *to) {
 
 static void adapt_window(const struct shard *shard, struct outbox_queue *queue, const struct shipment *shipment) {
     size_t window = queue->window_bytes;
-    if (has_elapsed(shard, shipment->sent_at, PROMPT_MS)) {
+    if (shard_has_elapsed(shard, shipment->sent_at, PROMPT_MS)) {
         window -= shipment->bytes < window ? shipment->bytes / 2 : window;
     } else if (4 * queue->bytes >= window) {
         window += shipment->bytes;
@@ -374,7 +374,8 @@ void outbox_peer_lost(struct shard *shard, struct destination *to, struct member
 /* On a narrow link a shipment waits behind the earlier ones, so its time runs from their last receipt. */
 static bool is_overdue(const struct shard *shard, const struct outbox_queue *queue, const struct shipment *first) {
     uint64_t allowed_ms = TIMEOUT_MS + first->bytes / SLOWEST_BYTES_PER_MS;
-    return has_elapsed(shard, first->sent_at, allowed_ms) && has_elapsed(shard, queue->receipt_at, allowed_ms);
+    return shard_has_elapsed(shard, first->sent_at, allowed_ms) &&
+           shard_has_elapsed(shard, queue->receipt_at, allowed_ms);
 }
 
 void outbox_tick(struct shard *shard, struct destination *to) {

@@ -56,7 +56,6 @@ uint64_t outbox_sync_epoch(const struct outbox *outbox);
 
 /* A client has begun to wait for the writes that are being gathered. */
 void outbox_hurry(struct shard *shard, struct outbox *outbox);
-void outbox_send(struct shard *shard, struct destination *to);
 void outbox_tick(struct shard *shard, struct destination *to);
 void outbox_on_receipt(struct shard *shard, struct destination *to, struct member_index from, struct view body);
 void outbox_peer_lost(struct shard *shard, struct destination *to, struct member_index member);

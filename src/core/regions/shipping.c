@@ -8,8 +8,7 @@
 /* ---- life ---- */
 
 static void turn_on(struct shard *shard) {
-    struct shipping *shipping = ARENA_ARRAY(&shard->permanent, struct shipping, 1);
-    memset(shipping, 0, sizeof(*shipping));
+    struct shipping *shipping = ARENA_ZEROED(&shard->permanent, struct shipping, 1);
     shard->shipping = shipping;
     shipping->neighbour_lost_at = shard_now(shard);
     compressor_init(&shipping->compressor);

@@ -56,7 +56,7 @@ static uint32_t reachable_replicas(const struct shard *shard, struct region regi
 
 static void recount_if_useful(struct shard *shard, struct destination *to, const struct shipped_to_region *report) {
     if (is_in_full_recount(to) ||
-        (to->full_recount_began.ns != 0 && !has_elapsed(shard, to->full_recount_began, RECOUNT_PERIOD_MS))) {
+        (to->full_recount_began.ns != 0 && !shard_has_elapsed(shard, to->full_recount_began, RECOUNT_PERIOD_MS))) {
         return;
     }
     for (uint32_t copies = reachable_replicas(shard, to->region); copies > 1; copies--) {

@@ -55,8 +55,4 @@ static inline struct instant destination_unshipped_since(const struct destinatio
     return earliest(outbox_oldest(&to->outbox), to->unshipped.oldest);
 }
 
-static inline bool has_elapsed(const struct shard *shard, struct instant since, uint64_t ms) {
-    return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
-}
-
 #endif

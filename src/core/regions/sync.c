@@ -49,8 +49,7 @@ static struct sync *sync_of(struct list_node *node) {
 }
 
 static struct sync *find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->shipping->syncs.by_id, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct sync, by_id);
+    return ITEM_OF(map_first(&shard->shipping->syncs.by_id, id), struct sync, by_id);
 }
 
 static void continue_after(struct shard *shard, uint64_t ns) {
@@ -371,7 +370,7 @@ void sync_start(struct shard *shard, struct destination *to, const struct sync_p
     }
 }
 
-void syncs_continue(struct shard *shard) {
+static void syncs_continue(struct shard *shard) {
     struct syncs *syncs = &shard->shipping->syncs;
     struct sync *sync = syncs->scan_began.ns == 0 ? sync_of(list_first(&syncs->all)) : NULL;
     while (sync != NULL && (sync->state != AWAITING_SCAN || !outbox_wants_objects(&sync->to->outbox))) {
@@ -391,24 +390,24 @@ void syncs_continue(struct shard *shard) {
 
 /* An answer can queue behind those of the other syncs. */
 static bool is_unanswered(const struct shard *shard, const struct sync *sync) {
-    bool is_silent = has_elapsed(shard, shard->shipping->syncs.answered_at, SILENCE_MS_MAX);
-    return sync->state <= LISTING && has_elapsed(shard, sync->asked_at, is_silent ? SILENCE_MS_MAX : ANSWER_MS_MAX);
+    bool is_silent = shard_has_elapsed(shard, shard->shipping->syncs.answered_at, SILENCE_MS_MAX);
+    return sync->state <= LISTING &&
+           shard_has_elapsed(shard, sync->asked_at, is_silent ? SILENCE_MS_MAX : ANSWER_MS_MAX);
 }
 
 void syncs_tick(struct shard *shard) {
     struct list *all = &shard->shipping->syncs.all;
-    for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
-        next = sync_of(list_next(all, &sync->node));
+    LIST_FOR_EACH_SAFE (struct sync, sync, node, all) {
         if (is_unanswered(shard, sync) && sync->state == COMPARING) {
             /* Starting again would meet the same target first, so one stalled disk would block the whole region. */
             (void)ask(shard, sync, SYNC_END_LEASE);
             visit_next_target(shard, sync);
         } else if (is_unanswered(shard, sync)) {
             fail(shard, sync);
-        } else if (sync->state == AWAITING_LEASE && has_elapsed(shard, sync->asked_at, SYNC_RETRY_MS)) {
+        } else if (sync->state == AWAITING_LEASE && shard_has_elapsed(shard, sync->asked_at, SYNC_RETRY_MS)) {
             sync->next_target--;
             visit_next_target(shard, sync);
-        } else if (sync->state > LISTING && has_elapsed(shard, sync->asked_at, SYNC_LEASE_MS / 3)) {
+        } else if (sync->state > LISTING && shard_has_elapsed(shard, sync->asked_at, SYNC_LEASE_MS / 3)) {
             (void)ask(shard, sync, SYNC_KEEP_LEASE);
         }
     }
@@ -416,8 +415,7 @@ void syncs_tick(struct shard *shard) {
 
 void syncs_fail(struct shard *shard, const struct destination *to, const struct member_index *target) {
     struct list *all = &shard->shipping->syncs.all;
-    for (struct sync *sync = sync_of(list_first(all)), *next; sync != NULL; sync = next) {
-        next = sync_of(list_next(all, &sync->node));
+    LIST_FOR_EACH_SAFE (struct sync, sync, node, all) {
         if (sync->to == to && (target == NULL || member_index_equal(sync->target, *target))) {
             fail(shard, sync);
         }

@@ -88,7 +88,6 @@ void sync_start(struct shard *shard, struct destination *to, const struct sync_p
 /* Ends the syncs that are at `target`, or with NULL all syncs of the destination. */
 void syncs_fail(struct shard *shard, const struct destination *to, const struct member_index *target);
 void syncs_tick(struct shard *shard);
-void syncs_continue(struct shard *shard);
 void syncs_on_answer(struct shard *shard, struct member_index from, struct view body);
 /* One object has reached that many replicas. */
 void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies);

@@ -11,8 +11,7 @@ enum { TURN_MS = 1500 }; /* for the first sender in line to ask again once the l
 void sync_target_init(struct shard *shard) {
     struct sync_target *target = &shard->shipping->target;
     uint32_t count = ring_partition_count(shard->ring);
-    target->leases = ARENA_ARRAY(&shard->permanent, struct sync_lease, count);
-    memset(target->leases, 0, count * sizeof(*target->leases));
+    target->leases = ARENA_ZEROED(&shard->permanent, struct sync_lease, count);
 }
 
 /* A replica that has just started or has lost data gets what it lacks more cheaply from its neighbours. */
@@ -55,12 +54,12 @@ static void leave_line(struct sync_lease *lease, struct member_index member) {
 
 static bool take_lease(struct shard *shard, struct member_index asker, const struct message_sync *question) {
     struct sync_lease *lease = &shard->shipping->target.leases[question->partition.value];
-    while (lease->waiting_count > 0 && has_elapsed(shard, lease->until, TURN_MS)) {
+    while (lease->waiting_count > 0 && shard_has_elapsed(shard, lease->until, TURN_MS)) {
         lease->until = instant_after_ms(lease->until, TURN_MS);
         leave_line(lease, lease->waiting[0]);
     }
     uint8_t place = place_in_line(lease, asker);
-    if (place == 0 && (has_elapsed(shard, lease->until, 0) || member_index_equal(lease->holder, asker))) {
+    if (place == 0 && (shard_has_elapsed(shard, lease->until, 0) || member_index_equal(lease->holder, asker))) {
         leave_line(lease, asker);
         lease->holder = asker;
         lease->until = instant_after_ms(shard_now(shard), SYNC_LEASE_MS);

@@ -175,8 +175,7 @@ void unshipped_report(struct shard *shard, struct instant oldest_proposal) {
         struct instant since = earliest(destination_unshipped_since(to), oldest_proposal);
         report.age_ns[to->region.value] = age_of(shard, since);
     }
-    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
-        struct lane *lane = CONTAINER_OF(node, struct lane, all);
+    LIST_FOR_EACH (struct lane, lane, all, &shard->lanes) {
         bool is_neighbour = !lane->is_bulk && ring_is_local(shard->ring, lane->peer->member);
         struct buffer *output = is_neighbour ? lane_open_output(shard, lane, 0) : NULL;
         if (output != NULL) {

@@ -101,7 +101,7 @@ void equalizing_peer_lost(struct shard *shard, struct member_index peer) {
     struct equalizing *equalizing = shard->equalizing;
     const uint32_t count = ring_partition_count(shard->ring);
     if (equalizing->lost == NULL) {
-        equalizing->lost = memset(ARENA_ARRAY(&shard->permanent, uint8_t, count), 0, count);
+        equalizing->lost = ARENA_ZEROED(&shard->permanent, uint8_t, count);
     }
     for (uint32_t i = 0; i < count; i++) {
         equalizing->lost[i] |= ring_replica_bit(shard->ring, (struct partition){(uint16_t)i}, peer);

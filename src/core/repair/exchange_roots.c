@@ -291,7 +291,7 @@ static void send_roots(struct shard *shard, const struct source *source, uint32_
             add_root(shard, peer, output, partition);
         }
     }
-    message_end(output, begun);
+    frame_end(output, begun);
     shard->exchange->bytes_sent += buffer_size(output) - before;
 }
 
@@ -360,7 +360,7 @@ static uint32_t leave_empty(struct shard *shard, struct member_index peer, uint3
         add_root(shard, peer, output, partition);
     }
     if (output != NULL) {
-        message_end(output, begun);
+        frame_end(output, begun);
     }
     return left;
 }
@@ -391,7 +391,7 @@ static void begin_syncs(struct shard *shard, struct member_index peer, const str
         }
     }
     if (output != NULL) {
-        message_end(&offer, begun);
+        frame_end(&offer, begun);
         buffer_append_view(output, buffer_view(&offer));
         shard->exchange->bytes_sent += buffer_size(&offer);
     }
@@ -438,7 +438,7 @@ void exchange_on_roots(struct shard *shard, struct member_index peer, struct vie
             last = root.partition;
         }
     }
-    message_end(&shard->encoded, begun);
+    frame_end(&shard->encoded, begun);
     struct buffer *output = is_same_to_tell ? lane_output(shard, peer, last, 0) : NULL;
     if (output != NULL) {
         buffer_append_view(output, buffer_view(&shard->encoded));

@@ -14,8 +14,7 @@
 #include "replica/horizons.h"
 
 void farewell_init(struct shard *shard) {
-    shard->farewell->handoffs = ARENA_ARRAY(&shard->permanent, struct handoff, ring_partition_count(shard->ring));
-    memset(shard->farewell->handoffs, 0, sizeof(struct handoff) * ring_partition_count(shard->ring));
+    shard->farewell->handoffs = ARENA_ZEROED(&shard->permanent, struct handoff, ring_partition_count(shard->ring));
 }
 
 /* The replicas have changed, so all handoffs start again. A tree is rebuilt only after its partition's drop has ended.

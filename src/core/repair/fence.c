@@ -46,12 +46,9 @@ static void learn_first(struct shard *shard) {
 void fence_init(struct shard *shard) {
     struct fence *fence = shard->fence;
     size_t members = shard_member_capacity(shard);
-    fence->drained_by = ARENA_ARRAY(&shard->permanent, uint64_t, members);
-    memset(fence->drained_by, 0, sizeof(*fence->drained_by) * members);
-    fence->agreed_by = ARENA_ARRAY(&shard->permanent, uint64_t, members);
-    memset(fence->agreed_by, 0, sizeof(*fence->agreed_by) * members);
-    fence->has_greeted = ARENA_ARRAY(&shard->permanent, bool, members);
-    memset(fence->has_greeted, 0, sizeof(*fence->has_greeted) * members);
+    fence->drained_by = ARENA_ZEROED(&shard->permanent, uint64_t, members);
+    fence->agreed_by = ARENA_ZEROED(&shard->permanent, uint64_t, members);
+    fence->has_greeted = ARENA_ZEROED(&shard->permanent, bool, members);
     learn_first(shard);
 }
 

@@ -20,7 +20,7 @@ static alarm_handler advance;
 void filling_init(struct shard *shard) {
     struct filling *filling = shard->filling;
     const size_t bytes = ring_partition_count(shard->ring) * sizeof(*filling->partitions);
-    filling->partitions = memset(arena_take(&shard->permanent, bytes), 0, bytes);
+    filling->partitions = arena_take_zeroed(&shard->permanent, bytes);
     filling->serves_from = instant_after_ms(shard_now(shard), FILLING_JUDGED_MS);
     pool_init(&filling->request_pool, sizeof(struct fill_request), 64);
     compressor_init(&filling->compressor);

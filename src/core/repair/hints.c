@@ -26,8 +26,7 @@ static scan_handler on_scanned;
 
 void hints_init(struct shard *shard) {
     struct hints *hints = shard->hints;
-    hints->refused_until = ARENA_ARRAY(&shard->permanent, struct instant, shard_member_capacity(shard));
-    memset(hints->refused_until, 0, sizeof(*hints->refused_until) * shard_member_capacity(shard));
+    hints->refused_until = ARENA_ZEROED(&shard->permanent, struct instant, shard_member_capacity(shard));
     map_init(&hints->deliveries, HINT_DELIVERIES_MOST);
     list_init(&hints->under_way);
     pool_init(&hints->delivery_pool, sizeof(struct hint_delivery), HINT_DELIVERIES_MOST);
@@ -48,14 +47,12 @@ static void delivery_end(struct shard *shard, struct hint_delivery *delivery) {
 }
 
 static struct hint_delivery *delivery_find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->hints->deliveries, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct hint_delivery, node);
+    return ITEM_OF(map_first(&shard->hints->deliveries, id), struct hint_delivery, node);
 }
 
 static bool is_under_way(const struct shard *shard, struct view key, struct member_index owner) {
     const struct list *list = &shard->hints->under_way;
-    for (struct list_node *node = list_first(list); node != NULL; node = list_next(list, node)) {
-        const struct hint_delivery *delivery = CONTAINER_OF(node, struct hint_delivery, under_way);
+    LIST_FOR_EACH (const struct hint_delivery, delivery, under_way, list) {
         if (member_index_equal(delivery->owner, owner) && view_equal(blob_view(&delivery->key), key)) {
             return true;
         }
@@ -228,10 +225,7 @@ static void on_loaded(struct shard *shard, const struct parked *parked) {
 
 void hints_peer_lost(struct shard *shard, struct member_index member) {
     struct list *list = &shard->hints->under_way;
-    struct list_node *next;
-    for (struct list_node *node = list_first(list); node != NULL; node = next) {
-        next = list_next(list, node);
-        struct hint_delivery *delivery = CONTAINER_OF(node, struct hint_delivery, under_way);
+    LIST_FOR_EACH_SAFE (struct hint_delivery, delivery, under_way, list) {
         if (member_index_equal(delivery->owner, member) && !delivery->is_answered &&
             !peer_still_answers(shard, member, delivery->partition)) {
             delivery_end(shard, delivery);

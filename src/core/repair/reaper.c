@@ -44,8 +44,7 @@ void reaper_init(struct shard *shard) {
     list_init(&reaper->waiting);
     list_init(&reaper->passed);
     pool_init(&reaper->pool, sizeof(struct candidates), 64);
-    reaper->under_way = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
-    memset(reaper->under_way, 0, sizeof(*reaper->under_way) * partitions);
+    reaper->under_way = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
     reaper->rest.ring = on_rested;
 }
 
@@ -188,7 +187,7 @@ static void tell_owners(struct shard *shard, enum fence_message_kind kind, const
         if (output != NULL) {
             size_t begun = message_begin_proof(output, kind, message);
             buffer_append_view(output, message->list);
-            message_end_proof(output, begun);
+            frame_end(output, begun);
         }
     }
 }
@@ -300,7 +299,7 @@ static void on_prove(struct shard *shard, const struct source *source, const str
             count++;
         }
     }
-    message_end_proof(&proven, begun);
+    frame_end(&proven, begun);
     bool has_lost = head.ground != ground_of(shard, message->partition); /* a record of another key of the list */
     if (count > 0 && !has_lost) {
         replica_answer_durably(shard, source, buffer_view(&proven));
@@ -437,7 +436,7 @@ static void on_confirm(struct shard *shard, const struct source *source, const s
     } else if (output != NULL && answer.list.size > 0) {
         size_t begun = message_begin_proof(output, MESSAGE_CONFIRMED, &answer);
         buffer_append_view(output, answer.list);
-        message_end_proof(output, begun);
+        frame_end(output, begun);
     }
     buffer_release(&confirmed);
 }
@@ -717,12 +716,9 @@ static void settle(struct shard *shard, struct candidates *candidates) {
 
 void reaper_beat(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
-    struct list_node *next;
     uint64_t wanted = equalizing_wanted_epoch(shard);
     struct hybrid_time time = {0};
-    for (struct list_node *node = list_first(&reaper->waiting); node != NULL; node = next) {
-        next = list_next(&reaper->waiting, node);
-        struct candidates *candidates = CONTAINER_OF(node, struct candidates, waiting);
+    LIST_FOR_EACH_SAFE (struct candidates, candidates, waiting, &reaper->waiting) {
         uint64_t number = candidates->state == CANDIDATES_PROVEN ? candidates->number : 0;
         bool is_later = number != 0 && candidates->time.value > time.value;
         time = is_later ? candidates->time : time;
@@ -738,7 +734,8 @@ void reaper_beat(struct shard *shard) {
 
 /* ---- for those who look ---- */
 
-uint64_t reaper_under_way_ms(const struct shard *shard) {
+/* For those who look: how long ago the first of those under way began a step. */
+static uint64_t reaper_under_way_ms(const struct shard *shard) {
     struct list_node *passed = list_first(&shard->reaper->passed);
     struct list_node *first = passed != NULL ? passed : list_first(&shard->reaper->waiting);
     return first == NULL

@@ -84,8 +84,6 @@ struct reaper {
 void reaper_init(struct shard *shard);
 void reaper_release(struct shard *shard);
 void reaper_beat(struct shard *shard);
-/* For those who look: how long ago the first of those under way began a step. */
-uint64_t reaper_under_way_ms(const struct shard *shard);
 /* All of wire/fence_message.h but FENCE. */
 void reaper_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 

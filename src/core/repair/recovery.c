@@ -97,10 +97,8 @@ void recovery_init(struct shard *shard) {
     uint32_t partitions = ring_partition_count(shard->ring);
     recovery->started = shard_now(shard);
     recovery->ring_version = ring_version(shard->ring);
-    recovery->states = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
-    memset(recovery->states, 0, partitions);
-    recovery->peers = ARENA_ARRAY(&shard->permanent, struct peer_replicas, partitions);
-    memset(recovery->peers, 0, sizeof(*recovery->peers) * partitions);
+    recovery->states = ARENA_ZEROED(&shard->permanent, uint8_t, partitions);
+    recovery->peers = ARENA_ZEROED(&shard->permanent, struct peer_replicas, partitions);
     /* The operator who accepts older data knows what it lacks, so that is not reported as a loss of all replicas. */
     bool is_older = shard->options.is_refilling && shard->options.refill_cause == REFILL_OLDER_DATA;
     recovery->has_survived = ARENA_ARRAY(&shard->permanent, bool, partitions);
@@ -257,8 +255,7 @@ void recovery_tell_changes(struct shard *shard) {
     }
     shard->recovery->has_untold_changes = false;
     shard->recovery->told_at = shard_now(shard);
-    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
-        struct lane *lane = CONTAINER_OF(node, struct lane, all);
+    LIST_FOR_EACH (struct lane, lane, all, &shard->lanes) {
         bool is_concerned = !recovery_has_regions(shard) || ring_is_local(shard->ring, lane->peer->member) ||
                             ring_phase(shard->ring) != RING_REST;
         if (is_concerned && !lane->is_bulk && lane->link != NULL && lane->link->state == LINK_UP) {

@@ -155,8 +155,7 @@ void region_recovery_adopt(struct shard *shard, const struct ring *before) {
     const uint32_t count = ring_partition_count(shard->ring);
     regions->others = other_regions_of(shard->ring);
     if (regions->refills == NULL && recovery_has_regions(shard)) {
-        regions->refills = ARENA_ARRAY(&shard->permanent, struct region_refill, count);
-        memset(regions->refills, 0, count * sizeof(*regions->refills));
+        regions->refills = ARENA_ZEROED(&shard->permanent, struct region_refill, count);
     }
     for (struct partition partition = {0}; regions->refills != NULL && partition.value < (uint16_t)count;
          partition.value++) {

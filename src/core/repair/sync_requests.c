@@ -49,8 +49,7 @@ static uint64_t name_of(struct partition partition, struct member_index peer) {
 }
 
 static struct sync_request *find(const struct shard *shard, struct partition partition, struct member_index peer) {
-    struct map_node *node = map_first(&shard->sync_requests->all, name_of(partition, peer));
-    return node == NULL ? NULL : CONTAINER_OF(node, struct sync_request, by_name);
+    return ITEM_OF(map_first(&shard->sync_requests->all, name_of(partition, peer)), struct sync_request, by_name);
 }
 
 void sync_requests_init(struct shard *shard) {
@@ -59,8 +58,7 @@ void sync_requests_init(struct shard *shard) {
     map_init(&requests->all, 0);
     list_init(&requests->sent);
     pool_init(&requests->pool, sizeof(struct sync_request), 64);
-    requests->is_sent = ARENA_ARRAY(&shard->permanent, bool, ring_partition_count(shard->ring));
-    memset(requests->is_sent, 0, ring_partition_count(shard->ring));
+    requests->is_sent = ARENA_ZEROED(&shard->permanent, bool, ring_partition_count(shard->ring));
     requests->queues = ARENA_ARRAY(&shard->permanent, struct sync_queue, shard_member_capacity(shard));
     for (size_t i = 0; i < shard_member_capacity(shard); i++) {
         requests->queues[i] = (struct sync_queue){0};
@@ -183,9 +181,7 @@ void sync_requests_add(struct shard *shard, struct partition partition, struct m
 
 void sync_requests_tick(struct shard *shard) {
     struct sync_requests *requests = shard->sync_requests;
-    for (struct sync_request *request = request_of(list_first(&requests->sent)), *next; request != NULL;
-         request = next) {
-        next = request_of(list_next(&requests->sent, &request->node));
+    LIST_FOR_EACH_SAFE (struct sync_request, request, node, &requests->sent) {
         const bool is_due = shard_now(shard).ns >= instant_after_ms(request->sent_at, REPEAT_MS).ns;
         if (is_due && !send_request(shard, request)) {
             drop(shard, request);

@@ -66,12 +66,7 @@ static struct sent_object *object_of(struct list_node *node) {
 }
 
 static struct sync *find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->sync_sources->by_id, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct sync, by_id);
-}
-
-static bool is_over(const struct shard *shard, struct instant since, uint64_t ms) {
-    return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
+    return ITEM_OF(map_first(&shard->sync_sources->by_id, id), struct sync, by_id);
 }
 
 static void spend(struct shard *shard, const struct sync *sync, uint64_t bytes) {
@@ -402,18 +397,17 @@ static void resend_headers(struct shard *shard, struct sync *sync) {
 static bool has_stalled(const struct shard *shard, const struct sync *sync) {
     const struct sync_sources *sources = shard->sync_sources;
     if (sync->state == SCANNING || is_ready_to_scan(sync)) {
-        return is_over(shard, sync->progress_at, STANDSTILL_MS_MAX) &&
-               is_over(shard, sources->scanned_at, STANDSTILL_MS_MAX);
+        return shard_has_elapsed(shard, sync->progress_at, STANDSTILL_MS_MAX) &&
+               shard_has_elapsed(shard, sources->scanned_at, STANDSTILL_MS_MAX);
     }
-    const bool is_silent = is_over(shard, sources->answered_at, SILENCE_MS_MAX);
-    return is_over(shard, sync->progress_at, is_silent ? SILENCE_MS_MAX : STANDSTILL_MS_MAX);
+    const bool is_silent = shard_has_elapsed(shard, sources->answered_at, SILENCE_MS_MAX);
+    return shard_has_elapsed(shard, sync->progress_at, is_silent ? SILENCE_MS_MAX : STANDSTILL_MS_MAX);
 }
 
 void sync_sources_tick(struct shard *shard, uint64_t bytes) {
     struct sync_sources *sources = shard->sync_sources;
     sources->bytes_left = bytes;
-    for (struct sync *sync = sync_of(list_first(&sources->all)), *next; sync != NULL; sync = next) {
-        next = sync_of(list_next(&sources->all, &sync->node));
+    LIST_FOR_EACH_SAFE (struct sync, sync, node, &sources->all) {
         if (!can_go_on(shard, sync) || has_stalled(shard, sync) ||
             !peer_is_reachable(shard, sync->order.target, sync->order.partition)) {
             end(shard, sync, SYNC_FAILED);

@@ -43,9 +43,7 @@ void delegation_release(struct shard *shard) {
 }
 
 static struct delegation *find(const struct shard *shard, struct partition partition, struct view key) {
-    for (struct map_node *node = map_first(&shard->coordinator->delegations, partition.value); node != NULL;
-         node = map_next(node)) {
-        struct delegation *delegation = CONTAINER_OF(node, struct delegation, node);
+    MAP_FOR_EACH_MATCH (struct delegation, delegation, node, &shard->coordinator->delegations, partition.value) {
         if (view_equal(blob_view(&delegation->key), key)) {
             return delegation;
         }
@@ -54,9 +52,7 @@ static struct delegation *find(const struct shard *shard, struct partition parti
 }
 
 static const struct delegation *find_lagging(const struct shard *shard, struct partition partition) {
-    for (struct map_node *node = map_first(&shard->coordinator->delegations, partition.value); node != NULL;
-         node = map_next(node)) {
-        const struct delegation *delegation = CONTAINER_OF(node, struct delegation, node);
+    MAP_FOR_EACH_MATCH (const struct delegation, delegation, node, &shard->coordinator->delegations, partition.value) {
         if (delegation->state == DELEGATION_LAGGING) {
             return delegation;
         }

@@ -486,8 +486,7 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
 
 void read_batches_peer_lost(struct shard *shard) {
     struct list *all = &shard->coordinator->read_batches.all;
-    for (struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        struct read_batch *batch = CONTAINER_OF(node, struct read_batch, link);
+    LIST_FOR_EACH (struct read_batch, batch, link, all) {
         batch->ends_at = shard_now(shard);
         timers_schedule(&shard->timers, &batch->alarm.timer, batch->ends_at);
     }

@@ -132,8 +132,7 @@ static void relay_finish(struct shard *shard, struct relay *relay, const struct 
 }
 
 static struct relay *relay_find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->router->relays, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct relay, node);
+    return ITEM_OF(map_first(&shard->router->relays, id), struct relay, node);
 }
 
 /* A read may be at several replicas at once, unless it blocks a client there or only a leader can serve it. */
@@ -566,8 +565,7 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     struct router *router = shard->router;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, router->relays.size);
     size_t count = 0;
-    for (struct list_node *node = list_first(&router->active); node != NULL; node = list_next(&router->active, node)) {
-        struct relay *relay = CONTAINER_OF(node, struct relay, active);
+    LIST_FOR_EACH (struct relay, relay, active, &router->active) {
         bool is_asked = !relay->by_mail && (relay_inspects(relay, member) || relay_open_try(relay, member) != 0);
         if (is_asked && !peer_still_answers(shard, member, relay->partition)) {
             ids[count++] = relay->id;

@@ -114,8 +114,7 @@ static struct instant later_of(struct instant one, struct instant other) {
 /* ---- one write ---- */
 
 static struct line_write *find_write(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&lines_of(shard)->writes, id);
-    return node != NULL ? CONTAINER_OF(node, struct line_write, node) : NULL;
+    return ITEM_OF(map_first(&lines_of(shard)->writes, id), struct line_write, node);
 }
 
 static struct member_index member_at(const struct shard *shard, const struct line_write *write, int place) {
@@ -394,8 +393,7 @@ static void advance(struct shard *shard, struct line *line) {
 }
 
 static struct line *find_line(const struct shard *shard, struct view key, uint64_t hash) {
-    for (struct map_node *node = map_first(&lines_of(shard)->by_key, hash); node != NULL; node = map_next(node)) {
-        struct line *line = CONTAINER_OF(node, struct line, node);
+    MAP_FOR_EACH_MATCH (struct line, line, node, &lines_of(shard)->by_key, hash) {
         const struct line_write *head = head_of(line);
         if (head != NULL && view_equal(head->operation.key, key)) {
             return line;
@@ -430,8 +428,7 @@ void write_lines_init(struct shard *shard) {
 
 void write_lines_release(struct shard *shard) {
     struct write_lines *lines = lines_of(shard);
-    for (struct list_node *node = list_first(&lines->all); node != NULL; node = list_next(&lines->all, node)) {
-        struct line *line = CONTAINER_OF(node, struct line, link);
+    LIST_FOR_EACH (struct line, line, link, &lines->all) {
         list_append(&line->sent, &line->unsent);
         for (struct line_write *write = head_of(line); write != NULL; write = next_sent(write)) {
             ring_free(write->ring);
@@ -595,8 +592,7 @@ void write_lines_on_renewal(struct shard *shard, const struct source *source, st
 /* The lines advance in a later step, because a write that ends may start or end others. */
 void write_lines_peer_lost(struct shard *shard, struct member_index member) {
     const struct list *all = &lines_of(shard)->all;
-    for (struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        struct line *line = CONTAINER_OF(node, struct line, link);
+    LIST_FOR_EACH (struct line, line, link, all) {
         for (struct line_write *write = write_at(list_first(&line->sent)); write != NULL; write = next_sent(write)) {
             uint64_t lost = write->open & bit_of_member(write, member);
             if (lost != 0 && !peer_still_answers(shard, member, line->partition)) {

@@ -251,6 +251,10 @@ static inline struct instant shard_now(const struct shard *shard) {
     return shard->moment.now;
 }
 
+static inline bool shard_has_elapsed(const struct shard *shard, struct instant since, uint64_t ms) {
+    return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
+}
+
 /* The time as it is, where the step may have taken long; in virtual time none does. */
 static inline struct instant shard_clock(const struct shard *shard) {
     const struct shard_driver *driver = &shard->options.driver;

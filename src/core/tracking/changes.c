@@ -33,8 +33,7 @@ void tracking_changes_release(struct tracking_changes *changes) {
 static struct change *change_for(struct shard *shard, const struct message_tracking *report) {
     struct tracking_changes *changes = &shard->tracking->changes;
     const uint64_t hash = hash64(report->bytes, report->verb);
-    for (struct map_node *node = map_first(&changes->by_key, hash); node != NULL; node = map_next(node)) {
-        struct change *change = CONTAINER_OF(node, struct change, node);
+    MAP_FOR_EACH_MATCH (struct change, change, node, &changes->by_key, hash) {
         if (view_equal(blob_view(&change->key), report->bytes)) {
             return change;
         }
@@ -68,9 +67,7 @@ static void send_change(struct shard *shard, struct timer *timer) {
     struct change *change = CONTAINER_OF(timer, struct change, timer);
     shard->listeners.cache->broadcast(shard->listeners.cache->self, blob_view(&change->key),
                                       change->has_several_versions ? 0 : change->writer);
-    if (list_node_linked(&change->write)) {
-        list_remove(&change->write);
-    }
+    list_remove_if_linked(&change->write);
     changes->bytes -= sizeof(*change) + change->key.size;
     map_remove(&changes->by_key, &change->node);
     blob_give(&shard->blobs, &change->key);

@@ -29,8 +29,7 @@ static size_t bytes_of(const struct tracking_expiries *expiries) {
 }
 
 static struct expiring_key *find(const struct tracking_expiries *expiries, struct view name) {
-    for (struct map_node *node = map_first(&expiries->by_key, hash64(name, 0)); node != NULL; node = map_next(node)) {
-        struct expiring_key *key = CONTAINER_OF(node, struct expiring_key, node);
+    MAP_FOR_EACH_MATCH (struct expiring_key, key, node, &expiries->by_key, hash64(name, 0)) {
         if (view_equal(blob_view(&key->name), name)) {
             return key;
         }

@@ -131,7 +131,7 @@ static struct stream *open_to_replica(struct shard *shard, struct member_index r
 }
 
 /* Any replica will do. This node costs no messages, and the key's coordinator has most writes first. */
-uint64_t tracking_streams_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version) {
+uint64_t core_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version) {
     const struct ring *ring = region_choose(shard, &(struct operation){.kind = OPERATION_READ, .key = key});
     const struct partition partition = ring_partition_of_key(ring, key);
     const struct member_index *replicas = ring_preference(ring, partition);
@@ -151,7 +151,7 @@ uint64_t tracking_streams_watch(struct shard *shard, struct view key, uint64_t w
     return stream->id;
 }
 
-void tracking_streams_unwatch(struct shard *shard, uint64_t id, uint64_t key_hash, uint64_t watch) {
+void core_unwatch(struct shard *shard, uint64_t id, uint64_t key_hash, uint64_t watch) {
     struct stream *stream = find_by_id(shard, id);
     if (stream != NULL) {
         stream->watches--;
@@ -226,7 +226,7 @@ void tracking_streams_subscribe(struct shard *shard, struct view prefix) {
     }
 }
 
-void tracking_streams_unsubscribe(struct shard *shard, struct view prefix) {
+void core_unsubscribe(struct shard *shard, struct view prefix) {
     const bool is_last = caches_prefixes(shard)->prefixes.size == 1;
     struct map_cursor cursor = {0};
     struct stream *stream;
@@ -248,7 +248,7 @@ bool tracking_streams_find_client(struct shard *shard, uint64_t client) {
     return stream != NULL;
 }
 
-void tracking_streams_redirect(struct shard *shard, uint64_t client, struct view keys) {
+void core_redirect(struct shard *shard, uint64_t client, struct view keys) {
     struct stream *stream = find_by_destination(shard, client_id_address(client).value | FOR_REDIRECTS);
     ENSURE(stream != NULL); /* its failure would have broken the redirection */
     send_on(shard, stream, (struct message_tracking){.verb = TRACKING_DELIVER, .id = client, .bytes = keys});

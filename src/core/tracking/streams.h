@@ -23,12 +23,8 @@ void tracking_streams_ask_for_confirmation(struct shard *shard);
 /* No such request with a lower ticket is unconfirmed. */
 uint64_t tracking_streams_oldest(const struct shard *shard);
 
-/* See `struct tracking_port`. */
-uint64_t tracking_streams_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version);
-void tracking_streams_unwatch(struct shard *shard, uint64_t id, uint64_t key_hash, uint64_t watch);
+/* See core_subscribe() and core_find_client() in core/api.h. */
 void tracking_streams_subscribe(struct shard *shard, struct view prefix);
-void tracking_streams_unsubscribe(struct shard *shard, struct view prefix);
 bool tracking_streams_find_client(struct shard *shard, uint64_t client);
-void tracking_streams_redirect(struct shard *shard, uint64_t client, struct view keys);
 
 #endif

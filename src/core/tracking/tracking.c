@@ -50,28 +50,12 @@ void core_set_cache_listener(struct shard *shard, const struct cache_listener *l
     shard->listeners.cache = listener;
 }
 
-uint64_t core_watch(struct shard *shard, struct view key, uint64_t watch, uint64_t version) {
-    return tracking_streams_watch(shard, key, watch, version);
-}
-
-void core_unwatch(struct shard *shard, uint64_t stream, uint64_t key_hash, uint64_t watch) {
-    tracking_streams_unwatch(shard, stream, key_hash, watch);
-}
-
 void core_subscribe(struct shard *shard, struct view prefix) {
     tracking_streams_subscribe(started(shard), prefix);
 }
 
-void core_unsubscribe(struct shard *shard, struct view prefix) {
-    tracking_streams_unsubscribe(shard, prefix);
-}
-
 bool core_find_client(struct shard *shard, uint64_t client) {
     return tracking_streams_find_client(started(shard), client);
-}
-
-void core_redirect(struct shard *shard, uint64_t client, struct view keys) {
-    tracking_streams_redirect(shard, client, keys);
 }
 
 void core_sync_caches(struct shard *shard, uint64_t token) {

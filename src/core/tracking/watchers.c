@@ -46,8 +46,7 @@ static struct tracking_watchers *watchers_of(const struct shard *shard) {
 }
 
 static struct watcher *each_watcher(const struct shard *shard, struct map_cursor *cursor) {
-    struct map_node *node = map_each(&watchers_of(shard)->by_stream, cursor);
-    return node != NULL ? CONTAINER_OF(node, struct watcher, node) : NULL;
+    return ITEM_OF(map_each(&watchers_of(shard)->by_stream, cursor), struct watcher, node);
 }
 
 static void survey_members(struct shard *shard) {
@@ -136,7 +135,8 @@ static bool serves_reads(const struct shard *shard, struct partition partition) 
     return replica_role(shard, partition) == ROLE_HOLDER && !replica_is_filling(shard, partition);
 }
 
-void watchers_check_key(struct shard *shard, struct view key) {
+/* Compares the key's watches with its copy. */
+static void watchers_check_key(struct shard *shard, struct view key) {
     const struct partition partition = ring_partition_of_key(shard->ring, key);
     enum storage_status status = STORAGE_ERROR;
     struct copy copy;
@@ -176,9 +176,7 @@ static void add_watch(struct shard *shard, struct watcher *watcher, const struct
 }
 
 static void cancel_watch(struct shard *shard, const struct watcher *watcher, const struct message_tracking *message) {
-    for (struct map_node *node = map_first(&watchers_of(shard)->watches, message->value); node != NULL;
-         node = map_next(node)) {
-        struct watch *watch = CONTAINER_OF(node, struct watch, node);
+    MAP_FOR_EACH_MATCH (struct watch, watch, node, &watchers_of(shard)->watches, message->value) {
         if (watch->watcher == watcher && watch->id == message->id) {
             free_watch(shard, watch);
             return;
@@ -373,8 +371,7 @@ void watchers_on_new_ring(struct shard *shard) {
 static struct watcher *watcher_for(struct shard *shard, const struct message_tracking *message) {
     struct tracking_watchers *watchers = watchers_of(shard);
     const uint64_t hash = hash64(view_of(&message->stream, sizeof(message->stream)), message->from.value);
-    for (struct map_node *node = map_first(&watchers->by_stream, hash); node != NULL; node = map_next(node)) {
-        struct watcher *known = CONTAINER_OF(node, struct watcher, node);
+    MAP_FOR_EACH_MATCH (struct watcher, known, node, &watchers->by_stream, hash) {
         if (known->stream == message->stream && known->tracker.value == message->from.value) {
             return known;
         }

@@ -19,8 +19,6 @@ void watchers_on_store(struct shard *shard, struct partition partition, struct v
 /* These two report expiries under prefixes. Trackers time the expiry of watched keys themselves. */
 void watchers_on_read(struct shard *shard, struct view key, struct view object_bytes);
 void watchers_report_expiries(struct shard *shard);
-/* Compares the key's watches with its copy. */
-void watchers_check_key(struct shard *shard, struct view key);
 
 /* Fires up to `count` of the watches that the functions below have ended, and returns whether more are left. */
 bool watchers_fire_ending(struct shard *shard, uint32_t count);

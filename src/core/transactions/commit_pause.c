@@ -11,8 +11,7 @@
 
 static bool runs_commit(const struct shard *shard) {
     const struct list *all = &shard->transactions->all;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const struct transaction *transaction = CONTAINER_OF(node, struct transaction, all);
+    LIST_FOR_EACH (const struct transaction, transaction, all, all) {
         /* A transfer pauses only between its rounds, and any round may end in its commit. */
         if (transaction->phase == PHASE_COMMITTING ||
             (transaction->phase == PHASE_TRANSFERRING && !timer_is_scheduled(&transaction->alarm.timer))) {

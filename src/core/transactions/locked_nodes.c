@@ -35,8 +35,7 @@ static void grow(struct locked_nodes *nodes, struct arena *arena) {
     const struct fetched_node *before = nodes->slots;
     size_t count = nodes->slot_count;
     nodes->slot_count = count == 0 ? SLOTS_MIN : 2 * count;
-    nodes->slots = ARENA_ARRAY(arena, struct fetched_node, nodes->slot_count);
-    memset(nodes->slots, 0, nodes->slot_count * sizeof(*nodes->slots));
+    nodes->slots = ARENA_ZEROED(arena, struct fetched_node, nodes->slot_count);
     for (size_t i = 0; i < count; i++) {
         if (before[i].id != 0) {
             *slot_of(nodes, before[i].id) = before[i];

@@ -108,8 +108,7 @@ void participants_tick(struct shard *shard) {
     const struct list *all = &shard->intents->all;
     uint64_t *ids = NULL;
     size_t count = 0;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const struct intent *intent = CONTAINER_OF(node, struct intent, all);
+    LIST_FOR_EACH (const struct intent, intent, all, all) {
         if (intent->state == INTENT_UNDECIDED && intent->awaited == 0 && intent->due.ns <= shard_now(shard).ns) {
             ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
             ids[count++] = intent->id;
@@ -475,8 +474,7 @@ void participant_take_step(struct shard *shard, const struct operation *operatio
 void participants_figures(const struct shard *shard, const struct figure_list *list) {
     const struct list *all = &shard->intents->all;
     uint64_t stuck = 0;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const struct intent *intent = CONTAINER_OF(node, struct intent, all);
+    LIST_FOR_EACH (const struct intent, intent, all, all) {
         const bool is_old = shard_now(shard).ns >= instant_after_ms(intent->since, STUCK_TRANSACTION_MS).ns;
         stuck += intent->body.kind == INTENT_PREPARED && is_old ? 1 : 0;
     }

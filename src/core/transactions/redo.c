@@ -98,8 +98,7 @@ static struct origin origin_for(const struct redo *redo, uint32_t index) {
 }
 
 static struct redo *find(const struct shard *shard, uint64_t serial) {
-    struct map_node *node = map_first(&shard->redos->by_serial, serial);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct redo, node);
+    return ITEM_OF(map_first(&shard->redos->by_serial, serial), struct redo, node);
 }
 
 static void trace(struct shard *shard, const struct redo *redo, enum trace_kind kind) {
@@ -709,9 +708,7 @@ void redo_cancel(struct shard *shard, struct redo *redo) {
 /* ---- replays ---- */
 
 static struct redo *find_by_id(const struct shard *shard, struct redo_id id) {
-    for (struct map_node *node = map_first(&shard->redos->by_id, redo_id_hash(id)); node != NULL;
-         node = map_next(node)) {
-        struct redo *redo = CONTAINER_OF(node, struct redo, by_id);
+    MAP_FOR_EACH_MATCH (struct redo, redo, by_id, &shard->redos->by_id, redo_id_hash(id)) {
         if (redo_id_equal(redo->header.id, id)) {
             return redo;
         }
@@ -748,8 +745,8 @@ void redos_tick(struct shard *shard) {
     struct list *all = &shard->redos->all;
     uint64_t *serials = ARENA_ARRAY(&shard->scratch, uint64_t, shard->redos->by_serial.size);
     size_t count = 0;
-    for (struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        serials[count++] = CONTAINER_OF(node, struct redo, link)->serial;
+    LIST_FOR_EACH (struct redo, redo, link, all) {
+        serials[count++] = redo->serial;
     }
     for (size_t i = 0; i < count; i++) {
         struct redo *redo = find(shard, serials[i]);
@@ -772,8 +769,8 @@ void redos_tick(struct shard *shard) {
 uint64_t redos_oldest_label(const struct shard *shard) {
     const struct list *all = &shard->redos->all;
     uint64_t oldest = UINT64_MAX;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        uint64_t label = CONTAINER_OF(node, struct redo, link)->header.label;
+    LIST_FOR_EACH (struct redo, redo, link, all) {
+        uint64_t label = redo->header.label;
         oldest = label < oldest ? label : oldest;
     }
     return oldest;

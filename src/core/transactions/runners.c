@@ -88,8 +88,7 @@ uint64_t runners_slice_ns(const struct shard *shard) {
 void core_visit_long_runs(struct shard *shard, const struct program *program,
                           const char *(*visit)(void *context, void *state, uint64_t ran_ms), void *context) {
     const struct list *busy = &shard->runners->busy;
-    for (struct list_node *node = list_first(busy); node != NULL; node = list_next(busy, node)) {
-        struct runner *runner = CONTAINER_OF(node, struct runner, link);
+    LIST_FOR_EACH (struct runner, runner, link, busy) {
         if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS &&
             (!transaction_is_shared(runner->execution.run.job.operation) || MUTANT(KILL_HITS_GROUP))) {
             const char *error = visit(context, runner->execution.run.state, runner->ran_ns / NS_PER_MS);

@@ -17,8 +17,7 @@ bool transaction_decode_message(const struct operation *operation, struct arena 
 
 static struct transaction_key *find_key(const struct shard *shard, const struct transaction *transaction,
                                         bool is_question, struct view name, uint64_t hash) {
-    for (struct map_node *node = map_first(&shard->transactions->names, hash); node != NULL; node = map_next(node)) {
-        struct transaction_key *key = CONTAINER_OF(node, struct transaction_key, by_name);
+    MAP_FOR_EACH_MATCH (struct transaction_key, key, by_name, &shard->transactions->names, hash) {
         if (key->transaction == transaction && key->is_question == is_question &&
             view_equal(blob_view(&key->name), name)) {
             return key;

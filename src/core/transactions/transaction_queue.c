@@ -349,11 +349,8 @@ static void start_waiting(struct shard *shard) {
 
 static void on_scan_due(struct shard *shard, struct alarm *alarm) {
     struct list *groups = &shard->transaction_queue->groups;
-    struct list_node *next;
     (void)alarm;
-    for (struct list_node *node = list_first(groups); node != NULL; node = next) {
-        struct transaction_group *group = CONTAINER_OF(node, struct transaction_group, link);
-        next = list_next(groups, node);
+    LIST_FOR_EACH_SAFE (struct transaction_group, group, link, groups) {
         const uint64_t deadlines = 1 + group->key_count / KEYS_PER_DEADLINE;
         if (shard_now(shard).ns >= instant_after_ms(group->began, deadlines * shard->options.deadline_ms).ns) {
             stop_holding_back(shard, group);

@@ -68,9 +68,7 @@ static void drop_transfer(struct transaction *transaction) {
 }
 
 void transactions_release(struct shard *shard) {
-    struct list_node *node;
-    while ((node = list_take_first(&shard->transactions->all)) != NULL) {
-        struct transaction *transaction = CONTAINER_OF(node, struct transaction, all);
+    LIST_DRAIN (struct transaction, transaction, all, &shard->transactions->all) {
         transaction_run_end(transaction);
         drop_transfer(transaction);
         (void)transaction_keys_free(shard, &transaction->keys, SIZE_MAX);
@@ -179,9 +177,7 @@ static void ask_next_keys(struct shard *shard, struct transaction *transaction) 
 
 /* The answers of other threads are valid only under the locks that they were asked with. */
 static void forget_thread_answers(struct shard *shard, struct transaction *transaction) {
-    for (struct list_node *node = list_first(&transaction->questions); node != NULL;
-         node = list_next(&transaction->questions, node)) {
-        struct transaction_key *question = CONTAINER_OF(node, struct transaction_key, link);
+    LIST_FOR_EACH (struct transaction_key, question, link, &transaction->questions) {
         struct operation operation;
         if (execution_question_decode(blob_view(&question->name), &operation)) {
             transaction_key_keep_read(shard, question, (struct view){0});
@@ -770,8 +766,7 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
 
 static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result) {
     struct list *transactions = &shard->transactions->with_transfers;
-    for (struct list_node *node = list_first(transactions); node != NULL; node = list_next(transactions, node)) {
-        struct transaction *transaction = CONTAINER_OF(node, struct transaction, with_transfer);
+    LIST_FOR_EACH (struct transaction, transaction, with_transfer, transactions) {
         if (transaction->number == transfer_id_of(token)) {
             if (transfer_take_answer(shard, transaction->transfer, token, result)) {
                 end_transfer_round(shard, transaction);
@@ -861,8 +856,8 @@ void transactions_begin(struct shard *shard, const struct operation *operation, 
 uint64_t transactions_oldest_label(const struct shard *shard) {
     const struct list *all = &shard->transactions->all;
     uint64_t oldest = UINT64_MAX;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        uint64_t label = CONTAINER_OF(node, struct transaction, all)->commit.label;
+    LIST_FOR_EACH (struct transaction, transaction, all, all) {
+        uint64_t label = transaction->commit.label;
         oldest = label < oldest ? label : oldest;
     }
     return oldest;

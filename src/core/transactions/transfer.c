@@ -355,8 +355,7 @@ bool transfer_begin_round(struct shard *shard, struct transfer *transfer) {
 
 static void fail(struct transfer *transfer, struct view error) {
     transfer->state = TRANSFER_FAILED;
-    buffer_clear(&transfer->error);
-    buffer_append_view(&transfer->error, error);
+    buffer_set(&transfer->error, error);
 }
 
 static void lose_locks(struct transfer *transfer) {

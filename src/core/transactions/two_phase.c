@@ -216,9 +216,8 @@ enum commit_state two_phase_advance(struct shard *shard, struct transaction *tra
         return COMMIT_UNDER_WAY;
     }
     commit->two_phase = TWO_PHASE_DONE;
-    for (struct list_node *node = list_first(&transaction->keys); node != NULL;
-         node = list_next(&transaction->keys, node)) {
-        CONTAINER_OF(node, struct transaction_key, link)->state = KEY_FREE; /* their leaders unlock them */
+    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
+        key->state = KEY_FREE; /* their leaders unlock them */
     }
     return COMMIT_DONE;
 }

@@ -89,9 +89,9 @@ static bool epoch_has_passed(const struct shard *shard) {
 }
 
 static struct conversion *find_by_key(const struct conversions *conversions, struct view key) {
-    for (struct map_node *node = map_first(&conversions->by_key, hash64(key, 0)); node != NULL; node = map_next(node)) {
-        if (view_equal(blob_view(&CONTAINER_OF(node, struct conversion, by_key)->key), key)) {
-            return CONTAINER_OF(node, struct conversion, by_key);
+    MAP_FOR_EACH_MATCH (struct conversion, conversion, by_key, &conversions->by_key, hash64(key, 0)) {
+        if (view_equal(blob_view(&conversion->key), key)) {
+            return conversion;
         }
     }
     return NULL;

@@ -1,5 +1,6 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/backups.h"
+#include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "tables/growth.h"
 
@@ -11,25 +12,6 @@ void write_time(struct api_call *call, struct view name, uint64_t ms) {
     json_as_is(&call->output, name,
                FORMAT(call->arena, "%.%", text_of_integer(call->arena, (int64_t)(ms / 1000)),
                       text_of_digits(call->arena, ms, 3)));
-}
-
-static bool is_leap_year(uint64_t year) {
-    return year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-}
-
-struct view text_of_time(uint64_t ms, struct arena *arena) {
-    static const uint8_t month_days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    uint64_t day = ms / 86400000 % 3000000;
-    uint64_t months = UINT64_C(1970) * 12;
-    for (uint64_t days;
-         day >= (days = month_days[months % 12] + (months % 12 == 1 && is_leap_year(months / 12) ? 1U : 0U));
-         months++) {
-        day -= days;
-    }
-    return FORMAT(arena, "%-%-%T%:%:%.%", text_of_digits(arena, months / 12, 4),
-                  text_of_digits(arena, months % 12 + 1, 2), text_of_digits(arena, day + 1, 2),
-                  text_of_digits(arena, ms / 3600000 % 24, 2), text_of_digits(arena, ms / 60000 % 60, 2),
-                  text_of_digits(arena, ms / 1000 % 60, 2), text_of_digits(arena, ms, 3));
 }
 
 struct view stream_label(const struct table *table, struct arena *arena) {

@@ -1,4 +1,5 @@
 /* DynamoDB Streams. tables/shards.h says what a shard is. */
+#include "base/base64url.h"
 #include "base/sort.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/table_fields.h"

@@ -3,6 +3,7 @@
 #define GRAMME_DYNAMODB_OPERATIONS_TABLE_FIELDS_H
 
 #include "dynamodb/request/fields.h"
+#include "dynamodb/transport/dates.h"
 
 enum billing { BILLING_UNCHANGED = -1, BILLING_PROVISIONED, BILLING_BY_REQUEST };
 
@@ -80,7 +81,6 @@ void write_projection(struct json *output, const struct table_index *index);
 void write_definitions(struct json *json, const struct table *table, struct arena *arena);
 void write_time(struct api_call *call, struct view name, uint64_t ms);
 /* As in 2026-12-31T09:38:00.123. */
-struct view text_of_time(uint64_t ms, struct arena *arena);
 struct view stream_label(const struct table *table, struct arena *arena);
 struct view stream_arn(struct api_call *call, const struct table *table);
 /* Reads ResourceArn. The result is empty after an error. */

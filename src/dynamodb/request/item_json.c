@@ -8,31 +8,6 @@ enum { NAME_BYTES_MAX = 65535, QUOTED_MEMBERS_MAX = 100 };
 
 /* ---- base64 ---- */
 
-struct view base64_encode(struct view bytes, struct arena *arena) {
-    char *text = arena_take(arena, base64url_encoded_size(bytes.size) + 3);
-    size_t size = base64url_encode(bytes, text);
-    for (size_t i = 0; i < size; i++) {
-        text[i] = (char)(text[i] == '-' ? '+' : text[i] == '_' ? '/' : text[i]);
-    }
-    while (size % 4 != 0) {
-        text[size++] = '=';
-    }
-    return view_of(text, size);
-}
-
-bool base64_decode(struct view text, struct arena *arena, struct view *ret_bytes) {
-    for (int padding = 0; padding < 2 && text.size > 0 && text.data[text.size - 1] == '='; padding++) {
-        text.size--;
-    }
-    uint8_t *translated = arena_take(arena, text.size);
-    uint8_t *bytes = arena_take(arena, text.size);
-    for (size_t i = 0; i < text.size; i++) {
-        translated[i] = text.data[i] == '+' ? '-' : text.data[i] == '/' ? '_' : text.data[i];
-    }
-    *ret_bytes = view_of(bytes, 0);
-    return base64url_decode(view_of(translated, text.size), bytes, &ret_bytes->size);
-}
-
 /* ---- reading ---- */
 
 static struct attribute reject(struct item_reader *reader, struct view problem) {

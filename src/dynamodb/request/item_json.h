@@ -19,8 +19,4 @@ struct attribute item_from_json(struct item_reader *reader, const struct json_va
 void json_value_of_attribute(struct json *json, struct view name, struct attribute value);
 void json_item(struct json *json, struct view name, struct attribute item);
 
-/* Standard base64 with padding. Decoding also takes a text without the padding, and returns false for anything else. */
-struct view base64_encode(struct view bytes, struct arena *arena);
-bool base64_decode(struct view text, struct arena *arena, struct view *ret_bytes);
-
 #endif

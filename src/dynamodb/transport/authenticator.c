@@ -4,8 +4,7 @@
 #include "users/access_key.h"
 
 void authenticator_set_users(struct authenticator *authenticator, struct view table) {
-    buffer_clear(&authenticator->users);
-    buffer_append_view(&authenticator->users, table);
+    buffer_set(&authenticator->users, table);
     authenticator->users_changes++;
     for (size_t i = 0; i < CACHED_CREDENTIALS; i++) {
         buffer_clear(&authenticator->cache[i].credential);
@@ -36,8 +35,7 @@ static const struct cached_credential *look_up(struct authenticator *authenticat
     if (view_equal(buffer_view(&cached->credential), signed_as->credential)) {
         return cached;
     }
-    buffer_clear(&cached->credential);
-    buffer_append_view(&cached->credential, signed_as->credential);
+    buffer_set(&cached->credential, signed_as->credential);
     buffer_clear(&cached->user_name);
     if (!access_key_id_is_valid(signed_as->key_id) ||
         !access_key_find(buffer_view(&authenticator->users), signed_as->key_id, &owner)) {
@@ -60,8 +58,7 @@ static void read_user(const struct authenticator *authenticator, struct identity
         return;
     }
     identity->users_changes = authenticator->users_changes;
-    buffer_clear(&identity->user_name);
-    buffer_append_view(&identity->user_name, name);
+    buffer_set(&identity->user_name, name);
     user_release(&identity->user);
     user_init(&identity->user);
     if (users_find(buffer_view(&authenticator->users), name, &line)) {

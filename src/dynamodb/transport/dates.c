@@ -1,5 +1,7 @@
 #include "dynamodb/transport/dates.h"
 
+#include "items/text.h"
+
 /* The conversions count years from March, so that a leap day is the last day of its year. An era has 400 years. */
 enum { DAY_S = 86400, ERA_DAYS = 146097, DAYS_BEFORE_1970 = 719468 };
 
@@ -83,4 +85,12 @@ void date_write_http(uint64_t time_s, struct buffer *text) {
     write_pair(text, date.hour, VIEW(":"));
     write_pair(text, date.minute, VIEW(":"));
     write_pair(text, date.second, VIEW(" GMT"));
+}
+
+struct view text_of_time(uint64_t ms, struct arena *arena) {
+    const struct date date = date_of(ms / 1000);
+    return FORMAT(arena, "%-%-%T%:%:%.%", text_of_digits(arena, date.year, 4), text_of_digits(arena, date.month, 2),
+                  text_of_digits(arena, date.day, 2), text_of_digits(arena, date.hour, 2),
+                  text_of_digits(arena, date.minute, 2), text_of_digits(arena, date.second, 2),
+                  text_of_digits(arena, ms, 3));
 }

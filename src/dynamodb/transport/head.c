@@ -40,7 +40,7 @@ static struct view part_at(const struct request_head *head, size_t index) {
 }
 
 struct head_field head_field(const struct request_head *head, size_t index) {
-    return (struct head_field){.name = part_at(head, 2 * index), .value = text_trimmed(part_at(head, 2 * index + 1))};
+    return (struct head_field){.name = part_at(head, 2 * index), .value = view_trimmed(part_at(head, 2 * index + 1))};
 }
 
 struct view head_value(const struct request_head *head, struct view name) {
@@ -62,10 +62,10 @@ size_t head_count(const struct request_head *head, struct view name) {
 
 struct request_target head_target(const struct request_head *head) {
     struct request_target target = {.query = buffer_view(&head->target)};
-    struct view rest = text_take_until(&target.query, '?');
+    struct view rest = view_take_until(&target.query, '?');
     if (!view_starts_with(rest, VIEW("/"))) {
-        (void)text_take_until(&rest, '/'); /* the scheme, and its two slashes */
-        (void)text_take_until(&rest, '/');
+        (void)view_take_until(&rest, '/'); /* the scheme, and its two slashes */
+        (void)view_take_until(&rest, '/');
         target.authority = view_slice(rest, 0, view_find(rest, '/'));
         rest = view_slice(rest, target.authority.size, rest.size - target.authority.size);
     }
@@ -76,21 +76,4 @@ struct request_target head_target(const struct request_head *head) {
 struct view head_host(const struct request_head *head) {
     const struct view authority = head_target(head).authority;
     return authority.size > 0 ? authority : head_value(head, VIEW("host"));
-}
-
-struct view text_take_until(struct view *rest, uint8_t separator) {
-    const struct view taken = view_slice(*rest, 0, view_find(*rest, separator));
-    const size_t used = taken.size < rest->size ? taken.size + 1 : taken.size;
-    *rest = view_slice(*rest, used, rest->size - used);
-    return taken;
-}
-
-struct view text_trimmed(struct view text) {
-    while (text.size > 0 && (text.data[0] == ' ' || text.data[0] == '\t')) {
-        text = view_slice(text, 1, text.size - 1);
-    }
-    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t')) {
-        text.size--;
-    }
-    return text;
 }

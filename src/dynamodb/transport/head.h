@@ -42,9 +42,4 @@ struct request_target head_target(const struct request_head *head);
 /* The target's authority, or else the Host header. */
 struct view head_host(const struct request_head *head);
 
-/* Returns the text before the first separator, and removes it and the separator from `rest`. */
-struct view text_take_until(struct view *rest, uint8_t separator);
-/* Without the spaces and tabs at both ends. */
-struct view text_trimmed(struct view text);
-
 #endif

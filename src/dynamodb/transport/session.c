@@ -84,7 +84,7 @@ static void drop_body(struct http_session *session) {
 static struct view allowed_origin(const struct http_session *session) {
     for (struct view rest = session->transport->options.driver.cors_origins; rest.size > 0;) {
         const struct view origin = head_value(&session->head, VIEW("origin"));
-        if (view_equal_ignoring_case(origin, text_take_until(&rest, ','))) {
+        if (view_equal_ignoring_case(origin, view_take_until(&rest, ','))) {
             return origin;
         }
     }
@@ -235,7 +235,7 @@ static enum body_encoding encoding_of(const struct request_head *head) {
     for (size_t i = 0; i < head_field_count(head); i++) {
         struct head_field field = head_field(head, i);
         while (view_equal(field.name, VIEW("content-encoding")) && field.value.size > 0) {
-            const struct view name = text_trimmed(text_take_until(&field.value, ','));
+            const struct view name = view_trimmed(view_take_until(&field.value, ','));
             const bool is_gzip =
                 view_equal_ignoring_case(name, VIEW("gzip")) || view_equal_ignoring_case(name, VIEW("x-gzip"));
             if (name.size > 0 && !view_equal_ignoring_case(name, VIEW("identity"))) {

@@ -1,5 +1,6 @@
 #include "dynamodb/transport/sigv4.h"
 
+#include "base/ascii.h"
 #include "dynamodb/transport/dates.h"
 #include "users/password.h"
 
@@ -20,10 +21,10 @@ static bool complain(struct buffer *problem, struct view sentence) {
 /* Parameters are separated by commas, blanks or both. */
 static void read_parameters(struct view rest, struct sigv4 *signed_as) {
     while (rest.size > 0) {
-        struct view words = text_take_until(&rest, ',');
+        struct view words = view_take_until(&rest, ',');
         while (words.size > 0) {
-            struct view value = text_take_until(&words, ' ');
-            const struct view name = text_take_until(&value, '=');
+            struct view value = view_take_until(&words, ' ');
+            const struct view name = view_take_until(&value, '=');
             if (view_equal(name, VIEW("Credential"))) {
                 signed_as->credential = value;
             } else if (view_equal(name, VIEW("SignedHeaders"))) {
@@ -55,21 +56,16 @@ static bool is_complete(const struct sigv4 *signed_as, struct buffer *problem) {
 
 /* The region becomes a part of ARNs, whose parts are separated by colons. */
 static bool is_region(struct view name) {
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] <= ' ' || name.data[i] > '~' || name.data[i] == ':') {
-            return false;
-        }
-    }
-    return name.size <= SIGV4_REGION_BYTES_MAX;
+    return ascii_is_graphic(name) && view_find(name, ':') == name.size && name.size <= SIGV4_REGION_BYTES_MAX;
 }
 
 static bool read_credential(struct sigv4 *signed_as, struct buffer *problem) {
     struct view rest = signed_as->credential;
-    signed_as->key_id = text_take_until(&rest, '/');
+    signed_as->key_id = view_take_until(&rest, '/');
     signed_as->scope = rest;
-    signed_as->day = text_take_until(&rest, '/');
-    signed_as->region = text_take_until(&rest, '/');
-    signed_as->service = text_take_until(&rest, '/');
+    signed_as->day = view_take_until(&rest, '/');
+    signed_as->region = view_take_until(&rest, '/');
+    signed_as->service = view_take_until(&rest, '/');
     signed_as->terminator = rest;
     if (rest.size == 0 || view_find(rest, '/') < rest.size) {
         return complain(problem,
@@ -88,7 +84,7 @@ bool sigv4_read(const struct request_head *head, struct sigv4 *ret_signed, struc
     if (ret_signed->date.size == 0) {
         ret_signed->date = head_value(head, VIEW("date"));
     }
-    if (!view_equal(text_take_until(&rest, ' '), VIEW(ALGORITHM))) {
+    if (!view_equal(view_take_until(&rest, ' '), VIEW(ALGORITHM))) {
         return complain(ret_problem, VIEW("Unsupported AWS 'algorithm'. Sign the request with " ALGORITHM "."));
     }
     read_parameters(rest, ret_signed);
@@ -101,7 +97,7 @@ bool sigv4_read(const struct request_head *head, struct sigv4 *ret_signed, struc
 
 bool sigv4_covers(const struct sigv4 *signed_as, struct view header_name) {
     for (struct view rest = signed_as->signed_headers; rest.size > 0;) {
-        if (view_equal(text_take_until(&rest, ';'), header_name)) {
+        if (view_equal(view_take_until(&rest, ';'), header_name)) {
             return true;
         }
     }
@@ -139,7 +135,7 @@ static void write_line(struct buffer *text, struct view line) {
 /* Removes empty segments, "." and "..", and keeps a final slash. */
 static void normalize_path(struct view path, struct buffer *normal) {
     for (struct view rest = path; rest.size > 0;) {
-        const struct view segment = text_take_until(&rest, '/');
+        const struct view segment = view_take_until(&rest, '/');
         if (view_equal(segment, VIEW(".."))) {
             size_t size = buffer_size(normal);
             while (size > 0 && buffer_view(normal).data[size - 1] != '/') {
@@ -183,8 +179,8 @@ static bool write_query(struct buffer *text, struct view query) {
     struct head_field sorted[QUERY_PARAMETERS_MAX];
     size_t count = 0;
     for (; query.size > 0 && count < QUERY_PARAMETERS_MAX; count++) {
-        struct head_field parameter = {.value = text_take_until(&query, '&')};
-        parameter.name = text_take_until(&parameter.value, '=');
+        struct head_field parameter = {.value = view_take_until(&query, '&')};
+        parameter.name = view_take_until(&parameter.value, '=');
         size_t at = count;
         for (; at > 0 && comes_before(parameter, sorted[at - 1]); at--) {
             sorted[at] = sorted[at - 1];
@@ -232,7 +228,7 @@ static bool write_header(struct buffer *text, const struct request_head *head, s
 /* The names must be sorted and distinct, which also keeps the text shorter than the request's head. */
 static bool write_headers(struct buffer *text, const struct request_head *head, struct view names) {
     for (struct view before = {0}; names.size > 0;) {
-        const struct view name = text_take_until(&names, ';');
+        const struct view name = view_take_until(&names, ';');
         if (view_compare(before, name) >= 0 || !write_header(text, head, name)) {
             return false;
         }

@@ -122,20 +122,14 @@ static void reply_shard(struct shard *shard, struct member_index member, const s
     resp_write_bulk(reply, VIEW("nodes"));
     resp_write_array(reply, 1);
     resp_write_map(reply, 7, protocol);
-    resp_write_bulk(reply, VIEW("id"));
-    resp_write_bulk(reply, node_name(ring_member(core_cluster(shard).ring, member)->id, name));
-    resp_write_bulk(reply, VIEW("port"));
-    resp_write_integer(reply, (int64_t)address.port);
-    resp_write_bulk(reply, VIEW("ip"));
-    resp_write_bulk(reply, address.host);
-    resp_write_bulk(reply, VIEW("endpoint"));
-    resp_write_bulk(reply, address.host);
-    resp_write_bulk(reply, VIEW("role"));
-    resp_write_bulk(reply, VIEW("master"));
+    resp_write_text_field(reply, VIEW("id"), node_name(ring_member(core_cluster(shard).ring, member)->id, name));
+    resp_write_count_field(reply, VIEW("port"), address.port);
+    resp_write_text_field(reply, VIEW("ip"), address.host);
+    resp_write_text_field(reply, VIEW("endpoint"), address.host);
+    resp_write_text_field(reply, VIEW("role"), VIEW("master"));
     resp_write_bulk(reply, VIEW("replication-offset"));
     resp_write_integer(reply, 0);
-    resp_write_bulk(reply, VIEW("health"));
-    resp_write_bulk(reply, VIEW("online"));
+    resp_write_text_field(reply, VIEW("health"), VIEW("online"));
 }
 
 static void reply_shards(struct shard *shard, uint32_t port_offset, int protocol, struct buffer *reply) {
@@ -307,41 +301,30 @@ size_t cluster_find_placement(const struct shard *shard, struct view key, struct
 
 /* ---- GRAMME.KEYSPACES ---- */
 
-static void describe_number(struct buffer *reply, struct view name, uint64_t number) {
-    resp_write_bulk(reply, name);
-    resp_write_integer(reply, (int64_t)number);
-}
-
 /* Programs may expect the first seven options at fixed places, so the others appear only where they are used. */
 static void describe(const struct keyspace *keyspace, int protocol, struct buffer *reply) {
     size_t region_options = region_options_are_default(&keyspace->regions) ? 0 : REGION_OPTION_COUNT;
     const bool has_consistency = keyspace_is_linearizable(keyspace) || keyspace->is_switching;
     resp_write_map(reply, (keyspace_limits_memory(keyspace) ? 9U : 7U) + region_options + (has_consistency ? 2U : 0U),
                    protocol);
-    resp_write_bulk(reply, VIEW("prefix"));
-    resp_write_bulk(reply, keyspace_name(keyspace));
-    describe_number(reply, VIEW("read-quorum"), keyspace->read_quorum);
-    describe_number(reply, VIEW("write-quorum"), keyspace->write_quorum);
-    describe_number(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
-    describe_number(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
-    resp_write_bulk(reply, VIEW("conflict"));
-    resp_write_bulk(reply, view_of_string(conflict_names[keyspace->conflict]));
-    resp_write_bulk(reply, VIEW("durability"));
-    resp_write_bulk(reply, view_of_string(durability_names[keyspace->durability]));
+    resp_write_text_field(reply, VIEW("prefix"), keyspace_name(keyspace));
+    resp_write_count_field(reply, VIEW("read-quorum"), keyspace->read_quorum);
+    resp_write_count_field(reply, VIEW("write-quorum"), keyspace->write_quorum);
+    resp_write_count_field(reply, VIEW("primary-read-quorum"), keyspace->primary_read_quorum);
+    resp_write_count_field(reply, VIEW("primary-write-quorum"), keyspace->primary_write_quorum);
+    resp_write_text_field(reply, VIEW("conflict"), view_of_string(conflict_names[keyspace->conflict]));
+    resp_write_text_field(reply, VIEW("durability"), view_of_string(durability_names[keyspace->durability]));
     if (keyspace_limits_memory(keyspace)) {
-        describe_number(reply, VIEW("maxmemory"), keyspace->max_bytes);
-        resp_write_bulk(reply, VIEW("maxmemory-policy"));
-        resp_write_bulk(reply, view_of_string(policy_names[keyspace->policy]));
+        resp_write_count_field(reply, VIEW("maxmemory"), keyspace->max_bytes);
+        resp_write_text_field(reply, VIEW("maxmemory-policy"), view_of_string(policy_names[keyspace->policy]));
     }
     for (size_t option = 0; option < region_options; option++) {
         resp_write_bulk(reply, view_of_string(region_option_names[option]));
         resp_write_bulk(reply, view_of_string(region_option_text(&keyspace->regions, option)));
     }
     if (has_consistency) {
-        resp_write_bulk(reply, VIEW("consistency"));
-        resp_write_bulk(reply, view_of_string(consistency_names[keyspace->consistency]));
-        resp_write_bulk(reply, VIEW("switching"));
-        resp_write_bulk(reply, keyspace->is_switching ? VIEW("yes") : VIEW("no"));
+        resp_write_text_field(reply, VIEW("consistency"), view_of_string(consistency_names[keyspace->consistency]));
+        resp_write_text_field(reply, VIEW("switching"), keyspace->is_switching ? VIEW("yes") : VIEW("no"));
     }
 }
 

@@ -58,12 +58,10 @@ static void write_selector(struct call *call, const struct selector *selector) {
     buffer_clear(commands);
     words_add(commands, selector->begins_with_all ? VIEW("+@all") : VIEW("-@all"));
     buffer_append_view(commands, buffer_view(&selector->commands));
-    resp_write_bulk(reply, VIEW("commands"));
-    resp_write_bulk(reply, trimmed(commands));
-    resp_write_bulk(reply, VIEW("keys"));
-    resp_write_bulk(reply, selector->has_all_keys ? VIEW("~*") : trimmed(&selector->keys));
-    resp_write_bulk(reply, VIEW("channels"));
-    resp_write_bulk(reply, selector->has_all_channels ? VIEW("&*") : trimmed(&selector->channels));
+    resp_write_text_field(reply, VIEW("commands"), trimmed(commands));
+    resp_write_text_field(reply, VIEW("keys"), selector->has_all_keys ? VIEW("~*") : trimmed(&selector->keys));
+    resp_write_text_field(reply, VIEW("channels"),
+                          selector->has_all_channels ? VIEW("&*") : trimmed(&selector->channels));
 }
 
 static void write_user(struct call *call, const struct user *user) {
@@ -335,8 +333,7 @@ static struct view take_rule(struct call *call, size_t *next) {
     if (!rule_is_open_selector(call->arguments[*next])) {
         return call->arguments[(*next)++];
     }
-    buffer_clear(rule);
-    buffer_append_view(rule, call->arguments[(*next)++]);
+    buffer_set(rule, call->arguments[(*next)++]);
     while (rule_is_open_selector(buffer_view(rule)) && *next < call->count) {
         buffer_append_byte(rule, ' ');
         buffer_append_view(rule, call->arguments[(*next)++]);
@@ -438,26 +435,20 @@ static void write_entry(struct answer *answer, const struct denial_entry *entry)
         [DENIED_NOTHING] = "auth", [DENIED_COMMAND] = "command", [DENIED_KEY] = "key", [DENIED_CHANNEL] = "channel"};
     struct buffer *reply = answer->reply;
     resp_write_map(reply, 10, answer->pending->protocol);
-    resp_write_bulk(reply, VIEW("count"));
-    resp_write_integer(reply, (int64_t)entry->count);
-    resp_write_bulk(reply, VIEW("reason"));
-    resp_write_bulk(reply, view_of_string(reasons[entry->denial]));
-    resp_write_bulk(reply, VIEW("context"));
-    resp_write_bulk(reply, entry->is_in_script ? VIEW("lua") : entry->is_in_batch ? VIEW("multi") : VIEW("toplevel"));
-    resp_write_bulk(reply, VIEW("object"));
-    resp_write_bulk(reply, entry->object);
-    resp_write_bulk(reply, VIEW("username"));
-    resp_write_bulk(reply, entry->user);
+    resp_write_count_field(reply, VIEW("count"), entry->count);
+    resp_write_text_field(reply, VIEW("reason"), view_of_string(reasons[entry->denial]));
+    resp_write_text_field(reply, VIEW("context"),
+                          entry->is_in_script  ? VIEW("lua")
+                          : entry->is_in_batch ? VIEW("multi")
+                                               : VIEW("toplevel"));
+    resp_write_text_field(reply, VIEW("object"), entry->object);
+    resp_write_text_field(reply, VIEW("username"), entry->user);
     resp_write_bulk(reply, VIEW("age-seconds"));
     write_age(answer, entry->since_ms);
-    resp_write_bulk(reply, VIEW("client-info"));
-    resp_write_bulk(reply, entry->client);
-    resp_write_bulk(reply, VIEW("entry-id"));
-    resp_write_integer(reply, (int64_t)entry->id);
-    resp_write_bulk(reply, VIEW("timestamp-created"));
-    resp_write_integer(reply, (int64_t)entry->since_ms);
-    resp_write_bulk(reply, VIEW("timestamp-last-updated"));
-    resp_write_integer(reply, (int64_t)entry->last_ms);
+    resp_write_text_field(reply, VIEW("client-info"), entry->client);
+    resp_write_count_field(reply, VIEW("entry-id"), entry->id);
+    resp_write_count_field(reply, VIEW("timestamp-created"), entry->since_ms);
+    resp_write_count_field(reply, VIEW("timestamp-last-updated"), entry->last_ms);
 }
 
 static void finish_log(struct answer *answer) {

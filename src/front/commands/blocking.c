@@ -134,8 +134,7 @@ bool blocking_note_new_items(const struct answer *answer) {
 /* ---- being told ---- */
 
 static struct pending *find_blocked(const struct front *front, uint64_t session_id) {
-    for (struct map_node *node = map_first(&front->blocked, session_id); node != NULL; node = map_next(node)) {
-        struct pending *pending = CONTAINER_OF(node, struct pending, blocked);
+    MAP_FOR_EACH_MATCH (struct pending, pending, blocked, &front->blocked, session_id) {
         if (pending->session_id == session_id) {
             return pending;
         }

@@ -1,4 +1,5 @@
 /* CLIENT: what a connection is called, and who else is connected. */
+#include "base/ascii.h"
 #include "front/clients.h"
 #include "front/commands/commands.h"
 #include "front/threads.h"
@@ -8,17 +9,8 @@ void run_client_id(struct call *call) {
     resp_write_integer(call->reply, (int64_t)call->session->id);
 }
 
-static bool text_is_plain(struct view text) {
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '!' || text.data[i] > '~') {
-            return false;
-        }
-    }
-    return true;
-}
-
 bool client_set_name(struct call *call, struct view name) {
-    if (!text_is_plain(name)) {
+    if (!ascii_is_graphic(name)) {
         call_error(call, VIEW("ERR Client names cannot contain spaces, newlines or special characters."));
         return false;
     }
@@ -50,7 +42,7 @@ void run_client_setinfo(struct call *call) {
     struct view value = call->arguments[3];
     if (!is_name && !call_is(call, 2, VIEW("lib-ver"))) {
         CALL_ERROR_OF(call, VIEW("ERR Unrecognized option '"), call->arguments[2], VIEW("'"));
-    } else if (!text_is_plain(value) || value.size > CLIENT_TEXT_BYTES) {
+    } else if (!ascii_is_graphic(value) || value.size > CLIENT_TEXT_BYTES) {
         CALL_ERROR_OF(call, VIEW("ERR "), is_name ? VIEW("lib-name") : VIEW("lib-ver"),
                       VIEW(" cannot contain spaces, newlines or special characters."));
     } else {

@@ -62,8 +62,7 @@ static void write_pair(struct buffer *reply, struct view name, int64_t number) {
 
 static void write_range(struct buffer *reply, const struct command_keys *keys, int protocol) {
     bool is_of_streams = keys->counted_by == KEYS_BEHIND_STREAMS;
-    resp_write_bulk(reply, VIEW("range"));
-    resp_write_bulk(reply, VIEW("spec"));
+    resp_write_text_field(reply, VIEW("range"), VIEW("spec"));
     resp_write_map(reply, 3, protocol);
     write_pair(reply, VIEW("lastkey"), is_of_streams || keys->last < 0 ? keys->last : keys->last - keys->first);
     write_pair(reply, VIEW("keystep"), keys->step);
@@ -79,13 +78,11 @@ static void write_key_specification(struct buffer *reply, const struct command_k
     write_set_of(reply, keys->flags, key_flag_names, KEY_FLAG_COUNT, protocol);
     resp_write_bulk(reply, VIEW("begin_search"));
     resp_write_map(reply, 2, protocol);
-    resp_write_bulk(reply, VIEW("type"));
-    resp_write_bulk(reply, has_keyword ? VIEW("keyword") : VIEW("index"));
+    resp_write_text_field(reply, VIEW("type"), has_keyword ? VIEW("keyword") : VIEW("index"));
     resp_write_bulk(reply, VIEW("spec"));
     resp_write_map(reply, has_keyword ? 2 : 1, protocol);
     if (has_keyword) {
-        resp_write_bulk(reply, VIEW("keyword"));
-        resp_write_bulk(reply, keyword);
+        resp_write_text_field(reply, VIEW("keyword"), keyword);
         write_pair(reply, VIEW("startfrom"), keys->first);
     } else {
         write_pair(reply, VIEW("index"), is_counted ? keys->counted_by : keys->first);
@@ -97,8 +94,7 @@ static void write_key_specification(struct buffer *reply, const struct command_k
         write_range(reply, keys, protocol);
         return;
     }
-    resp_write_bulk(reply, VIEW("keynum"));
-    resp_write_bulk(reply, VIEW("spec"));
+    resp_write_text_field(reply, VIEW("keynum"), VIEW("spec"));
     resp_write_map(reply, 3, protocol);
     write_pair(reply, VIEW("keynumidx"), 0);
     write_pair(reply, VIEW("firstkey"), 1);
@@ -203,19 +199,14 @@ void run_command_count(struct call *call) {
 
 /* ---- COMMAND DOCS ---- */
 
-static void write_text(struct buffer *reply, struct view name, const char *text) {
-    resp_write_bulk(reply, name);
-    resp_write_bulk(reply, view_of_string(text));
-}
-
 static void write_documentation_head(struct buffer *reply, const struct command *command, size_t more, int protocol) {
     write_name(reply, command);
     resp_write_map(reply, 3 + more + (command->cost == NULL ? 0 : 1), protocol);
-    write_text(reply, VIEW("summary"), command->summary);
-    write_text(reply, VIEW("since"), command->since);
-    write_text(reply, VIEW("group"), group_names[command->group]);
+    resp_write_text_field(reply, VIEW("summary"), view_of_string(command->summary));
+    resp_write_text_field(reply, VIEW("since"), view_of_string(command->since));
+    resp_write_text_field(reply, VIEW("group"), view_of_string(group_names[command->group]));
     if (command->cost != NULL) {
-        write_text(reply, VIEW("complexity"), command->cost);
+        resp_write_text_field(reply, VIEW("complexity"), view_of_string(command->cost));
     }
 }
 

@@ -43,16 +43,6 @@ struct explained {
     uint8_t addresses[LIMIT_REPLICAS][MEMBER_ADDRESS_SIZE];
 };
 
-static void write_text(struct buffer *reply, struct view name, struct view value) {
-    resp_write_bulk(reply, name);
-    resp_write_bulk(reply, value);
-}
-
-static void write_number(struct buffer *reply, struct view name, uint64_t value) {
-    resp_write_bulk(reply, name);
-    resp_write_integer(reply, (int64_t)value);
-}
-
 /* ---- which elements ---- */
 
 static bool is_everywhere(const struct held *held, struct dot dot) {
@@ -89,10 +79,6 @@ static void append_dot(struct buffer *text, struct dot dot) {
     text_append_hexadecimal(text, dot.actor);
     buffer_append_byte(text, ':');
     text_append_number(text, dot.n);
-}
-
-static struct view start_of(struct view text) {
-    return text.size > TEXT_BYTES_TOLD ? view_slice(text, 0, TEXT_BYTES_TOLD) : text;
 }
 
 /* What an element holds, as commands tell it. */
@@ -168,24 +154,24 @@ static void write_value(struct buffer *reply, const struct object *object, const
     resp_write_array(reply, (size_t)(7 + (is_counter ? 1 : 0) + (is_element ? 1 : 0) + (has_text ? 1 : 0)) * 2);
     buffer_clear(text);
     append_dot(text, value->dot);
-    write_text(reply, VIEW("dot"), buffer_view(text));
-    write_number(reply, VIEW("time-ms"), hybrid_time_wall(value->time).ms);
-    write_number(reply, VIEW("logical"), value->time.value & 0xffff);
-    write_number(reply, VIEW("expires-at-ms"), value_in_time(value, object_hour(object)).expiry.at.ms);
-    write_text(reply, VIEW("type"), is_counter ? VIEW("counter") : view_of_string(types[value->type]));
+    resp_write_text_field(reply, VIEW("dot"), buffer_view(text));
+    resp_write_count_field(reply, VIEW("time-ms"), hybrid_time_wall(value->time).ms);
+    resp_write_count_field(reply, VIEW("logical"), value->time.value & 0xffff);
+    resp_write_count_field(reply, VIEW("expires-at-ms"), value_in_time(value, object_hour(object)).expiry.at.ms);
+    resp_write_text_field(reply, VIEW("type"), is_counter ? VIEW("counter") : view_of_string(types[value->type]));
     if (is_counter) {
         write_addition(reply, object, value, total, arena);
     }
-    write_number(reply, VIEW("bytes"), is_element ? element_bytes(value).size : value->bytes.size);
+    resp_write_count_field(reply, VIEW("bytes"), is_element ? element_bytes(value).size : value->bytes.size);
     buffer_clear(text);
     text_append_hexadecimal(text, value->hash.high);
     text_append_hexadecimal(text, value->hash.low);
-    write_text(reply, VIEW("hash"), buffer_view(text));
+    resp_write_text_field(reply, VIEW("hash"), buffer_view(text));
     if (is_element) {
-        write_text(reply, VIEW("name"), start_of(name_text(value, arena)));
+        resp_write_text_field(reply, VIEW("name"), view_truncated(name_text(value, arena), TEXT_BYTES_TOLD));
     }
     if (has_text) {
-        write_text(reply, VIEW("value"), start_of(element_text(value, arena)));
+        resp_write_text_field(reply, VIEW("value"), view_truncated(element_text(value, arena), TEXT_BYTES_TOLD));
     }
 }
 
@@ -221,8 +207,8 @@ static void write_context(struct buffer *reply, const struct object *object, str
         buffer_append_byte(text, ')');
     }
     uint64_t ranges = append_part_context(text, object->collection, arena);
-    write_text(reply, VIEW("context"), buffer_view(text));
-    write_number(reply, VIEW("context-entries"), ranges + context->vector_count + context->detached_count);
+    resp_write_text_field(reply, VIEW("context"), buffer_view(text));
+    resp_write_count_field(reply, VIEW("context-entries"), ranges + context->vector_count + context->detached_count);
 }
 
 static struct view part_status(const struct placement_replica *replica, const struct part *part,
@@ -275,15 +261,16 @@ static void write_collection(struct buffer *reply, const struct element_counts *
                              struct wall_time now, struct arena *arena) {
     const struct value *shown = object_shown(object, now, arena);
     bool is_collection = shown != NULL && value_is_element(shown);
-    write_text(reply, VIEW("kind"), shown == NULL ? VIEW("none") : type_name(value_kind(shown)));
+    resp_write_text_field(reply, VIEW("kind"), shown == NULL ? VIEW("none") : type_name(value_kind(shown)));
     uint64_t count = counts->in_part;
     if (is_collection && count == 0) {
         count = collection_of(object, value_kind(shown), now, arena)->count;
     }
-    write_number(reply, VIEW("elements"), is_collection ? count : 0);
-    write_number(reply, VIEW("element-values"), counts->all > counts->in_part ? counts->all : counts->in_part);
-    write_number(reply, VIEW("element-values-differing"), counts->differing);
-    write_number(reply, VIEW("has-pages"), object->is_split ? 1 : 0);
+    resp_write_count_field(reply, VIEW("elements"), is_collection ? count : 0);
+    resp_write_count_field(reply, VIEW("element-values"),
+                           counts->all > counts->in_part ? counts->all : counts->in_part);
+    resp_write_count_field(reply, VIEW("element-values-differing"), counts->differing);
+    resp_write_count_field(reply, VIEW("has-pages"), object->is_split ? 1 : 0);
 }
 
 static void write_replica(struct answer *answer, const struct placement_replica *replica, const struct held *held,
@@ -297,11 +284,11 @@ static void write_replica(struct answer *answer, const struct placement_replica 
     node_id_to_text(replica->node, node);
     bool has_elements = counts.all + counts.in_part > 0;
     resp_write_array(reply, (size_t)(has_elements ? 13 : 8) * 2);
-    write_text(reply, VIEW("node"), view_of(node, NODE_ID_TEXT_SIZE - 1));
-    write_text(reply, VIEW("address"), replica->address);
-    write_text(reply, VIEW("role"), replica->is_owner ? VIEW("owner") : VIEW("fallback"));
-    write_number(reply, VIEW("reachable"), replica->is_reachable ? 1 : 0);
-    write_text(reply, VIEW("status"), part_status(replica, part, object, held->is_readable[place]));
+    resp_write_text_field(reply, VIEW("node"), view_of(node, NODE_ID_TEXT_SIZE - 1));
+    resp_write_text_field(reply, VIEW("address"), replica->address);
+    resp_write_text_field(reply, VIEW("role"), replica->is_owner ? VIEW("owner") : VIEW("fallback"));
+    resp_write_count_field(reply, VIEW("reachable"), replica->is_reachable ? 1 : 0);
+    resp_write_text_field(reply, VIEW("status"), part_status(replica, part, object, held->is_readable[place]));
     resp_write_bulk(reply, VIEW("values"));
     resp_write_array(reply, object->value_count - counts.all + counts.told);
     for (uint32_t i = 0; i < object->value_count; i++) {
@@ -346,14 +333,14 @@ static void write_consistency(struct answer *answer, const struct placement *pla
             leader = report.leads ? placement->replicas[place].address : VIEW("");
         }
     }
-    write_text(answer->reply, VIEW("consistency"),
-               placement->is_linearizable ? VIEW("linearizable") : VIEW("eventual"));
-    write_number(answer->reply, VIEW("switching"), placement->is_switching ? 1 : 0);
-    write_text(answer->reply, VIEW("home-region"), view_of_string(placement->home));
+    resp_write_text_field(answer->reply, VIEW("consistency"),
+                          placement->is_linearizable ? VIEW("linearizable") : VIEW("eventual"));
+    resp_write_count_field(answer->reply, VIEW("switching"), placement->is_switching ? 1 : 0);
+    resp_write_text_field(answer->reply, VIEW("home-region"), view_of_string(placement->home));
     if (asks_for_leader(placement)) {
-        write_text(answer->reply, VIEW("leader"), leader);
-        write_number(answer->reply, VIEW("term"), latest.term);
-        write_number(answer->reply, VIEW("intents"), latest.intents);
+        resp_write_text_field(answer->reply, VIEW("leader"), leader);
+        resp_write_count_field(answer->reply, VIEW("term"), latest.term);
+        resp_write_count_field(answer->reply, VIEW("intents"), latest.intents);
     }
 }
 
@@ -507,13 +494,13 @@ static void finish_explain(struct answer *answer) {
     struct buffer *reply = answer->reply;
     const bool has_consistency = placement->is_linearizable || placement->is_switching;
     resp_write_array(reply, (size_t)(8 + (has_consistency ? 3 : 0) + (asks_for_leader(placement) ? 3 : 0)) * 2);
-    write_text(reply, VIEW("key"), database_strip(blob_view(&pending->key)));
-    write_number(reply, VIEW("slot"), placement->slot.value);
-    write_number(reply, VIEW("partition"), placement->partition.value);
-    write_number(reply, VIEW("mark"), placement->mark);
-    write_number(reply, VIEW("read-quorum"), placement->read_quorum);
-    write_number(reply, VIEW("write-quorum"), placement->write_quorum);
-    write_number(reply, VIEW("n"), placement->replica_count);
+    resp_write_text_field(reply, VIEW("key"), database_strip(blob_view(&pending->key)));
+    resp_write_count_field(reply, VIEW("slot"), placement->slot.value);
+    resp_write_count_field(reply, VIEW("partition"), placement->partition.value);
+    resp_write_count_field(reply, VIEW("mark"), placement->mark);
+    resp_write_count_field(reply, VIEW("read-quorum"), placement->read_quorum);
+    resp_write_count_field(reply, VIEW("write-quorum"), placement->write_quorum);
+    resp_write_count_field(reply, VIEW("n"), placement->replica_count);
     resp_write_bulk(reply, VIEW("replicas"));
     resp_write_array(reply, placement->replica_count);
     for (uint32_t i = 0; i < placement->replica_count; i++) {

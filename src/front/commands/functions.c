@@ -203,8 +203,7 @@ void run_function_flush(struct call *call) {
 static void write_function(struct buffer *reply, const struct function *function, int protocol) {
     size_t flag_count = 0;
     resp_write_map(reply, 3, protocol);
-    resp_write_bulk(reply, VIEW("name"));
-    resp_write_bulk(reply, function->name);
+    resp_write_text_field(reply, VIEW("name"), function->name);
     resp_write_bulk(reply, VIEW("description"));
     if (function->has_description) {
         resp_write_bulk(reply, function->description);
@@ -227,10 +226,8 @@ static void write_library(struct buffer *reply, const struct function_library *l
     struct function function;
     size_t count = 0;
     resp_write_map(reply, with_code ? 4 : 3, protocol);
-    resp_write_bulk(reply, VIEW("library_name"));
-    resp_write_bulk(reply, library->name);
-    resp_write_bulk(reply, VIEW("engine"));
-    resp_write_bulk(reply, VIEW("LUA"));
+    resp_write_text_field(reply, VIEW("library_name"), library->name);
+    resp_write_text_field(reply, VIEW("engine"), VIEW("LUA"));
     resp_write_bulk(reply, VIEW("functions"));
     for (struct reader reader = reader_of(library->functions); function_read(&reader, &function);) {
         count++;
@@ -240,8 +237,7 @@ static void write_library(struct buffer *reply, const struct function_library *l
         write_function(reply, &function, protocol);
     }
     if (with_code) {
-        resp_write_bulk(reply, VIEW("library_code"));
-        resp_write_bulk(reply, library->code);
+        resp_write_text_field(reply, VIEW("library_code"), library->code);
     }
 }
 
@@ -339,12 +335,10 @@ static void write_long_call(struct answer *answer, struct view description) {
         words[count++] = read_sized(&reader);
     }
     resp_write_map(answer->reply, 3, answer->pending->protocol);
-    resp_write_bulk(answer->reply, VIEW("name"));
-    resp_write_bulk(answer->reply, words[1]);
+    resp_write_text_field(answer->reply, VIEW("name"), words[1]);
     resp_write_bulk(answer->reply, VIEW("command"));
     resp_write_command(answer->reply, words, count);
-    resp_write_bulk(answer->reply, VIEW("duration_ms"));
-    resp_write_integer(answer->reply, (int64_t)ran_ms);
+    resp_write_count_field(answer->reply, VIEW("duration_ms"), ran_ms);
 }
 
 static void finish_stats(struct answer *answer) {
@@ -368,10 +362,8 @@ static void finish_stats(struct answer *answer) {
     resp_write_map(reply, 1, protocol);
     resp_write_bulk(reply, VIEW("LUA"));
     resp_write_map(reply, 2, protocol);
-    resp_write_bulk(reply, VIEW("libraries_count"));
-    resp_write_integer(reply, (int64_t)answer->front->functions.library_count);
-    resp_write_bulk(reply, VIEW("functions_count"));
-    resp_write_integer(reply, (int64_t)answer->front->functions.function_count);
+    resp_write_count_field(reply, VIEW("libraries_count"), answer->front->functions.library_count);
+    resp_write_count_field(reply, VIEW("functions_count"), answer->front->functions.function_count);
 }
 
 static const struct pending_kind stats_kind = ASKS_ALL_THREADS(finish_stats);

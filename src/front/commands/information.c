@@ -161,9 +161,7 @@ static void set_password(struct call *call) {
     struct view password = call->arguments[3];
     uint8_t *rule = arena_take(call->turn->arena, password.size + 1);
     rule[0] = '>';
-    if (password.size > 0) {
-        memcpy(rule + 1, password.data, password.size);
-    }
+    view_store(rule + 1, password);
     const struct view rules[] = {VIEW("resetpass"),
                                  password.size > 0 ? view_of(rule, password.size + 1) : VIEW("nopass")};
     acl_set_user(call, VIEW("default"), rules, 2);
@@ -299,18 +297,13 @@ void run_config_resetstat(struct call *call) {
 
 /* ---- TIME, CLUSTER ---- */
 
-static void write_number_text(struct buffer *reply, uint64_t number) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    resp_write_bulk(reply, view_of(digits, (size_t)(decimal_store(digits, number) - digits)));
-}
-
 /* Seconds, and microseconds within the second; the clock given to the core counts milliseconds. */
 void run_time(struct call *call) {
     resp_write_array(call->reply, 2);
-    write_number_text(call->reply, call->turn->wall.ms / 1000);
+    resp_write_decimal(call->reply, call->turn->wall.ms / 1000);
     const uint64_t script_us = call->front->script_time_us;
     const uint64_t within_ms = script_us / 1000 == call->turn->wall.ms ? script_us % 1000 : 0;
-    write_number_text(call->reply, call->turn->wall.ms % 1000 * 1000 + within_ms);
+    resp_write_decimal(call->reply, call->turn->wall.ms % 1000 * 1000 + within_ms);
 }
 
 /* StackExchange.Redis takes any server that answers for a cluster, whatever mode it reports. */

@@ -149,9 +149,7 @@ static bool read_prefix(struct call *call, struct keyspace *keyspace) {
         call_error(call, VIEW("ERR a keyspace prefix can be at most 128 bytes long"));
         return false;
     }
-    if (prefix.size > 0) {
-        memcpy(keyspace->prefix, prefix.data, prefix.size);
-    }
+    view_store(keyspace->prefix, prefix);
     keyspace->prefix_bytes = (uint8_t)prefix.size;
     return true;
 }

@@ -12,28 +12,6 @@ static void ask(struct call *call, const struct pending_kind *kind, enum thread_
 
 /* ---- SLOWLOG ---- */
 
-struct slow {
-    uint64_t id;
-    uint64_t second;
-    uint64_t us;
-    struct view typed;
-    struct view address;
-    struct view client;
-    struct view phases;
-};
-
-static bool read_slow(struct view text, struct slow *ret) {
-    struct reader reader = reader_of(text);
-    ret->id = read_u64(&reader);
-    ret->second = read_u64(&reader);
-    ret->us = read_u64(&reader);
-    ret->typed = read_sized(&reader);
-    ret->address = read_sized(&reader);
-    ret->client = read_sized(&reader);
-    ret->phases = read_sized(&reader);
-    return reader_finished(&reader);
-}
-
 static bool is_newer(const struct slow *a, const struct slow *b) {
     return a->second != b->second ? a->second > b->second : a->id > b->id;
 }
@@ -61,7 +39,7 @@ static struct slow *read_all_slow(const struct pending *pending, struct slow *sl
     while (threads_read(&answers, &entries)) {
         struct reader list = reader_of(entries);
         uint32_t left = 0;
-        while (reader_left(&list) > 0 && read_slow(read_sized(&list), &of_thread[left])) {
+        while (reader_left(&list) > 0 && latency_read_slow(read_sized(&list), &of_thread[left])) {
             left++;
         }
         uint32_t at = 0;
@@ -115,10 +93,7 @@ static void write_cut(struct buffer *reply, struct view start, size_t more, cons
     struct view number = view_of(digits, (size_t)(decimal_store(digits, more) - digits));
     const struct view pieces[] = {start, VIEW("... ("), number, view_of_string(what)};
     for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
-        if (pieces[i].size > 0) {
-            memcpy(to, pieces[i].data, pieces[i].size);
-            to += pieces[i].size;
-        }
+        to = view_store(to, pieces[i]);
     }
     resp_write_bulk(reply, view_of(text, (size_t)(to - text)));
 }
@@ -239,8 +214,7 @@ static void write_histogram(struct buffer *reply, const struct figures_command *
     }
     resp_write_bulk(reply, histogram->name);
     resp_write_map(reply, 2, protocol);
-    resp_write_bulk(reply, VIEW("calls"));
-    resp_write_integer(reply, (int64_t)histogram->calls);
+    resp_write_count_field(reply, VIEW("calls"), histogram->calls);
     resp_write_bulk(reply, VIEW("histogram_usec"));
     resp_write_map(reply, bounds, protocol);
     for (uint32_t bucket = 0; bucket < LATENCY_BUCKETS; bucket++) {
@@ -340,8 +314,7 @@ static void finish_latest(struct answer *answer) {
     if (events.count > 0) {
         const struct latency_sample *last = &events.samples[events.count - 1];
         resp_write_array(answer->reply, 4);
-        resp_write_bulk(answer->reply, VIEW("command"));
-        resp_write_integer(answer->reply, (int64_t)last->second);
+        resp_write_count_field(answer->reply, VIEW("command"), last->second);
         resp_write_integer(answer->reply, last->ms);
         resp_write_integer(answer->reply, events.longest_ms);
     }

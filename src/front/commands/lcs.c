@@ -45,8 +45,7 @@ static void write_runs(struct answer *answer, const struct lcs *whole, const str
             }
         }
     }
-    resp_write_bulk(reply, VIEW("len"));
-    resp_write_integer(reply, (int64_t)whole->length);
+    resp_write_count_field(reply, VIEW("len"), whole->length);
 }
 
 static void write_subsequence(struct answer *answer, struct lcs *lcs) {

@@ -89,9 +89,7 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     struct pending *pending = pending_begin(front, call->session, kind, 1);
     pending->extra = blob_take(&front->blobs, sizeof(*chain) + pattern.size);
     memcpy(pending->extra.data, chain, sizeof(*chain));
-    if (pattern.size > 0) {
-        memcpy(pending->extra.data + sizeof(*chain), pattern.data, pattern.size);
-    }
+    view_store(pending->extra.data + sizeof(*chain), pattern);
     if (chain->awaits_barrier) {
         threads_submit_to_all(front, pending, 0, 0, view_of(&(uint8_t){THREAD_BARRIER}, 1));
     } else {

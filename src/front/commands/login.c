@@ -75,18 +75,14 @@ static void hello_reply(struct call *call) {
     struct buffer *reply = call->reply;
     int protocol = call_protocol(call);
     resp_write_map(reply, 7, protocol);
-    resp_write_bulk(reply, VIEW("server"));
-    resp_write_bulk(reply, VIEW("redis"));
-    resp_write_bulk(reply, VIEW("version"));
-    resp_write_bulk(reply, VIEW(REDIS_VERSION));
+    resp_write_text_field(reply, VIEW("server"), VIEW("redis"));
+    resp_write_text_field(reply, VIEW("version"), VIEW(REDIS_VERSION));
     resp_write_bulk(reply, VIEW("proto"));
     resp_write_integer(reply, protocol);
-    resp_write_bulk(reply, VIEW("id"));
-    resp_write_integer(reply, (int64_t)call->session->id);
-    resp_write_bulk(reply, VIEW("mode"));
-    resp_write_bulk(reply, call_redis_mode(call) != REDIS_MODE_CLUSTER ? VIEW("standalone") : VIEW("cluster"));
-    resp_write_bulk(reply, VIEW("role"));
-    resp_write_bulk(reply, VIEW("master"));
+    resp_write_count_field(reply, VIEW("id"), call->session->id);
+    resp_write_text_field(reply, VIEW("mode"),
+                          call_redis_mode(call) != REDIS_MODE_CLUSTER ? VIEW("standalone") : VIEW("cluster"));
+    resp_write_text_field(reply, VIEW("role"), VIEW("master"));
     resp_write_bulk(reply, VIEW("modules"));
     resp_write_array(reply, 0);
 }

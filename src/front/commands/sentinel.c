@@ -43,19 +43,9 @@ static struct entry_node master_of(const struct shard *core) {
 
 /* ---- descriptions, in which every value is a string ---- */
 
-static void write_number(struct buffer *reply, uint64_t number) {
-    uint8_t digits[DECIMAL_BYTES_MOST];
-    resp_write_bulk(reply, view_of(digits, (size_t)(decimal_store(digits, number) - digits)));
-}
-
-static void write_field(struct buffer *reply, const char *name, struct view value) {
-    resp_write_bulk(reply, view_of_string(name));
-    resp_write_bulk(reply, value);
-}
-
 static void write_number_field(struct buffer *reply, const char *name, uint64_t number) {
     resp_write_bulk(reply, view_of_string(name));
-    write_number(reply, number);
+    resp_write_decimal(reply, number);
 }
 
 struct description {
@@ -74,11 +64,11 @@ static void describe(const struct shard *core, struct description node, int prot
     char id[NODE_NAME_BYTES];
     const bool is_down = view_starts_with(view_of_string(node.flags), VIEW("s_down"));
     resp_write_map(reply, (is_down ? 6 : 5) + zero_count + node.more_fields, protocol);
-    write_field(reply, "name", node.name);
-    write_field(reply, "ip", address.host);
+    resp_write_text_field(reply, VIEW("name"), node.name);
+    resp_write_text_field(reply, VIEW("ip"), address.host);
     write_number_field(reply, "port", address.port);
-    write_field(reply, "runid", node_name(ring_member(core_cluster(core).ring, node.member)->id, id));
-    write_field(reply, "flags", view_of_string(node.flags));
+    resp_write_text_field(reply, VIEW("runid"), node_name(ring_member(core_cluster(core).ring, node.member)->id, id));
+    resp_write_text_field(reply, VIEW("flags"), view_of_string(node.flags));
     for (size_t i = 0; i < zero_count; i++) {
         write_number_field(reply, zeros[i], 0);
     }
@@ -93,7 +83,7 @@ static void describe_master(const struct shard *core, struct view name, int prot
     const uint32_t others = nodes > 0 ? nodes - 1 : 0;
     const char *flags = master.is_usable ? "master" : "s_down,o_down,master,disconnected";
     describe(core, (struct description){master.member, name, flags, 5}, protocol, reply);
-    write_field(reply, "role-reported", VIEW("master"));
+    resp_write_text_field(reply, VIEW("role-reported"), VIEW("master"));
     write_number_field(reply, "config-epoch", 0);
     write_number_field(reply, "num-slaves", others);
     write_number_field(reply, "num-other-sentinels", others);
@@ -105,9 +95,9 @@ static void describe_replica(const struct shard *core, struct member_index membe
     const struct node_address master = address_of(core, master_of(core).member);
     const char *flags = state.is_entry_candidate ? "slave" : "s_down,slave,disconnected";
     describe(core, (struct description){member, view_of_string(state.client_address), flags, 6}, protocol, reply);
-    write_field(reply, "role-reported", VIEW("slave"));
-    write_field(reply, "master-link-status", state.is_entry_candidate ? VIEW("ok") : VIEW("err"));
-    write_field(reply, "master-host", master.host);
+    resp_write_text_field(reply, VIEW("role-reported"), VIEW("slave"));
+    resp_write_text_field(reply, VIEW("master-link-status"), state.is_entry_candidate ? VIEW("ok") : VIEW("err"));
+    resp_write_text_field(reply, VIEW("master-host"), master.host);
     write_number_field(reply, "master-port", master.port);
     write_number_field(reply, "slave-priority", 100);
     write_number_field(reply, "slave-repl-offset", 0);
@@ -151,7 +141,7 @@ static void finish_address(struct answer *answer) {
     const struct node_address address = address_of(answer->front->port.core, entry.member);
     resp_write_array(answer->reply, 2);
     resp_write_bulk(answer->reply, address.host);
-    write_number(answer->reply, address.port);
+    resp_write_decimal(answer->reply, address.port);
 }
 
 static void finish_master(struct answer *answer) {

@@ -200,7 +200,7 @@ static bool order_by_weights(struct answer *answer) {
         if (weight->is_there && sort->options.is_alphabetic) {
             all[i].number = 1;
             all[i].text = blob_view(&weight->bytes);
-        } else if (weight->is_there && !score_parse_freely(blob_view(&weight->bytes), &all[i].number)) {
+        } else if (weight->is_there && !double_read_freely(blob_view(&weight->bytes), &all[i].number)) {
             refuse(answer, VIEW(SORT_ERROR_NOT_A_NUMBER));
             return false;
         }

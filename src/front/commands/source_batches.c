@@ -125,7 +125,7 @@ static bool look_up(struct source_batches *batches, struct answer *answer, size_
 
 static struct view score_of(const struct resp_reply *text, struct arena *arena) {
     double score = 0;
-    (void)score_parse(text->text, &score);
+    (void)double_read(text->text, &score);
     return score_bytes(score, arena);
 }
 

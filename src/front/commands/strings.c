@@ -3,6 +3,7 @@
 #include "front/atomic_writes.h"
 #include "front/commands/commands.h"
 #include "front/commands/comparisons.h"
+#include "front/threads.h"
 #include "wire/edit.h"
 #include "wire/limit_errors.h"
 
@@ -204,17 +205,13 @@ void run_getset(struct call *call) {
     call_submit(call, &get_kind, 0, &operation);
 }
 
-static void delete_telling_old(struct call *call) {
+void run_getdel(struct call *call) {
     const struct operation operation = {
         .kind = OPERATION_PUT,
         .flags = OPERATION_PLAIN | OPERATION_TOMBSTONE | OPERATION_IF_PRESENT | OPERATION_RETURN_OLD,
         .key = call->arguments[1],
     };
     call_submit(call, &get_kind, 0, &operation);
-}
-
-void run_getdel(struct call *call) {
-    delete_telling_old(call);
 }
 
 /* An impossible time is one only if there is a key to expire. */
@@ -260,7 +257,7 @@ void run_getex(struct call *call) {
         return;
     }
     if (options.expiry != 0 && operation.expires_at_ms <= call->turn->wall.ms) {
-        delete_telling_old(call);
+        run_getdel(call);
     } else {
         call_keep_duration(call, options.expiry_form, &operation);
         call_submit(call, &get_kind, 0, &operation);
@@ -496,15 +493,9 @@ void run_mget(struct call *call) {
     call_scatter(call, &mget_kind, true);
 }
 
-static void finish_mset(struct answer *answer) {
-    if (answer_all_good(answer)) {
-        resp_write_raw(answer->reply, VIEW("+OK\r\n"));
-    }
-}
-
 static const struct pending_kind mset_kind = {
     .gather = answer_count,
-    .finish = finish_mset,
+    .finish = threads_finish_ok,
     .operation = {.kind = OPERATION_PUT, .flags = OPERATION_PLAIN},
     .has_values = true,
 };

@@ -62,9 +62,7 @@ void cache_client_add_prefix(struct front *front, struct cache_client *client, s
 }
 
 static void remove_prefixes(struct front *front, struct cache_client *client) {
-    struct list_node *node;
-    while ((node = list_take_first(&client->prefixes)) != NULL) {
-        struct client_prefix *prefix = CONTAINER_OF(node, struct client_prefix, of_client);
+    LIST_DRAIN (struct client_prefix, prefix, of_client, &client->prefixes) {
         if (prefix_subscription_is_alone(&prefix->subscription)) {
             core_unsubscribe(front->port.core, prefix->subscription.prefix->text);
         }
@@ -113,9 +111,7 @@ void cache_client_free(struct front *front, struct session *session) {
         return;
     }
     cache_client_turn_off(front, session);
-    if (list_node_linked(&client->queued)) {
-        list_remove(&client->queued);
-    }
+    list_remove_if_linked(&client->queued);
     buffer_release(&client->redirected.messages);
     map_remove(&front->caches->clients, &client->node);
     pool_give(&front->caches->client_pool, client);
@@ -144,8 +140,7 @@ void front_flush_caches(void *self, unsigned scopes) {
 bool front_accept_redirect(void *self, uint64_t client) {
     struct front *front = self;
     const struct list *sessions = &front->sessions;
-    for (struct list_node *node = list_first(sessions); node != NULL; node = list_next(sessions, node)) {
-        struct session *session = CONTAINER_OF(node, struct session, link);
+    LIST_FOR_EACH (struct session, session, link, sessions) {
         if (session->id == client && !session->is_closing) {
             cache_client_of(front, session)->is_target = true;
             return true;

@@ -30,9 +30,7 @@ static void queue_add(struct invalidation_queue *queue, struct view keys) {
 
 /* As in Redis, the keys of one prefix share a message. */
 static void finish_prefix_messages(struct cache_client *client) {
-    struct list_node *node;
-    while ((node = list_take_first(&client->changed_prefixes)) != NULL) {
-        struct client_prefix *prefix = CONTAINER_OF(node, struct client_prefix, changed);
+    LIST_DRAIN (struct client_prefix, prefix, changed, &client->changed_prefixes) {
         queue_add(&client->own, buffer_view(&prefix->keys));
         buffer_release(&prefix->keys);
     }

@@ -77,8 +77,7 @@ static struct tracked_key *find_key(const struct key_table *table, struct view n
 
 /* NULL if the stream has failed, or watches no key. */
 static struct stream_keys *find_stream(const struct key_table *table, uint64_t id) {
-    struct map_node *node = map_first(&table->streams, id);
-    return node != NULL ? CONTAINER_OF(node, struct stream_keys, node) : NULL;
+    return ITEM_OF(map_first(&table->streams, id), struct stream_keys, node);
 }
 
 static void free_stream(struct key_table *table, struct stream_keys *stream) {
@@ -295,8 +294,7 @@ static void add_interest(struct key_table *table, struct cache_client *client, s
         list_init(&client->keys->interests);
     }
     const uint64_t hash = hash64(view_of(&key->watch, sizeof(key->watch)), client->keys->id);
-    for (struct map_node *node = map_first(&table->interests, hash); node != NULL; node = map_next(node)) {
-        const struct interest *known = CONTAINER_OF(node, struct interest, node);
+    MAP_FOR_EACH_MATCH (const struct interest, known, node, &table->interests, hash) {
         if (known->key == key && known->set == client->keys) {
             return;
         }

@@ -1,6 +1,7 @@
 #include "server/config/environment.h"
 
 #include "base/ascii.h"
+#include "base/heap.h"
 #include "server/config/settings.h"
 #include "server/config/text_file.h"
 #include "server/config_text.h"
@@ -220,8 +221,7 @@ bool config_lines_of_variable(const char *setting, struct buffer *lines, struct 
     struct variable variable;
     struct view line;
     environment_variable_of(setting, name);
-    struct parser *parser = calloc(1, sizeof(*parser));
-    ENSURE(parser != NULL);
+    struct parser *parser = heap_take_zeroed(sizeof(*parser));
     parser->file_name = name;
     parser->error = ret_error;
     bool is_read = look_up(parser, name, &variable);
@@ -236,7 +236,7 @@ bool config_lines_of_variable(const char *setting, struct buffer *lines, struct 
         }
     }
     arena_release(&parser->arena);
-    free(parser);
+    heap_give(parser);
     return is_read;
 }
 

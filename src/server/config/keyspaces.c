@@ -200,9 +200,7 @@ static struct keyspace keyspace_from_line(const struct parser *parser, const str
     keyspace.durability = line->durability != NOT_SAID ? (enum durability)line->durability : keyspace.durability;
     /* The default keyspace has no record of which of these settings the file has. */
     region_options_take(&keyspace.regions, &line->regions, line == defaults ? ~0U : line->region_options);
-    if (line->prefix.size > 0) {
-        memcpy(keyspace.prefix, line->prefix.data, line->prefix.size);
-    }
+    view_store(keyspace.prefix, line->prefix);
     return keyspace;
 }
 

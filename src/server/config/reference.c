@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "server/config/settings.h"
+#include "wire/text.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -320,10 +321,6 @@ static const struct {
 
 /* --- Markdown ---------------------------------------------------------------------------------------------------- */
 
-static void append(struct buffer *page, const char *text) {
-    buffer_append_view(page, view_of_string(text));
-}
-
 __attribute__((format(printf, 2, 3))) static void append_format(struct buffer *page, const char *format, ...) {
     va_list arguments;
     va_start(arguments, format);
@@ -333,49 +330,16 @@ __attribute__((format(printf, 2, 3))) static void append_format(struct buffer *p
     buffer_commit(page, (size_t)size);
 }
 
-/* The length of the first word. A code span counts as part of one word, so that no line breaks inside it. */
-static size_t word_length(const char *text) {
-    size_t length = 0;
-    bool in_code = false;
-    while (text[length] != '\0' && text[length] != '\n' && (in_code || text[length] != ' ')) {
-        in_code = in_code != (text[length] == '`');
-        length++;
-    }
-    return length;
-}
-
-/* Wraps `text` at PAGE_COLUMNS. A newline in it starts another paragraph. */
-static void append_paragraphs(struct buffer *page, const char *text) {
-    size_t column = 0;
-    append(page, "\n");
-    while (*text != '\0') {
-        size_t length = word_length(text);
-        if (column > 0) {
-            bool fits = column + 1 + length <= PAGE_COLUMNS;
-            append(page, fits ? " " : "\n");
-            column = fits ? column + 1 : 0;
-        }
-        buffer_append(page, text, length);
-        column += length;
-        text += length;
-        if (*text == '\n') {
-            append(page, "\n\n");
-            column = 0;
-        }
-        text += *text != '\0' ? 1 : 0;
-    }
-    append(page, "\n");
-}
-
 /* --- The page ---------------------------------------------------------------------------------------------------- */
 
 static void append_keyspace_options(struct buffer *page) {
-    append_paragraphs(page, "Each option means the same as the setting of that name, and defaults to that setting's "
-                            "value. Only `maxmemory` and `maxmemory-policy` are not inherited. A linearizable keyspace "
-                            "also does not inherit the settings that it cannot have. If the default keyspace or the "
-                            "one with the next shorter prefix is linearizable, `consistency` and `home-region` are "
-                            "inherited from the latter.");
-    append(page, "\n| option | values |\n|---|---|\n");
+    text_append_paragraphs(page,
+                           "Each option means the same as the setting of that name, and defaults to that setting's "
+                           "value. Only `maxmemory` and `maxmemory-policy` are not inherited. A linearizable keyspace "
+                           "also does not inherit the settings that it cannot have. If the default keyspace or the "
+                           "one with the next shorter prefix is linearizable, `consistency` and `home-region` are "
+                           "inherited from the latter.");
+    buffer_append_string(page, "\n| option | values |\n|---|---|\n");
     for (const char *const *name = keyspace_option_names; *name != NULL; name++) {
         struct setting_facts facts = settings_facts(*name);
         append_format(page, "| `%s` | %s |\n", *name, facts.values);
@@ -405,27 +369,29 @@ static void append_setting(struct buffer *page, const struct description *settin
                       setting->default_text != NULL ? setting->default_text : unset);
     }
     if (facts.is_live) {
-        append(page, "- `CONFIG SET` changes it on a running node\n");
+        buffer_append_string(page, "- `CONFIG SET` changes it on a running node\n");
     }
-    append_paragraphs(page, setting->text);
+    text_append_paragraphs(page, setting->text);
     if (strcmp(setting->name, "keyspace") == 0) {
         append_keyspace_options(page);
     }
 }
 
 static void append_introduction(struct buffer *page) {
-    append(page, "# Configuration\n");
-    append_paragraphs(page, "A node reads its configuration file when it starts. Each line has a name and a value. "
-                            "`gramme init` and `gramme dev` write complete files, so you seldom need to start from "
-                            "scratch. This is the smallest file that runs a node:");
-    append(page, "\n```text\n"
-                 "cluster-id      6f1d0c52a9b34e7d8c20f5a1b7e93d46\n"
-                 "cluster-secret  b83e5a0197cd42f6a15d7e08c3b9f264\n"
-                 "node-id         0a7c41e5d2f8469bb3906c1e5d7a82f3\n"
-                 "data            /var/lib/gramme\n"
-                 "member          0a7c41e5d2f8469bb3906c1e5d7a82f3 rack1 1 127.0.0.1:7001 127.0.0.1:17001\n"
-                 "```\n");
-    append_paragraphs(
+    buffer_append_string(page, "# Configuration\n");
+    text_append_paragraphs(page,
+                           "A node reads its configuration file when it starts. Each line has a name and a value. "
+                           "`gramme init` and `gramme dev` write complete files, so you seldom need to start from "
+                           "scratch. This is the smallest file that runs a node:");
+    buffer_append_string(page,
+                         "\n```text\n"
+                         "cluster-id      6f1d0c52a9b34e7d8c20f5a1b7e93d46\n"
+                         "cluster-secret  b83e5a0197cd42f6a15d7e08c3b9f264\n"
+                         "node-id         0a7c41e5d2f8469bb3906c1e5d7a82f3\n"
+                         "data            /var/lib/gramme\n"
+                         "member          0a7c41e5d2f8469bb3906c1e5d7a82f3 rack1 1 127.0.0.1:7001 127.0.0.1:17001\n"
+                         "```\n");
+    text_append_paragraphs(
         page, "`gramme check-config FILE` checks a file without starting a node, and shows the value that each setting "
               "ends up with. An unknown, repeated, missing or invalid setting is an error. The message gives the file, "
               "the line and the reason.\n"
@@ -433,13 +399,13 @@ static void append_introduction(struct buffer *page) {
 }
 
 static void append_environment(struct buffer *page) {
-    append(
+    buffer_append_string(
         page,
         "\n## Environment variables\n\n"
         "```sh\n"
         "GRAMME_MEMORY_LIMIT=512Mi GRAMME_REQUIREPASS_FILE=/run/secrets/password gramme server --config gramme.conf\n"
         "```\n");
-    append_paragraphs(
+    text_append_paragraphs(
         page,
         "Each setting has a variable: `GRAMME_` and its name in capitals, with underscores. The variable replaces "
         "the file's lines of that name. `GRAMME_MEMBER`, `GRAMME_SEED`, `GRAMME_KEYSPACE` and `GRAMME_USER` take one "
@@ -457,8 +423,8 @@ static void append_environment(struct buffer *page) {
 }
 
 static void append_syntax(struct buffer *page) {
-    append(page, "\n## File syntax\n");
-    append_paragraphs(
+    buffer_append_string(page, "\n## File syntax\n");
+    text_append_paragraphs(
         page,
         "The file may be in UTF-8, with or without a byte order mark, or in UTF-16, and may use any line "
         "endings. Names and keywords are case-insensitive. `name value`, `name = value` and `name: value` mean "
@@ -470,15 +436,16 @@ static void append_syntax(struct buffer *page) {
         "`us`, `ms`, `s`, `min`, `h` or `d`, as in `deadline-ms 2s` or `scrub-period-s 1d`.\n"
         "Put a value that contains spaces in plain double quotes. Only `${NAME}` is special between them. "
         "Single and typographic quotes also work, with two exceptions, because quotes can be part of a name:");
-    append(page,
-           "\n"
-           "- If a path exists exactly as written, quotes included, the node uses it. So a node whose data is in a "
-           "folder named\n"
-           "  `'/srv/x'`, with the quotes, keeps that folder, while a new node with `data '/srv/x'` uses `/srv/x`.\n"
-           "- Zones and keyspace prefixes must match on all nodes. A new node refuses one in single quotes, because it "
-           "cannot know\n"
-           "  whether the quotes belong to the name. Use double quotes.\n");
-    append(page, "\n| limit | maximum |\n|---|---|\n");
+    buffer_append_string(
+        page,
+        "\n"
+        "- If a path exists exactly as written, quotes included, the node uses it. So a node whose data is in a "
+        "folder named\n"
+        "  `'/srv/x'`, with the quotes, keeps that folder, while a new node with `data '/srv/x'` uses `/srv/x`.\n"
+        "- Zones and keyspace prefixes must match on all nodes. A new node refuses one in single quotes, because it "
+        "cannot know\n"
+        "  whether the quotes belong to the name. Use double quotes.\n");
+    buffer_append_string(page, "\n| limit | maximum |\n|---|---|\n");
     append_format(page, "| size of the file | %d bytes |\n", CONFIG_FILE_BYTES_MOST);
     append_format(page, "| `member` lines | %d |\n| `seed` lines | %d |\n", LIMIT_MEMBERS, LIMIT_MEMBERS);
     append_format(page, "| a member's zone | %d bytes of printable ASCII, without spaces |\n", MEMBER_ZONE_SIZE - 1);
@@ -492,7 +459,7 @@ void config_reference_write(struct buffer *text) {
     for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
         append_format(text, "\n## %s\n", groups[i].title);
         if (groups[i].introduction != NULL) {
-            append_paragraphs(text, groups[i].introduction);
+            text_append_paragraphs(text, groups[i].introduction);
         }
         for (const struct description *setting = groups[i].settings; setting->name != NULL; setting++) {
             append_setting(text, setting);

@@ -244,7 +244,7 @@ static bool read_master_names(struct parser *parser, const struct setting *setti
 /* Whether a browser could send this as its Origin header. */
 static bool is_web_origin(struct view origin) {
     struct view rest = origin;
-    const struct view scheme = text_take_until(&rest, ':');
+    const struct view scheme = view_take_until(&rest, ':');
     const struct view default_port = view_equal_ignoring_case(scheme, VIEW("https")) ? VIEW(":443") : VIEW(":80");
     const struct view forbidden = VIEW("/?#@*");
     bool is_valid =
@@ -258,7 +258,7 @@ static bool is_web_origin(struct view origin) {
 
 static bool read_web_origins(struct parser *parser, const struct setting *setting, struct view word) {
     for (struct view rest = word; rest.size > 0;) {
-        const struct view origin = text_take_until(&rest, ',');
+        const struct view origin = view_take_until(&rest, ',');
         if (!is_web_origin(origin)) {
             return parser_fail(parser,
                                "%s must list origins such as http://localhost:3000, without a path, a wildcard or "

@@ -23,7 +23,8 @@ uint32_t identity_generation(const struct config *config, const struct membershi
     for (uint32_t generation = 0;; generation++) {
         struct node_id id = discovery_member(config, config->discovery.number, generation).id;
         struct member_index member;
-        if (!membership_has_joined(log, id) || (ring_find_member(ring, id, &member) && ring_is_awaited(ring, member))) {
+        if (membership_find_join(log, id) == NULL ||
+            (ring_find_member(ring, id, &member) && ring_is_awaited(ring, member))) {
             return generation;
         }
     }

@@ -22,20 +22,11 @@ static void add_named(struct health_report *report, enum finding_kind kind, cons
 
 /* ---- members ---- */
 
-static const struct member *as_first_joined(const struct membership *log, struct node_id id) {
-    for (size_t i = 0; i < log->count; i++) {
-        if (log->events[i].kind == MEMBERSHIP_JOIN && node_id_equal(log->events[i].member.id, id)) {
-            return &log->events[i].member;
-        }
-    }
-    return NULL;
-}
-
 /* A founder with an empty disk rebuilds the start of the membership log from its member lines, so those must keep their
  * original values. Any other node's configuration may also have the current ones. */
 static bool check_member(const struct member *configured, bool is_founder, const struct cluster_settings *cluster,
                          struct health_report *report) {
-    const struct member *original = as_first_joined(cluster->log, configured->id);
+    const struct member *original = membership_find_join(cluster->log, configured->id);
     if (original == NULL) {
         add_named(report, FINDING_MEMBER_IGNORED, "", view_of_string(configured->client_address));
         return false;

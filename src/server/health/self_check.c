@@ -1,5 +1,6 @@
 #include "server/health/self_check.h"
 
+#include "base/heap.h"
 #include "links/link_health.h"
 #include "members/advance.h"
 #include "members/member_records.h"
@@ -48,8 +49,7 @@ struct self_check {
 _Static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind");
 
 struct self_check *self_check_new(struct node *node, struct view users) {
-    struct self_check *check = calloc(1, sizeof(*check));
-    ENSURE(check != NULL);
+    struct self_check *check = heap_take_zeroed(sizeof(*check));
     check->node = node;
     check->config = config_watch_new(node->config, users, node->started_at);
     check->users_hash = hash64(users, 0) | 1;
@@ -62,7 +62,7 @@ void self_check_free(struct self_check *check) {
     if (check != NULL) {
         config_watch_free(check->config);
         pthread_mutex_destroy(&check->mutex);
-        free(check);
+        heap_give(check);
     }
 }
 

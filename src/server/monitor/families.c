@@ -172,12 +172,6 @@ static const struct {
     {"gramme_flush_floor_ms", NULL, "Time of the last FLUSHALL or FLUSHDB, in seconds since 1970; 0 if there was none"},
 };
 
-static bool ends_with(const char *text, const char *end) {
-    size_t size = strlen(text);
-    size_t end_size = strlen(end);
-    return size > end_size && strcmp(text + size - end_size, end) == 0;
-}
-
 static void name_by_rule(struct view figure, bool is_count, struct family *family) {
     static const char *const before[] = {"gramme_", "total_"};
     static const struct {
@@ -192,7 +186,7 @@ static void name_by_rule(struct view figure, bool is_count, struct family *famil
     (void)snprintf(words, sizeof(words), "%.*s", (int)figure.size, (const char *)figure.data);
     const char *unit = "";
     for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-        if (ends_with(words, units[i].end)) {
+        if (view_ends_with(view_of_string(words), view_of_string(units[i].end))) {
             words[strlen(words) - strlen(units[i].end)] = '\0';
             family->decimals = units[i].decimals;
             unit = "_seconds";

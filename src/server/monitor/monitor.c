@@ -1,3 +1,4 @@
+#include "base/heap.h"
 #include "server/host_names.h"
 #include "server/monitor/monitor.h"
 
@@ -25,7 +26,6 @@ enum {
     LOOK_EACH_MS = 500,
     FULL_MS = 100,     /* then it is looked again whether there is room, or a descriptor */
     PATIENCE_MS = 500, /* with shards that are busy: then what they told before is told again */
-    TYPE_SIZE = 64,
 };
 
 struct monitor {
@@ -46,14 +46,12 @@ struct monitor {
 
 /* ---- answers ---- */
 
-static void answer(struct monitor *monitor, struct visitor *visitor, uint16_t status, const char *type,
-                   struct view body) {
-    (void)monitor;
+static void answer(struct visitor *visitor, uint16_t status, const char *type, struct view body) {
     visitor_answer(visitor, (struct http_response){.status = status, .type = type, .body = body}, clock_now_ms());
 }
 
-static void say(struct monitor *monitor, struct visitor *visitor, uint16_t status, const char *text) {
-    answer(monitor, visitor, status, HTTP_TYPE_TEXT, view_of_string(text));
+static void say(struct visitor *visitor, uint16_t status, const char *text) {
+    answer(visitor, status, HTTP_TYPE_TEXT, view_of_string(text));
 }
 
 static const struct page *page_of(struct view path) {
@@ -65,12 +63,12 @@ static const struct page *page_of(struct view path) {
     return page->name == NULL ? NULL : page;
 }
 
-static void answer_page(struct monitor *monitor, struct visitor *visitor, const struct page *page) {
+static void answer_page(struct visitor *visitor, const struct page *page) {
     const char *end = strrchr(page->name, '.');
     const char *type = strcmp(end, ".css") == 0  ? "text/css; charset=utf-8"
                        : strcmp(end, ".js") == 0 ? "text/javascript; charset=utf-8"
                                                  : "text/html; charset=utf-8";
-    answer(monitor, visitor, 200, type, view_of(page->bytes, page->size));
+    answer(visitor, 200, type, view_of(page->bytes, page->size));
 }
 
 static bool serves(const struct node *node) {
@@ -85,15 +83,15 @@ static void answer_with(struct monitor *monitor, struct visitor *visitor, const 
     buffer_clear(text);
     if (view_equal(path, VIEW("/metrics"))) {
         metrics_write(monitor->node, overview, text);
-        answer(monitor, visitor, 200, EXPOSITION_TYPE, buffer_view(text));
+        answer(visitor, 200, EXPOSITION_TYPE, buffer_view(text));
     } else if (view_equal(path, VIEW("/state.json"))) {
         state_write(monitor->node, overview, visitor->slow_detail, text);
-        answer(monitor, visitor, 200, "application/json", buffer_view(text));
+        answer(visitor, 200, "application/json", buffer_view(text));
     } else if (overview != NULL && overview->ring != NULL) {
         state_write_ring(overview, text);
-        answer(monitor, visitor, 200, "application/json", buffer_view(text));
+        answer(visitor, 200, "application/json", buffer_view(text));
     } else {
-        say(monitor, visitor, 503, "The node is loading its data. Try again shortly.\n");
+        say(visitor, 503, "The node is loading its data. Try again shortly.\n");
     }
 }
 
@@ -125,10 +123,8 @@ static struct table_query table_query_of(struct monitor *monitor, struct view pa
 
 /* Answering ends the admission, so the JSON is copied first. */
 static void answer_table_query(struct monitor *monitor, struct visitor *visitor) {
-    buffer_clear(&monitor->text);
-    buffer_append_view(&monitor->text, visitor->admission.table_json);
-    answer(monitor, visitor, (uint16_t)visitor->admission.table_status, "application/json",
-           buffer_view(&monitor->text));
+    buffer_set(&monitor->text, visitor->admission.table_json);
+    answer(visitor, (uint16_t)visitor->admission.table_status, "application/json", buffer_view(&monitor->text));
 }
 
 static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) {
@@ -142,7 +138,7 @@ static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) 
                         &login, table_query_of(monitor, visitor->request.path))) {
         visitor_enter(visitor, VISITOR_ENTERING, clock_now_ms());
     } else {
-        say(monitor, visitor, 503, "The node is busy. Try again shortly.\n");
+        say(visitor, 503, "The node is busy. Try again shortly.\n");
     }
     buffer_release(&user);
     buffer_release(&password);
@@ -160,22 +156,22 @@ static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
         }
         admission_end(&visitor->admission);
         if (page != NULL) {
-            answer_page(monitor, visitor, page);
+            answer_page(visitor, page);
         } else {
             visitor->round = monitor->round + 1; /* what is asked already may have been answered before he came */
             visitor_enter(visitor, VISITOR_WAITING, clock_now_ms());
         }
         break;
     case ADMISSION_NEEDS_LOGIN:
-        say(monitor, visitor, 401, "Log in with the name and password of a user who may run INFO.\n");
+        say(visitor, 401, "Log in with the name and password of a user who may run INFO.\n");
         break;
     case ADMISSION_REFUSED:
-        say(monitor, visitor, 403,
+        say(visitor, 403,
             "Access denied. The user must be allowed to run INFO, and other machines are refused until the user "
             "'default' has a password.\n");
         break;
     case ADMISSION_FAILED:
-        say(monitor, visitor, 503, "The node is busy or stopping. Try again shortly.\n");
+        say(visitor, 503, "The node is busy or stopping. Try again shortly.\n");
         break;
     }
 }
@@ -194,17 +190,17 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
     if (is_ready && fingerprint != 0) {
         char text[FOUNDING_SENTENCE_SIZE];
         founding_sentence(fingerprint, text);
-        say(monitor, visitor, 503, text);
+        say(visitor, 503, text);
     } else if (is_ready && !serves(monitor->node)) {
-        say(monitor, visitor, 503, "The node is starting or stopping, and does not accept clients.\n");
+        say(visitor, 503, "The node is starting or stopping, and does not accept clients.\n");
     } else if (is_ready && state != READINESS_READY) {
         char text[256];
         (void)snprintf(text, sizeof(text), "The node %s.\n", probe_explanation(state));
-        say(monitor, visitor, 503, text);
+        say(visitor, 503, text);
     } else if (needs_quorums && probe_is_isolated(monitor->node)) {
-        say(monitor, visitor, 503, "The node reaches too few other members to serve most keys.\n");
+        say(visitor, 503, "The node reaches too few other members to serve most keys.\n");
     } else {
-        say(monitor, visitor, 200, "ok\n");
+        say(visitor, 200, "ok\n");
     }
     return true;
 }
@@ -222,18 +218,18 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
         is_document = is_document || view_equal(request->path, documents[i]);
     }
     if (request->method == HTTP_OTHER_METHOD) {
-        say(monitor, visitor, 405, "This port is read-only. Use GET or HEAD.\n");
+        say(visitor, 405, "This port is read-only. Use GET or HEAD.\n");
     } else if (answer_health(monitor, visitor)) {
         return;
     } else if (must_speak_tls(node, visitor)) {
-        say(monitor, visitor, 403, "This node requires TLS from other machines. Use https://\n");
+        say(visitor, 403, "This node requires TLS from other machines. Use https://\n");
     } else if (!host_names_node(request->host, node->name.http_address, node->name.address, node->certificates)) {
-        say(monitor, visitor, 421,
+        say(visitor, 421,
             "This node does not answer to that host name. Use its address, or set the name with 'listen-http'.\n");
     } else if (!is_document && page == NULL) {
-        say(monitor, visitor, 404, "Not found. Try /, /metrics, /health/live, /health/ready or /health/serving.\n");
+        say(visitor, 404, "Not found. Try /, /metrics, /health/live, /health/ready or /health/serving.\n");
     } else if (page != NULL && (!is_document || !serves(node))) {
-        answer_page(monitor, visitor, page); /* nothing in it is secret: what it shows, it asks for */
+        answer_page(visitor, page); /* nothing in it is secret: what it shows, it asks for */
     } else if (!serves(node)) {
         answer_with(monitor, visitor, NULL);
     } else {
@@ -251,7 +247,7 @@ static void look_for_request(struct monitor *monitor, struct visitor *visitor) {
         break;
     case HTTP_REFUSED:
         visitor->request.stays = false;
-        say(monitor, visitor, status, "The node cannot parse this HTTP request.\n");
+        say(visitor, status, "The node cannot parse this HTTP request.\n");
         break;
     }
 }
@@ -424,7 +420,7 @@ static void monitor_free(struct monitor *monitor) {
     overview_release(&monitor->overview);
     buffer_release(&monitor->text);
     (void)close(monitor->over);
-    free(monitor);
+    heap_give(monitor);
 }
 
 static void name_node(struct node *node) {
@@ -440,8 +436,7 @@ struct monitor *monitor_begin(struct node *node) {
     if (node->name.http_address[0] == '\0') {
         return NULL;
     }
-    struct monitor *monitor = calloc(1, sizeof(*monitor));
-    ENSURE(monitor != NULL);
+    struct monitor *monitor = heap_take_zeroed(sizeof(*monitor));
     monitor->node = node;
     monitor->over = eventfd(0, EFD_CLOEXEC);
     overview_init(&monitor->overview, node->shard_count);

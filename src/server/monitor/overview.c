@@ -11,9 +11,7 @@ void overview_release(struct overview *overview) {
         buffer_release(&overview->texts[index]);
     }
     table_metrics_release(&overview->tables);
-    if (overview->ring != NULL) {
-        ring_free(overview->ring);
-    }
+    ring_free(overview->ring);
 }
 
 void overview_take(struct overview *overview, struct watch *watch) {

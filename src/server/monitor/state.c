@@ -171,25 +171,12 @@ static void write_troubles(struct json *json) {
 
 /* ---- slow commands ---- */
 
-struct slow {
-    uint64_t second;
-    uint64_t us;
-    struct view typed;
-    struct view address;
-};
-
 /* The newest of all shards, newest first. */
 static size_t find_slow(const struct overview *overview, struct slow *slow) {
     size_t count = 0;
     for (uint32_t shard = 0; shard < overview->shard_count; shard++) {
         struct reader list = reader_of(overview->of[shard].slow);
-        while (reader_left(&list) > 0 && !list.failed) {
-            struct reader entry = reader_of(read_sized(&list));
-            (void)read_u64(&entry); /* its number, on this shard */
-            struct slow found = {.second = read_u64(&entry)};
-            found.us = read_u64(&entry);
-            found.typed = read_sized(&entry);
-            found.address = read_sized(&entry);
+        for (struct slow found; latency_read_slow(read_sized(&list), &found);) {
             size_t at = count < SLOW_SHOWN ? count++ : SLOW_SHOWN;
             for (; at > 0 && slow[at - 1].second <= found.second; at--) {
                 if (at < SLOW_SHOWN) {

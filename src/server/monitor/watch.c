@@ -1,6 +1,7 @@
 #include "server/monitor/watch.h"
 
 #include "base/ensure.h"
+#include "base/heap.h"
 #include "server/loop.h"
 
 #include <stdlib.h>
@@ -24,8 +25,7 @@ struct watch {
 };
 
 struct watch *watch_new(uint32_t shard_count) {
-    struct watch *watch = calloc(1, sizeof(*watch) + shard_count * sizeof(struct seat));
-    ENSURE(watch != NULL);
+    struct watch *watch = heap_take_zeroed(sizeof(*watch) + shard_count * sizeof(struct seat));
     watch->shard_count = shard_count;
     watch->descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     ENSURE(watch->descriptor >= 0); /* there were descriptors when the limit was looked at */
@@ -45,13 +45,11 @@ void watch_free(struct watch *watch) {
         buffer_release(&seat->text);
         buffer_release(&seat->next);
         table_metrics_release(&seat->tables);
-        if (seat->ring != NULL) {
-            ring_free(seat->ring);
-        }
+        ring_free(seat->ring);
         pthread_mutex_destroy(&seat->mutex);
     }
     (void)close(watch->descriptor);
-    free(watch);
+    heap_give(watch);
 }
 
 int watch_descriptor(const struct watch *watch) {
@@ -89,9 +87,7 @@ void watch_take(struct watch *watch, uint32_t shard, struct buffer *text, struct
         buffer_clear(&seat->text);
     }
     if (seat->ring != NULL) {
-        if (*ring != NULL) {
-            ring_free(*ring);
-        }
+        ring_free(*ring);
         *ring = seat->ring;
         seat->ring = NULL;
     }
@@ -114,9 +110,7 @@ void watch_answer(struct loop *loop) {
     struct ring *older = seat->ring;
     seat->ring = ring;
     pthread_mutex_unlock(&seat->mutex);
-    if (older != NULL) {
-        ring_free(older);
-    }
+    ring_free(older);
     atomic_store(&seat->answered, asked);
     (void)eventfd_write(watch->descriptor, 1);
 }

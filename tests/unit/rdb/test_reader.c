@@ -1,4 +1,5 @@
 /* Strings, checksums and the records of a file. types/test_redis_payload.c covers the encodings of collections. */
+#include "base/decimal.h"
 #include "rdb/reader.h"
 
 #include <setjmp.h>
@@ -42,7 +43,7 @@ static void test_strings_at_the_limits_of_their_encodings(void **state) {
                                       32767, 32768, -32769, INT32_MAX, INT32_MIN, INT64_C(2147483648)};
     static const size_t sizes[] = {1, 63, 64, 16383, 16384, LIMIT_VALUE_BYTES};
     for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++) {
-        assert_round_trip(packed_integer_text(numbers[i], &scratch));
+        assert_round_trip(decimal_text(numbers[i], &scratch));
     }
     for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
         assert_round_trip(view_of(memset(arena_take(&scratch, sizes[i]), 'x', sizes[i]), sizes[i]));

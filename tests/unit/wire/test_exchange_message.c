@@ -11,7 +11,7 @@ static void roots_come_back(void **state) {
     size_t begun = message_begin_roots(&frames, &head);
     message_add_root(&frames, &(struct exchange_root){.partition = {3}, .root = {1, 2}});
     message_add_root(&frames, &(struct exchange_root){.partition = {900}, .wants_answer = true, .root = {7, 8}});
-    message_end(&frames, begun);
+    frame_end(&frames, begun);
     struct view body = body_of(&frames, MESSAGE_ROOTS);
     struct message_roots read;
     struct exchange_root root;

@@ -43,7 +43,7 @@ static void a_proof_comes_back(void **state) {
     struct message_proof head = {.partition = {900}, .aim = PROOF_PRUNES, .number = 3, .attempt = 4, .ground = 5};
     size_t begun = message_begin_proof(&frames, MESSAGE_PROVEN, &head);
     message_add_proof(&frames, &(struct proof_key){VIEW("k"), proof_of_entry((struct dot){77, 8})});
-    message_end_proof(&frames, begun);
+    frame_end(&frames, begun);
     struct view body = body_of(&frames, MESSAGE_PROVEN);
     assert_true(message_decode_proof(body, &message));
     assert_true(message.partition.value == 900 && message.aim == PROOF_PRUNES && message.number == 3);
@@ -59,7 +59,7 @@ static void a_proof_comes_back(void **state) {
     buffer_clear(&frames);
     head.aim = PROOF_AIMS;
     begun = message_begin_proof(&frames, MESSAGE_PROVE, &head);
-    message_end_proof(&frames, begun);
+    frame_end(&frames, begun);
     assert_false(message_decode_proof(body_of(&frames, MESSAGE_PROVE), &message));
     buffer_release(&frames);
 }
