@@ -420,10 +420,10 @@ static void measure(struct bench *bench, const struct workload *workload, uint64
 static void run_scenario(const struct options *options, const struct scenario *scenario, uint64_t elements) {
     struct bench bench = {.options = options, .elements = elements};
     rng_init(&bench.rng, 1);
-    arena_init(&bench.arena);
-    buffer_init(&bench.reply);
-    buffer_init(&bench.record);
-    buffer_init(&bench.message);
+    bench.arena = (struct arena){0};
+    bench.reply = (struct buffer){0};
+    bench.record = (struct buffer){0};
+    bench.message = (struct buffer){0};
     open_stores(&bench);
     fill(&bench, scenario->fill);
     if (options->folder != NULL) {

@@ -290,9 +290,8 @@ static void start_thread(struct thread *thread, struct shard_options options) {
 /* The settings are the server's defaults. */
 static void start_cluster(void) {
     static struct keyspace_table keyspaces;
-    struct membership log;
+    struct membership log = {0};
     keyspace_table_init(&keyspaces);
-    membership_init(&log);
     add_members(&log);
     struct shard_options options = {
         .log = &log,

@@ -77,7 +77,7 @@ static void client_end_without_answer(struct client *client, enum op_outcome out
 static void client_ended(struct sim_session *session) {
     struct client *client = session->client;
     buffer_clear(&client->input);
-    resp_reader_init(&client->reader);
+    client->reader = (struct resp_reader){0};
     client->ahead_failed = true;
     client_end_without_answer(client, queue_was_abandoned(client) ? OP_FAILED : OP_IN_DOUBT);
     client_schedule_next(client, client_think(client));
@@ -89,7 +89,7 @@ static bool client_open(struct client *client, uint32_t node, uint32_t shard) {
     client->session.received = client_received;
     client->session.ended = client_ended;
     client->session.client = client;
-    resp_reader_init(&client->reader);
+    client->reader = (struct resp_reader){0};
     buffer_clear(&client->input);
     client->database = 0;
     client->first_operation = client->workload->history->count;
@@ -168,16 +168,14 @@ struct view client_value_text(struct client *client, uint32_t id) {
 }
 
 void client_ask(struct client *client, const struct view *arguments, size_t count) {
-    struct buffer command;
-    buffer_init(&command);
+    struct buffer command = {0};
     resp_write_command(&command, arguments, count);
     client_ask_all(client, buffer_view(&command), 1);
     buffer_release(&command);
 }
 
 void client_ask_all(struct client *client, struct view commands, uint32_t count) {
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     select_database(client, &request);
     buffer_append_view(&request, commands);
     client->ahead = count - 1;
@@ -861,7 +859,7 @@ void workload_init(struct workload *workload, struct world *world, struct cluste
         client->rng = rng_split(client->role == CLIENT_USUAL ? rng : &own);
         client->next.happen = client_begin;
         client->timeout.happen = client_time_out;
-        buffer_init(&client->input);
+        client->input = (struct buffer){0};
         client->contexts = calloc(history->key_count, sizeof(*client->contexts));
         client->listed = calloc(history->key_count, sizeof(*client->listed));
         ENSURE(client->contexts != NULL && client->listed != NULL);

@@ -59,9 +59,8 @@ static void ask_by_script(struct client *client, const char *script, struct view
 }
 
 static void ask_by_exec(struct client *client, struct view number, const struct view *names) {
-    struct buffer commands;
+    struct buffer commands = {0};
     bool adds = number.size > 0;
-    buffer_init(&commands);
     resp_write_command(&commands, (struct view[]){VIEW("MULTI")}, 1);
     for (uint32_t key = 0; key < 2; key++) {
         struct view command = adds ? VIEW("INCRBY") : VIEW("GET");
@@ -93,9 +92,8 @@ static void ask_pair(struct client *client, uint32_t key) {
 
 static void ask_number(struct client *client, uint32_t key) {
     struct view name = client_name_of(&client->workload->history->keys[key]);
-    struct buffer commands;
+    struct buffer commands = {0};
     begin(client, OP_COUNT_UP, key);
-    buffer_init(&commands);
     resp_write_command(&commands, (struct view[]){VIEW("WATCH"), name}, 2);
     resp_write_command(&commands, (struct view[]){VIEW("GET"), name}, 2);
     client_ask_all(client, buffer_view(&commands), 2);
@@ -109,9 +107,8 @@ static void ask_for_one_more(struct client *client) {
     struct view name = client_name_of(&history->keys[operation->key]);
     struct view other = client_name_of(&history->keys[client->workload->usual_key_count]);
     bool reads = rng_chance(&client->rng, 500000);
-    struct buffer commands;
+    struct buffer commands = {0};
     client->is_watching = false;
-    buffer_init(&commands);
     resp_write_command(&commands, (struct view[]){VIEW("MULTI")}, 1);
     resp_write_command(
         &commands, (struct view[]){VIEW("SET"), name, text_of_number(client, operation->value_id, operation->number)},

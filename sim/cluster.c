@@ -49,7 +49,7 @@ static void declare_regions(struct cluster *cluster) {
 /* The log's first events come from configuration: one join per node, the same on all of them. */
 static struct ring *make_ring(struct cluster *cluster) {
     struct ring *ring = NULL;
-    membership_init(&cluster->birth);
+    cluster->birth = (struct membership){0};
     declare_regions(cluster);
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         struct membership_event event = {.lamport = index + 1, .kind = MEMBERSHIP_JOIN};
@@ -93,7 +93,7 @@ void cluster_init(struct cluster *cluster, struct world *world, struct cluster_o
         node->index = index;
         node->region = region_of_node(&options.regions, index);
         node->standing = index < options.node_count ? NODE_IN : NODE_SPARE;
-        membership_init(&node->welcome);
+        node->welcome = (struct membership){0};
         node->shard_count = options.shard_count;
         give_place(node);
         rng_fill(&cluster->rng, node->id.bytes, sizeof(node->id.bytes));

@@ -22,7 +22,7 @@ void element_account_init(struct element_account *elements, struct account *acco
                                               history->keys[index].part == PART_GROUP_STREAM;
     }
     map_init(&elements->versions, 1024);
-    arena_init(&elements->memory);
+    elements->memory = (struct arena){0};
 }
 
 void element_account_release(struct element_account *elements) {

@@ -345,7 +345,7 @@ static void session_init(struct guests *guests, struct guest_session *session,
                          void (*happen)(struct world *world, struct world_event *event)) {
     session->guests = guests;
     session->next.happen = happen;
-    buffer_init(&session->input);
+    session->input = (struct buffer){0};
     session->session.client = session;
 }
 

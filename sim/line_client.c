@@ -69,5 +69,5 @@ void line_client_stop(struct line_client *client) {
     }
     world_cancel(client->cluster->world, &client->next);
     buffer_release(&client->input);
-    buffer_init(&client->input);
+    client->input = (struct buffer){0};
 }

@@ -136,7 +136,7 @@ static void apply_simulated(struct memory_leaf *leaf, const struct leaf_batch *b
     applied->id = id;
     applied->summary_log_bytes = buffer_size(&leaf->summary_log);
     summary_log_collect(&leaf->summary_log, buffer_view(&batch->entries));
-    leaf_batch_init(&applied->undo);
+    applied->undo = (struct leaf_batch){0};
     struct leaf_entry entry;
     for (size_t position = 0; leaf_batch_next(batch, &position, &entry);) {
         note_undo(leaf, &applied->undo, &entry);
@@ -487,8 +487,7 @@ void memory_leaf_corrupt(struct memory_leaf *leaf, enum leaf_family family, stru
     struct view value;
     bool found = memory_table_get(&leaf->engine.tables[family], key, &value);
     ENSURE(found && value.size > 0);
-    struct buffer damaged;
-    buffer_init(&damaged);
+    struct buffer damaged = {0};
     buffer_append_view(&damaged, value);
     bit %= 8 * value.size;
     damaged.data[bit / 8] ^= (uint8_t)(1u << bit % 8);

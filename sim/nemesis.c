@@ -297,7 +297,7 @@ static void lose(struct losing *losing, struct node *node, struct view place) {
 static bool lose_records(struct nemesis *nemesis, enum fault_class fault) {
     struct node *node = victim(nemesis);
     struct losing losing = {.nemesis = nemesis, .fault = fault};
-    buffer_init(&losing.places);
+    losing.places = (struct buffer){0};
     memory_leaf_each(node->leaf, LEAF_OBJECTS, count, &losing);
     losing.wanted = rng_chance(&nemesis->rng, 700000) ? 1 : losing.left / 2;
     memory_leaf_each(node->leaf, LEAF_OBJECTS, choose, &losing);

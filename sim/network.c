@@ -402,8 +402,8 @@ void network_dial(struct network *network, struct node *from, uint32_t from_shar
     connection->nodes[0] = from->index;
     connection->nodes[1] = to_node;
     connection->ends[0] = (struct endpoint){.node = from, .shard = from_shard, .link = link};
-    buffer_init(&connection->ends[0].greeting);
-    buffer_init(&connection->ends[1].greeting);
+    connection->ends[0].greeting = (struct buffer){0};
+    connection->ends[1].greeting = (struct buffer){0};
     list_init(&connection->ends[0].queue);
     list_init(&connection->ends[1].queue);
     connection->dials_ns = network->world->now.ns;

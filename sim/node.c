@@ -422,10 +422,10 @@ static bool start_init(struct start *start, const struct node *node, const struc
     struct cluster *cluster = node->cluster;
     struct ring_options options = {cluster->options.partition_count, cluster->options.replica_count};
     start->birth = birth;
-    buffer_init(&start->own_addresses);
+    start->own_addresses = (struct buffer){0};
     addresses_list_add(&start->own_addresses, node->id, &node->addresses);
     start->kept = (struct roster_kept){0};
-    membership_init(&start->log);
+    start->log = (struct membership){0};
     bool is_new = buffer_size(&birth->membership) == 0;
     bool is_whole = is_new || roster_read(buffer_view(&birth->membership), &start->log, &start->kept);
     if (is_new) {

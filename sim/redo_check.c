@@ -19,7 +19,7 @@ struct known_record {
 void redo_check_init(struct redo_check *check, struct nemesis *nemesis, struct history *history) {
     *check = (struct redo_check){.nemesis = nemesis, .history = history};
     map_init(&check->records, 256);
-    arena_init(&check->memory);
+    check->memory = (struct arena){0};
 }
 
 void redo_check_release(struct redo_check *check) {

@@ -129,8 +129,7 @@ static void send_script(struct scenario_request *request) {
 
 static void send_inline(struct scenario_request *request) {
     const struct scenario_client *scenario = &request->client->scenario;
-    struct buffer commands;
-    buffer_init(&commands);
+    struct buffer commands = {0};
     buffer_append_view(&commands, scenario->is_transaction ? VIEW("MULTI\r\n") : VIEW(""));
     for (uint32_t at = 0; at < scenario->command_count; at++) {
         buffer_append_view(&commands, view_of_string(request->lines[at]));

@@ -194,7 +194,7 @@ static void attend(struct steward *steward, struct node *node) {
     bool is_member = ring_find_member(cluster->ring, node->id, &member);
     if (node->standing == NODE_SPARE && is_member && log != NULL) {
         membership_release(&node->welcome);
-        membership_init(&node->welcome);
+        node->welcome = (struct membership){0};
         (void)membership_merge(&node->welcome, log);
         node->standing = NODE_IN;
         steward->changed++;

@@ -9,7 +9,7 @@ void world_init(struct world *world) {
     memset(world, 0, sizeof(*world));
     timers_init(&world->timers);
     blobs_init(&world->blobs);
-    arena_init(&world->scratch);
+    world->scratch = (struct arena){0};
 }
 
 void world_release(struct world *world) {

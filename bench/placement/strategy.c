@@ -131,8 +131,7 @@ static void add_event(struct membership *log, const struct cluster *cluster, enu
 }
 
 static void assign_by_shares(struct assignment *assignment, struct method method, const struct cluster *cluster) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (uint32_t node = 0; node < cluster->node_count; node++) {
         add_event(&log, cluster, MEMBERSHIP_JOIN, node);
     }

@@ -211,8 +211,8 @@ static const char *run_seed(uint64_t seed, bool is_verbose, struct figures *figu
     struct world *world = calloc(1, sizeof(*world));
     ENSURE(world != NULL);
     rng_init(&world->rng, seed);
-    arena_init(&world->arena);
-    arena_init(&world->scratch);
+    world->arena = (struct arena){0};
+    world->scratch = (struct arena){0};
     world->figures = figures;
     world->is_verbose = is_verbose;
     world->now.ms = 1000000;

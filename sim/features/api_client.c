@@ -157,5 +157,5 @@ void api_client_stop(struct api_client *client) {
     }
     world_cancel(&client->run->world, &client->next);
     buffer_release(&client->body);
-    buffer_init(&client->body);
+    client->body = (struct buffer){0};
 }

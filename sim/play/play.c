@@ -252,7 +252,7 @@ void play_run(const struct run_options *options, struct run_result *ret_result) 
     struct buffer file = {0};
     player->options = options;
     player->result = ret_result;
-    arena_init(&player->texts);
+    player->texts = (struct arena){0};
     world_init(&player->world);
     world_open_trace(&player->world, options->trace_path);
     read_file(player, &file);

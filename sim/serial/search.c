@@ -391,7 +391,7 @@ struct serial_result serial_search(const struct serial_history *history, size_t 
     search->history = history;
     search->states_max = states_max;
     map_init(&search->seen, 1024);
-    arena_init(&search->arena);
+    search->arena = (struct arena){0};
     index_calls(search);
     append_if_new(search, &(struct prefix){0}, &search->stack);
     while (result.verdict == SERIAL_NO_ORDER && buffer_size(&search->stack) > 0) {

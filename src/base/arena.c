@@ -42,13 +42,9 @@ static void chunks_free(struct arena_chunk *chunk) {
     }
 }
 
-void arena_init(struct arena *arena) {
-    *arena = (struct arena){0};
-}
-
 void arena_release(struct arena *arena) {
     chunks_free(arena->first);
-    arena_init(arena);
+    *arena = (struct arena){0};
 }
 
 void arena_reset(struct arena *arena) {

@@ -7,6 +7,7 @@
 
 struct arena_chunk;
 
+/* Starts as zero. */
 struct arena {
     struct arena_chunk *first;
     struct arena_chunk *current;
@@ -17,7 +18,6 @@ struct arena {
     void *observer;
 };
 
-void arena_init(struct arena *arena);
 void arena_release(struct arena *arena);
 /* Ends every allocation; frees chunks beyond the first when they grew past 1 MiB in all. */
 void arena_reset(struct arena *arena);

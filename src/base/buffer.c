@@ -4,13 +4,9 @@
 
 enum { CAPACITY_LEAST = 64 };
 
-void buffer_init(struct buffer *buffer) {
-    *buffer = (struct buffer){0};
-}
-
 void buffer_release(struct buffer *buffer) {
     free(buffer->data);
-    buffer_init(buffer);
+    *buffer = (struct buffer){0};
 }
 
 void buffer_clear(struct buffer *buffer) {

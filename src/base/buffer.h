@@ -6,6 +6,7 @@
 #include "base/ensure.h"
 #include "base/view.h"
 
+/* Starts as zero. */
 struct buffer {
     uint8_t *data;
     size_t begin; /* first unread byte */
@@ -14,7 +15,6 @@ struct buffer {
     size_t reply_limit; /* for the RESP writer alone (wire/resp_writer.h); 0: none */
 };
 
-void buffer_init(struct buffer *buffer); /* allocates nothing */
 void buffer_release(struct buffer *buffer);
 void buffer_clear(struct buffer *buffer);                     /* keeps the memory */
 void buffer_shrink(struct buffer *buffer, size_t keep_bytes); /* frees memory of an empty buffer above keep_bytes */

@@ -7,10 +7,6 @@
 
 enum { LEVEL = 1 };
 
-void compressor_init(struct compressor *compressor) {
-    *compressor = (struct compressor){0};
-}
-
 void compressor_release(struct compressor *compressor) {
     ZSTD_freeCCtx(compressor->packing);
     ZSTD_freeDCtx(compressor->unpacking);

@@ -5,7 +5,7 @@
 #include "base/buffer.h"
 #include "base/codec.h"
 
-/* Memory that is used again; made when it is first needed. */
+/* Memory that is used again; made when it is first needed. Starts as zero. */
 struct compressor {
     void *packing;
     void *unpacking;
@@ -16,7 +16,6 @@ enum {
     COMPRESS_BYTES_MOST = 1024 * 1024, /* more is not compressed: a few bytes must not ask for much memory */
 };
 
-void compressor_init(struct compressor *compressor);
 void compressor_release(struct compressor *compressor);
 
 /* Appends the compressed bytes; false, and nothing is appended, when they would not be fewer, or these are too many. */

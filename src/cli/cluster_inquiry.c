@@ -12,8 +12,7 @@ enum { CONNECT_MS = 2000, NODES_ASKED_MAX = 5 };
 
 static void read_reply(const struct resp_reply *reply, struct inquiry *inquiry) {
     struct members_found found;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     if (reply->kind == RESP_REPLY_ERROR && view_equal(reply->text, VIEW(MEMBERS_OTHER_USERS))) {
         inquiry->result = INQUIRY_OTHER_USERS;
     } else if (reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, VIEW("WRONGCLUSTER"))) {

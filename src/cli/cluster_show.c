@@ -268,10 +268,9 @@ static bool terminal_has_utf8(void) {
 static void draw(const struct cluster_state *state, const struct ring *ring) {
     size_t count = json_array_size(cluster_list(state, "members"));
     struct picture_mark *marks = calloc(count + 1, sizeof(*marks));
-    struct buffer picture;
+    struct buffer picture = {0};
     size_t index;
     json_t *member;
-    buffer_init(&picture);
     ENSURE(marks != NULL);
     json_array_foreach((json_t *)cluster_list(state, "members"), index, member) {
         (void)node_id_from_text(cluster_text(member, "id"), &marks[index].id);

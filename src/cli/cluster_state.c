@@ -12,7 +12,6 @@ void cluster_state_init(struct cluster_state *state, const struct command *comma
     memset(state, 0, sizeof(*state));
     state->command = command;
     state->address = *address;
-    membership_init(&state->log);
     client_init(&state->client);
 }
 
@@ -282,8 +281,7 @@ static bool add(struct membership *log, uint64_t lamport, struct membership_even
 }
 
 int cluster_after(struct cluster_state *state, const struct membership *log, struct ring **ret_ring) {
-    struct membership after;
-    membership_init(&after);
+    struct membership after = {0};
     (void)membership_merge(&after, log);
     uint64_t version = membership_lamport(log);
     bool is_legal = log->count > 0;

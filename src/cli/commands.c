@@ -9,12 +9,11 @@ static int print_page(const struct command *command, int argc, char **argv, void
     struct option options[] = {{NULL, NULL}};
     const char *words[1];
     size_t count;
-    struct buffer text;
+    struct buffer text = {0};
     enum options_status parsed = options_parse(command, options, argc, argv, words, 0, &count);
     if (parsed != OPTIONS_OK) {
         return parsed == OPTIONS_HELP ? EXIT_CODE_OK : EXIT_CODE_USAGE;
     }
-    buffer_init(&text);
     write_page(&text);
     size_t size = buffer_size(&text);
     bool is_written = fwrite(buffer_view(&text).data, 1, size, stdout) == size && fflush(stdout) == 0;

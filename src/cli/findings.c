@@ -6,8 +6,7 @@
 #include <stdio.h>
 
 json_t *finding_to_json(enum finding_kind kind, const char *member, const char *peer, const char *detail) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     finding_explain(&(struct finding){kind, view_of_string(member), view_of_string(peer), view_of_string(detail)},
                     &text);
     json_t *finding = json_pack("{s:s, s:s, s:s, s:s, s:s%}", "name", finding_name(kind), "severity",

@@ -15,8 +15,7 @@ static int print_explanation(const struct command *command, const struct resp_re
         return command_fail(command, "the node answered: %.255s%s", printable(reply->text, "").text,
                             trouble_advice(reply->text));
     }
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     bool rendered = explain_render(reply, &text);
     if (rendered) {
         fwrite(text.data + text.begin, 1, buffer_size(&text), stdout);

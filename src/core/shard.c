@@ -343,8 +343,7 @@ static void catch_up_init(struct shard *shard) {
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment) {
     /* The shard lies in its own permanent arena: its first allocation, and its last release. */
-    struct arena permanent;
-    arena_init(&permanent);
+    struct arena permanent = {0};
     struct shard *shard = arena_take_zeroed(&permanent, sizeof(*shard));
     shard->permanent = permanent;
     allocate_cluster_modules(shard);
@@ -367,9 +366,6 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     clock_init(&shard->clock, options->clock_floor);
     shard->next_request = 1;
     shard->slow_us = UINT64_MAX;
-    for (uint32_t index = 0; index < options->shard_count; index++) {
-        frame_reader_init(&shard->mailboxes[index].reader);
-    }
     roster_init(shard);
     load_init(shard);
     witness_init(shard);

@@ -65,8 +65,7 @@ static void write_regions(const struct shard *shard, struct buffer *text) {
 void shard_tell_snapshot(struct shard *shard, struct view figures, struct view slow, struct buffer *text) {
     static void (*const parts[])(const struct shard *shard, struct buffer *text) = {
         hint_count_tell, tell_uninformed, tell_verdicts, members_describe, write_findings, write_regions};
-    struct buffer part;
-    buffer_init(&part);
+    struct buffer part = {0};
     write_sized(text, figures);
     write_sized(text, slow);
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {

@@ -18,7 +18,6 @@ void busy_keys_init(struct busy_keys *keys) {
     pool_init(&keys->pool, sizeof(struct busy_key), BUSY_KEYS_PER_SLAB);
     pool_init(&keys->waiter_pool, sizeof(struct key_waiter), BUSY_KEYS_PER_SLAB);
     list_init(&keys->ready);
-    buffer_init(&keys->encoded);
 }
 
 void busy_keys_release(struct busy_keys *keys) {

@@ -74,8 +74,8 @@ static bool is_same(const struct denial_entry *a, const struct denial_entry *b) 
 
 static void add(struct front *front, struct denial_entry *entry, const struct session *session) {
     struct list *list = &front->denials.list;
-    struct buffer text;
-    struct buffer client;
+    struct buffer text = {0};
+    struct buffer client = {0};
     struct denial_entry before;
     struct denial_record *record = NULL;
     for (struct list_node *node = list_first(list); node != NULL && record == NULL; node = list_next(list, node)) {
@@ -87,8 +87,6 @@ static void add(struct front *front, struct denial_entry *entry, const struct se
         record == NULL ? front->denials.created++ * front->options.shard_count + front->options.shard_index : before.id;
     entry->count = record == NULL ? 1 : before.count + 1;
     entry->since_ms = record == NULL ? entry->last_ms : before.since_ms;
-    buffer_init(&text);
-    buffer_init(&client);
     client_append(&client, session, front->now);
     entry->client = view_slice(buffer_view(&client), 0, buffer_size(&client) - 1);
     entry_write(&text, entry);

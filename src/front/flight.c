@@ -1,10 +1,5 @@
 #include "front/state.h"
 
-void flights_init(struct flights *flights) {
-    buffer_init(&flights->slots);
-    flights->first_free = 0;
-}
-
 void flights_release(struct flights *flights) {
     buffer_release(&flights->slots);
 }

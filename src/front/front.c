@@ -37,12 +37,10 @@ struct front *front_new(struct front_options options, struct front_port port) {
     pool_init(&front->pending_pool, sizeof(struct pending), PENDING_PER_SLAB);
     pool_init(&front->batch_pool, sizeof(struct batch), BATCHES_PER_SLAB);
     blobs_init(&front->blobs);
-    flights_init(&front->flights);
     busy_keys_init(&front->busy_keys);
     texts_init(&front->texts, script_cache_bytes(&options));
     map_init(&front->blocked, 16);
     subscriptions_init(&front->subscriptions);
-    resp_parser_init(&front->lookahead);
     front_users_init(front);
     latency_init(front);
     return front;

@@ -18,7 +18,6 @@ void latency_init(struct front *front) {
     latency->tracked_keys = front->options.tracked_keys_max;
     latency->bootstrap_rate = (int64_t)front->options.bootstrap_bytes_per_s;
     list_init(&latency->slow);
-    buffer_init(&latency->text);
     pool_init(&latency->slow_pool, sizeof(struct slow_entry), ENTRIES_PER_SLAB);
     map_init(&latency->times, 64);
     pool_init(&latency->times_pool, sizeof(struct command_times), ENTRIES_PER_SLAB);

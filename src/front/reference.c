@@ -208,8 +208,7 @@ static void append_refusals(struct buffer *text, struct buffer *item) {
 }
 
 void reference_write(struct buffer *text) {
-    struct buffer item;
-    buffer_init(&item);
+    struct buffer item = {0};
     buffer_append_string(text, "# Command reference\n");
     for (size_t i = 0; i < sizeof(introduction) / sizeof(introduction[0]); i++) {
         text_append_paragraphs(text, introduction[i]);

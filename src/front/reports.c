@@ -16,7 +16,6 @@ enum {
 void front_report_begin(struct front *front, enum script_reporting reporting) {
     buffer_release(&front->report.entries);
     front->report = (struct report){.reporting = reporting};
-    buffer_init(&front->report.entries);
 }
 
 void report_add(struct front *front, enum report_kind kind, uint8_t code, struct view text) {
@@ -41,8 +40,7 @@ void front_report_log(struct front *front, int level, struct view text) {
 void front_report_finish(struct front *front, struct buffer *reply, size_t start, size_t max_bytes) {
     struct view entries = buffer_view(&front->report.entries);
     if (entries.size > 0 && buffer_size(reply) + ENTRY_OVERHEAD_BYTES + entries.size <= max_bytes) {
-        struct buffer both;
-        buffer_init(&both);
+        struct buffer both = {0};
         script_report_encode(&both, entries, view_slice(buffer_view(reply), start, buffer_size(reply) - start));
         buffer_truncate(reply, start);
         buffer_append_view(reply, buffer_view(&both));

@@ -51,10 +51,6 @@ static void clear_grants(struct rights *rights) {
     buffer_clear(&rights->grants);
 }
 
-void rights_init(struct rights *rights) {
-    *rights = (struct rights){0};
-}
-
 void rights_release(struct rights *rights) {
     clear_grants(rights);
     buffer_release(&rights->name);

@@ -7,6 +7,7 @@
 #include "front/command.h"
 #include "users/user.h"
 
+/* Starts as zero. */
 struct rights {
     struct list_node link; /* in front.rights */
     struct buffer name;
@@ -24,7 +25,6 @@ struct rights {
  * is known here only to be refused: those of others do. */
 const char *command_rule_problem(const struct command_index *commands, struct view rule);
 
-void rights_init(struct rights *rights);
 void rights_release(struct rights *rights);
 /* Reads them anew from the rules of a table. */
 void rights_read(struct rights *rights, const struct command_index *commands, struct view rules);

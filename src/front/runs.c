@@ -105,7 +105,7 @@ static bool read_ahead(struct call *call, struct view *ahead) {
     }
     if (resp_parse(parser, *ahead, &consumed, &command) != RESP_COMMAND) {
         resp_parser_release(parser);
-        resp_parser_init(parser);
+        *parser = (struct resp_parser){0};
         return false;
     }
     /* The arguments of an inline command may be in the parser's memory. */

@@ -295,7 +295,6 @@ struct session *front_open(struct front *front, void *handle, const struct clien
     session->address = blob_copy(&front->blobs, view_of_string(ends->address));
     session->local_address = blob_copy(&front->blobs, view_of_string(ends->local_address));
     session->descriptor = ends->descriptor;
-    resp_parser_init(&session->parser);
     list_init(&session->listening.subscriptions);
     session_begin_as_default(front, session);
     list_push_back(&front->sessions, &session->link);

@@ -112,12 +112,12 @@ struct flight {
     struct instant postponed_at; /* first; 0: never */
 };
 
+/* Starts as zero. */
 struct flights {
     struct buffer slots; /* struct flight */
     uint32_t first_free; /* 1-based; 0: none */
 };
 
-void flights_init(struct flights *flights);
 void flights_release(struct flights *flights);
 uint64_t flight_begin(struct flights *flights, struct pending *pending, uint32_t part);
 /* NULL when the token is none of ours, or was answered. Valid until the next call. */

@@ -220,7 +220,7 @@ static void write_told(struct buffer *to, const struct told *told, uint64_t sent
 static void keep_own(struct session *session, const struct told *told) {
     struct view kept = buffer_view(&session->told);
     struct reader reader = reader_of(kept);
-    struct buffer merged;
+    struct buffer merged = {0};
     size_t own_bytes = 0;
     uint64_t sent_bytes = 0;
     while (reader_left(&reader) > 0 && sent_bytes == 0) {
@@ -228,7 +228,6 @@ static void keep_own(struct session *session, const struct told *told) {
         (void)read_told(&reader, &sent_bytes);
     }
     own_bytes = sent_bytes == 0 ? reader.position : own_bytes;
-    buffer_init(&merged);
     buffer_append_view(&merged, view_slice(kept, 0, own_bytes));
     write_told(&merged, told, 0);
     buffer_append_view(&merged, view_slice(kept, own_bytes, kept.size - own_bytes));

@@ -22,7 +22,6 @@ static struct rights *rights_hold(struct front *front, struct view name) {
     struct user_line line;
     if (rights == NULL) {
         rights = pool_take(&front->rights_pool);
-        rights_init(rights);
         buffer_append_view(&rights->name, name);
         list_push_back(&front->rights, &rights->link);
         bool is_there = users_find(buffer_view(&front->users), name, &line);
@@ -48,7 +47,6 @@ void front_users_init(struct front *front) {
     pool_init(&front->rights_pool, sizeof(struct rights), RIGHTS_PER_SLAB);
     front->rights_of_default = rights_hold(front, VIEW("default"));
     front->rights_of_operator = pool_take(&front->rights_pool);
-    rights_init(front->rights_of_operator);
     rights_read(front->rights_of_operator, &front->commands, VIEW("on ~* &* +@all"));
     buffer_append_view(&front->rights_of_operator->name, VIEW("(operator)"));
     front->rights_of_operator->holders = 1;
@@ -163,8 +161,7 @@ bool front_enter(struct front *front, struct session *session, struct view user)
 /* ---- of scripts ---- */
 
 struct view session_rights(const struct session *session, struct arena *arena) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     user_write_rights(&session->user->user, &text);
     return arena_adopt(arena, &text);
 }
@@ -180,7 +177,6 @@ void session_take_rights(struct front *front, struct session *session, struct vi
         return;
     }
     struct rights *rights = pool_take(&front->rights_pool);
-    rights_init(rights);
     rights_read(rights, &front->commands, rules);
     rights->holders = 1;
     list_push_back(&front->rights, &rights->link);

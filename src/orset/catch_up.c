@@ -54,9 +54,7 @@ static void pop_request(struct catch_up *catch_up, struct catch_up_request reque
 }
 
 void catch_up_init(struct catch_up *catch_up) {
-    buffer_init(&catch_up->requests);
-    buffer_init(&catch_up->common);
-    buffer_init(&catch_up->paused_at);
+    *catch_up = (struct catch_up){0};
     push_request(catch_up, (struct catch_up_request){.range = ALL_KEYS});
 }
 

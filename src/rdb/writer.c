@@ -163,8 +163,7 @@ static int compare_consumers(const void *left, const void *right) {
 }
 
 static void write_consumers(struct buffer *output, const struct rdb_group *group) {
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct rdb_pending *owned = ARENA_ARRAY(&arena, struct rdb_pending, group->pending_count);
     for (size_t i = 0; i < group->pending_count; i++) {
         owned[i] = group->pending[i];

@@ -420,8 +420,7 @@ struct digest keyspace_table_digest(const struct keyspace_table *table) {
     const struct keyspace *sorted[LIMIT_KEYSPACES];
     sort_by_prefix(table, sorted);
 
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     write_varint(&text, table->count);
     for (size_t i = 0; i < table->count; i++) {
         write_keyspace(&text, sorted[i]);

@@ -13,13 +13,9 @@ enum { WEIGHT_MOST = 1000 };
 /* A Lamport time near the end of its range would leave no room for the events to come. */
 #define LAMPORT_MOST (UINT64_MAX / 2)
 
-void membership_init(struct membership *log) {
-    *log = (struct membership){0};
-}
-
 void membership_release(struct membership *log) {
     free(log->events);
-    membership_init(log);
+    *log = (struct membership){0};
 }
 
 static bool id_is_zero(struct node_id id) {
@@ -224,8 +220,7 @@ static void write_addresses(struct buffer *text, const struct membership_event *
 }
 
 static struct digest digest_of(const struct membership *log, bool with_addresses) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     write_varint(&text, log->count);
     for (size_t i = 0; i < log->count; i++) {
         write_event(&text, &log->events[i]);
@@ -287,9 +282,8 @@ static bool read_event(struct reader *reader, struct membership_event *event) {
 
 bool membership_decode(struct view bytes, struct membership *log) {
     struct reader reader = reader_of(bytes);
-    struct membership read;
+    struct membership read = {0};
     bool is_whole = true;
-    membership_init(&read);
     while (is_whole && reader_left(&reader) > 0) {
         struct membership_event event;
         is_whole = read_event(&reader, &event) && membership_add(&read, &event) == MEMBERSHIP_ADDED;

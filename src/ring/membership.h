@@ -60,6 +60,7 @@ struct membership_event {
     uint32_t replica_count;  /* REPLICAS, REGION: 1 to LIMIT_REPLICAS */
 };
 
+/* Starts as zero. */
 struct membership {
     struct membership_event *events; /* sorted by (lamport, issuer, kind, subject) */
     size_t count;
@@ -85,7 +86,6 @@ bool membership_replaces(const struct membership_event *event);
 /* A member moves to another zone with a JOIN in which it replaces itself. Every release folds that in the same way. */
 bool membership_changes_zone(const struct membership_event *event);
 
-void membership_init(struct membership *log);
 void membership_release(struct membership *log);
 /* Keeps the order; a second copy of an event is KNOWN; an event with impossible fields is INVALID. */
 enum membership_status membership_add(struct membership *log, const struct membership_event *event);

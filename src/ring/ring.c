@@ -17,8 +17,7 @@ static bool options_are_legal(struct ring_options options) {
 }
 
 static struct digest digest_of(const struct membership *log, struct ring_options options) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     write_digest(&text, membership_placement_digest(log));
     write_u32(&text, options.partition_count);
     write_u32(&text, options.replica_count);

@@ -162,7 +162,6 @@ enum leaf_status rocksdb_leaf_scan(struct rocksdb_leaf *leaf, enum leaf_family f
     struct journal_reader reader = {.epoch = 0};
     struct collection collection = {.volume = NULL};
     struct merge merge = {.visit = visit, .self = self};
-    buffer_init(&collection.found);
     journal_reader_join(&leaf->journal, &reader);
     journal_look(&leaf->journal, &reader);
     merge.journal = collect_journal(leaf, family, from, to, &collection);

@@ -183,8 +183,7 @@ struct salvage {
 };
 
 static void put_batch(struct salvage *salvage, struct view batch) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     encode_record(salvage->crc, salvage->written, batch, &bytes);
     size_t size = buffer_size(&bytes);
     salvage->failed = salvage->failed || fwrite(buffer_view(&bytes).data, 1, size, salvage->to) != size;
@@ -262,7 +261,6 @@ bool log_salvage(struct view log, FILE *to, struct log_salvage *ret_salvage) {
     struct crc32c crc;
     crc32c_init(&crc);
     struct salvage salvage = {.crc = &crc, .to = to};
-    buffer_init(&salvage.batch);
     for (size_t at = 0; at < log.size; at += BLOCK_BYTES) {
         salvage_block(&salvage, block_of(log, at));
     }

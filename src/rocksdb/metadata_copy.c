@@ -21,8 +21,7 @@ static char *collect_range(struct rocksdb_leaf *leaf, struct view from, struct v
 }
 
 char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries) {
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     /* A node can start without the records whose keys begin with "tree" (store/metadata.h). */
     char *error = collect_range(leaf, VIEW(""), VIEW("tree"), &batch);
     error = error == NULL ? collect_range(leaf, VIEW("tref"), AFTER_ALL_KEYS, &batch) : error;
@@ -34,8 +33,7 @@ char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries) {
 }
 
 static bool is_saved(const char *folder, struct view contents) {
-    struct buffer saved;
-    buffer_init(&saved);
+    struct buffer saved = {0};
     bool is_equal = small_file_read(folder, FILE_NAME, &saved) == 0 && view_equal(buffer_view(&saved), contents);
     buffer_release(&saved);
     return is_equal;
@@ -49,8 +47,7 @@ static int save(const char *folder, struct view contents) {
 }
 
 char *metadata_copy_refresh(struct rocksdb_leaf *leaf) {
-    struct buffer contents;
-    buffer_init(&contents);
+    struct buffer contents = {0};
     buffer_append_view(&contents, VIEW(HEADER));
     char *error = metadata_copy_collect(leaf, &contents);
     if (error == NULL) {
@@ -73,9 +70,8 @@ static bool decode(struct view contents, struct view *ret_entries) {
 }
 
 int metadata_copy_load(const char *folder, struct buffer *entries) {
-    struct buffer contents;
+    struct buffer contents = {0};
     struct view found = {0};
-    buffer_init(&contents);
     int error = small_file_read(folder, FILE_NAME, &contents);
     if (error == 0 && !decode(buffer_view(&contents), &found)) {
         error = ENOENT;

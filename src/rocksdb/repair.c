@@ -147,8 +147,7 @@ static char *replace_metadata(struct rocksdb_leaf *leaf, struct view entries) {
 /* The tables come first: they are still readable if only Merkle trees are damaged, and an older release writes them
  * without refreshing the copy. */
 static char *remove_metadata_tables(struct rocksdb_leaf *leaf, struct tables *tables) {
-    struct buffer entries;
-    buffer_init(&entries);
+    struct buffer entries = {0};
     char *error = metadata_copy_collect(leaf, &entries);
     int load_error = 0;
     if (error != NULL && damage_is_corruption(error)) {
@@ -206,8 +205,7 @@ static char *remove_table(struct rocksdb_leaf *leaf, struct tables *tables, stru
 static struct table *next_noted_table(const struct rocksdb_leaf *leaf, const struct tables *tables) {
     struct table *next = NULL;
     struct damage damage;
-    struct buffer notes;
-    buffer_init(&notes);
+    struct buffer notes = {0};
     damage_read_notes(leaf->path, &notes);
     for (size_t position = 0; damage_next(buffer_view(&notes), &position, &damage);) {
         for (size_t i = 0; i < tables->count; i++) {
@@ -264,9 +262,8 @@ static char *find_unopenable(struct rocksdb_leaf *leaf, struct tables *tables, s
 
 static char *note_unopenable(struct rocksdb_leaf *leaf) {
     struct tables tables;
-    struct buffer found;
+    struct buffer found = {0};
     tables_init(&tables, leaf);
-    buffer_init(&found);
     char *error = find_unopenable(leaf, &tables, &found);
     if (error == NULL && buffer_size(&found) == 0) {
         /* No table is at fault, so RocksDB skipped something else when it opened the database for the repair. */
@@ -285,9 +282,8 @@ static char *note_unopenable(struct rocksdb_leaf *leaf) {
 /* A compaction that meets a damaged large value reports neither a file nor a key, so all records are read. */
 static char *salvage_noted_values(struct rocksdb_leaf *leaf) {
     struct damage damage;
-    struct buffer notes;
+    struct buffer notes = {0};
     char *error = NULL;
-    buffer_init(&notes);
     damage_read_notes(leaf->path, &notes);
     for (size_t position = 0; error == NULL && damage_next(buffer_view(&notes), &position, &damage);) {
         if (damage.block.file[0] != '\0' || (damage.has_key && damage.family == LEAF_METADATA)) {

@@ -325,8 +325,7 @@ static char *raise_doubt(struct rocksdb_leaf *leaf) {
 
 /* The journal is flushed before the doubt is written: it may hold an older deletion of that record, which would win. */
 static bool report_losses(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
-    struct buffer notes;
-    buffer_init(&notes);
+    struct buffer notes = {0};
     damage_read_notes(leaf->path, &notes);
     damage_report_losses(buffer_view(&notes), &leaf->report);
     buffer_release(&notes);

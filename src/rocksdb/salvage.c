@@ -137,8 +137,7 @@ static void describe_gap(struct salvage *salvage, const struct damaged_block *bl
 
 /* `source` is the view in which reading failed. */
 static void salvage_gap(struct salvage *salvage, struct snapshot source, const struct damaged_block *block) {
-    struct buffer gap_end;
-    buffer_init(&gap_end);
+    struct buffer gap_end = {0};
     cursor_find_resume(source.database, source.family, buffer_view(&salvage->position), salvage->end, &gap_end);
     note_loss(salvage, "");
     uint64_t lost = salvage->table == NULL ? 0 : salvage_keys(salvage, buffer_view(&gap_end));
@@ -160,8 +159,7 @@ static void handle_read_error(struct salvage *salvage, struct snapshot source, c
         salvage->error = rocksdb_leaf_error("cannot record the damage", errno);
     } else if (names_table && salvage->table == NULL) {
         /* The salvage of that table loses fewer keys than deleting the gap would. */
-        struct buffer resume;
-        buffer_init(&resume);
+        struct buffer resume = {0};
         cursor_find_resume(source.database, source.family, buffer_view(&salvage->position), salvage->end, &resume);
         move_to(salvage, buffer_view(&resume));
         buffer_release(&resume);

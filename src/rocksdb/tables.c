@@ -55,8 +55,7 @@ void tables_release(struct tables *tables) {
 
 /* The file CURRENT holds the name of the MANIFEST and a newline. */
 static int read_manifest(const char *folder, char ret_name[MANIFEST_NAME_BYTES], struct buffer *manifest) {
-    struct buffer current;
-    buffer_init(&current);
+    struct buffer current = {0};
     int error = small_file_read(folder, "CURRENT", &current);
     size_t size = buffer_size(&current);
     if (error == 0 && (size < 2 || size > MANIFEST_NAME_BYTES)) {
@@ -72,10 +71,9 @@ static int read_manifest(const char *folder, char ret_name[MANIFEST_NAME_BYTES],
 }
 
 bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf) {
-    struct buffer manifest;
+    struct buffer manifest = {0};
     char name[MANIFEST_NAME_BYTES];
     size_t end = 0;
-    buffer_init(&manifest);
     bool is_whole =
         read_manifest(leaf->path, name, &manifest) == 0 && log_examine(buffer_view(&manifest), &end) == LOG_WHOLE;
     buffer_release(&manifest);
@@ -84,8 +82,7 @@ bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf) {
 
 /* All selected tables of one column family go in one edit, so RocksDB never sees some of them without the others. */
 static void append_removal(struct buffer *manifest, const struct tables *tables, size_t family) {
-    struct buffer edit;
-    buffer_init(&edit);
+    struct buffer edit = {0};
     for (size_t i = 0; i < tables->count; i++) {
         const struct table *table = &tables->items[i];
         if (!table->is_selected || table->family != family) {
@@ -107,8 +104,7 @@ static void append_removal(struct buffer *manifest, const struct tables *tables,
 
 int tables_remove_selected(const struct tables *tables, const char *source, const char *target) {
     char name[MANIFEST_NAME_BYTES];
-    struct buffer manifest;
-    buffer_init(&manifest);
+    struct buffer manifest = {0};
     int error = read_manifest(source, name, &manifest);
     for (size_t family = 0; error == 0 && family < FAMILIES; family++) {
         append_removal(&manifest, tables, family);

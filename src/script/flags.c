@@ -10,8 +10,7 @@ const char *const script_flag_names[SCRIPT_FLAG_COUNT] = {"no-writes", "allow-oo
                                                           "allow-cross-slot-keys"};
 
 static bool refuse(struct buffer *reply, const char *text, struct view word) {
-    struct buffer line;
-    buffer_init(&line);
+    struct buffer line = {0};
     buffer_append_view(&line, view_of_string(text));
     buffer_append_view(&line, word);
     resp_write_error(reply, buffer_view(&line));

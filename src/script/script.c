@@ -230,8 +230,7 @@ static int run_function(lua_State *lua) {
 
 /* For an error without a place of its own: the script's last line that was seen. */
 static void write_end(struct machine *machine, const char *text, const struct script_run *run, struct buffer *reply) {
-    struct buffer line;
-    buffer_init(&line);
+    struct buffer line = {0};
     buffer_append_view(&line, view_of_string(text));
     if (machine->end_line > 0) {
         char room[SCRIPT_NAME_BYTES];

@@ -8,8 +8,7 @@
 #include <unistd.h>
 
 void start_again(void) {
-    struct buffer words;
-    buffer_init(&words);
+    struct buffer words = {0};
     (void)small_file_read("/proc/self", "cmdline", &words); /* each word ends with a zero */
     size_t size = buffer_size(&words);
     char **list = calloc(size + 1, sizeof(*list));

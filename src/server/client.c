@@ -15,7 +15,6 @@
 void client_init(struct client *client) {
     memset(client, 0, sizeof(*client));
     client->descriptor = -1;
-    resp_reader_init(&client->reader);
 }
 
 static void hang_up(struct client *client) {
@@ -26,7 +25,7 @@ static void hang_up(struct client *client) {
     client_tls_free(client->tls);
     client->tls = NULL;
     buffer_clear(&client->input);
-    resp_reader_init(&client->reader);
+    client->reader = (struct resp_reader){0};
     client->consumed = 0;
 }
 
@@ -168,8 +167,7 @@ static bool take_last_words(struct client *client) {
 }
 
 static bool flush_tls(struct client *client, int64_t deadline_ms) {
-    struct buffer output;
-    buffer_init(&output);
+    struct buffer output = {0};
     client_tls_take_output(client->tls, &output);
     int error = send_bytes(client, buffer_view(&output), deadline_ms);
     buffer_release(&output);
@@ -182,8 +180,7 @@ static bool flush_tls(struct client *client, int64_t deadline_ms) {
 
 /* Sends what there is, and waits for more. */
 static bool exchange_more(struct client *client, int64_t deadline_ms) {
-    struct buffer input;
-    buffer_init(&input);
+    struct buffer input = {0};
     bool has_more = flush_tls(client, deadline_ms) && receive_plain(client, &input, deadline_ms);
     if (has_more) {
         client_tls_give_input(client->tls, buffer_view(&input));
@@ -193,8 +190,7 @@ static bool exchange_more(struct client *client, int64_t deadline_ms) {
 }
 
 static bool fail_tls(struct client *client) {
-    struct buffer alert;
-    buffer_init(&alert);
+    struct buffer alert = {0};
     client_tls_take_output(client->tls, &alert);
     (void)send_bytes(client, buffer_view(&alert), clock_now_ms()); /* so that its log says why, too */
     buffer_release(&alert);
@@ -277,8 +273,7 @@ bool client_receive(struct client *client, int timeout_ms, const struct resp_rep
 
 bool client_ask(struct client *client, const struct view *arguments, size_t count, int timeout_ms,
                 const struct resp_reply **ret_reply) {
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     resp_write_command(&request, arguments, count);
     bool is_sent = client_send(client, buffer_view(&request), timeout_ms);
     buffer_release(&request);

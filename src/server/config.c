@@ -87,8 +87,7 @@ static bool parse_text_of(struct view text, const char *file_name, enum sources 
     parser->shape = shape;
     parser->error = ret_error;
     settings_init(parser);
-    struct buffer decoded;
-    buffer_init(&decoded);
+    struct buffer decoded = {0};
     bool legal =
         encoding_read(text, &decoded) != ENCODING_UNKNOWN
             ? (sources == TEXT_ONLY || environment_read_settings(parser)) && parse_all(parser, buffer_view(&decoded))
@@ -127,8 +126,7 @@ static uint32_t processor_count(void) {
 
 static bool load(const char *path, const struct ring_options *shape, struct config *ret_config,
                  struct config_error *ret_error) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     struct config config;
     bool has_file = path[0] != '\0';
     bool legal = (!has_file || text_file_read(path, &text, ret_error)) &&
@@ -209,8 +207,7 @@ struct ring_options config_ring_options(const struct config *config) {
 }
 
 struct ring *config_ring(const struct config *config) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     config_add_members(config, &log);
     struct ring *ring = NULL;
     enum ring_status status = ring_new(&log, config_ring_options(config), &ring);

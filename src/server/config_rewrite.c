@@ -47,16 +47,13 @@ static void compose(struct view before, struct view settings, struct buffer *aft
 const char *config_rewrite(const char *path, struct view settings) {
     static _Thread_local char problem[CONFIG_PATH_SIZE + 128];
     char beside[CONFIG_PATH_SIZE + 16];
-    struct buffer bytes;
-    struct buffer before;
-    struct buffer after;
+    struct buffer bytes = {0};
+    struct buffer before = {0};
+    struct buffer after = {0};
     struct stat about;
     if (path[0] == '\0') {
         return "ERR The server is running without a config file";
     }
-    buffer_init(&bytes);
-    buffer_init(&before);
-    buffer_init(&after);
     (void)snprintf(beside, sizeof(beside), "%s.rewritten", path);
     (void)unlink(beside); /* of one that was cut short */
     bool is_read = stat(path, &about) == 0 && text_file_read(path, &bytes, &(struct config_error){0});

@@ -19,8 +19,7 @@ static void apply_rule(struct user *user, struct view cluster, struct view name,
     }
     const struct password_means means = hashing_means(cluster);
     struct password_answer answer;
-    struct buffer told;
-    buffer_init(&told);
+    struct buffer told = {0};
     password_answer_write(&question, &means, &told);
     bool is_answer = password_answer_read(buffer_view(&told), &answer);
     ENSURE(is_answer);
@@ -33,9 +32,8 @@ static void add_user(const struct config *config, struct view name, struct view 
     struct reader reader = reader_of(rules);
     struct user_line line;
     struct user user;
-    struct buffer next;
+    struct buffer next = {0};
     user_init(&user);
-    buffer_init(&next);
     if (users_find(buffer_view(table), name, &line)) {
         (void)user_read(&user, line.rules);
     }

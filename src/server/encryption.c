@@ -146,7 +146,7 @@ void encryption_greet_some(struct loop *loop) {
         struct encryption *encryption = CONTAINER_OF(node, struct encryption, waiting);
         struct connection *connection = encryption->connection;
         struct buffer came = encryption->came;
-        buffer_init(&encryption->came);
+        encryption->came = (struct buffer){0};
         take(connection, buffer_view(&came));
         buffer_release(&came);
         if (!connection->closing && !connection->parting && client_is(connection, CLIENT_WANTS_INPUT)) {

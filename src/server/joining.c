@@ -122,7 +122,6 @@ static bool take(struct joining *joining, struct view answer, enum joining_end *
     struct ring *ring = NULL;
     struct member_index self;
     membership_release(joining->log);
-    membership_init(joining->log);
     if (!members_read_found(answer, &found) || !membership_decode(found.events, joining->log) ||
         ring_new(joining->log, found.shape, &ring) != RING_OK) {
         (void)snprintf(joining->problem, sizeof(joining->problem), "the seed's reply is not a valid membership log");
@@ -205,7 +204,6 @@ static bool try_founding(struct joining *joining, enum joining_end *ret_end) {
         return true;
     }
     membership_release(joining->log);
-    membership_init(joining->log);
     founding_write_log(config, joining->log);
     log_event(CONFIG_LOG_INFO, "cluster-created", "founders=%u", config->discovery.founders);
     *ret_end = JOINING_IS_MEMBER;

@@ -558,9 +558,8 @@ static void loop_advance(struct loop *loop) {
 /* ---- callbacks ---- */
 
 static void take_passwords(struct loop *loop) {
-    struct buffer answer;
+    struct buffer answer = {0};
     uint64_t token;
-    buffer_init(&answer);
     while (password_thread_take(loop->node->passwords, loop, &token, &answer)) {
         if (loop->phase != NODE_ENDING) {
             const struct result result = {.outcome = OUTCOME_DONE, .object = buffer_view(&answer)};

@@ -177,10 +177,8 @@ static void tell(struct password_thread *passwords, const uint8_t tag[16], struc
 
 static void *run(void *argument) {
     struct password_thread *passwords = argument;
-    struct buffer question;
-    struct buffer told;
-    buffer_init(&question);
-    buffer_init(&told);
+    struct buffer question = {0};
+    struct buffer told = {0};
     pthread_mutex_lock(&passwords->mutex);
     while (!passwords->is_ending) {
         struct list_node *node = list_first(&passwords->waiting);

@@ -98,8 +98,7 @@ static bool redis_is(const void *session, enum client_condition condition) {
 static void recognise_node(struct connection *connection) {
     struct cluster_id cluster;
     struct node_id node;
-    struct buffer uri;
-    buffer_init(&uri);
+    struct buffer uri = {0};
     for (size_t nth = 0; tls_uri(encryption_tls(connection), nth, &uri); nth++) {
         if (tls_read_node(buffer_view(&uri), &cluster, &node) &&
             memcmp(&cluster, &connection->loop->node->config->secrets.cluster, sizeof(cluster)) == 0) {
@@ -113,9 +112,8 @@ static void recognise_node(struct connection *connection) {
 /* The first name in the certificate that is a user. */
 static void enter_as_named(struct connection *connection) {
     struct loop *loop = connection->loop;
-    struct buffer uri;
+    struct buffer uri = {0};
     bool is_user = false;
-    buffer_init(&uri);
     for (size_t nth = 0; !is_user && tls_uri(encryption_tls(connection), nth, &uri); nth++) {
         struct view user = tls_read_user(buffer_view(&uri));
         is_user = assembly_enter(&loop->assembly, connection->session, user, loop_step(loop));

@@ -3,7 +3,6 @@
 void group_commit_init(struct group_commit *group, struct leaf_port *port, size_t pacing_bytes) {
     *group =
         (struct group_commit){.port = port, .pacing_bytes = pacing_bytes, .number = 1, .durability = DURABILITY_NONE};
-    leaf_batch_init(&group->batch);
 }
 
 static void release_tokens(struct batch_tokens *tokens) {

@@ -16,12 +16,6 @@ struct patch_head {
     uint8_t base_seal[SEAL_BYTES];
 };
 
-void leaf_batch_init(struct leaf_batch *batch) {
-    buffer_init(&batch->entries);
-    buffer_init(&batch->patches);
-    batch->count = 0;
-}
-
 void leaf_batch_release(struct leaf_batch *batch) {
     buffer_release(&batch->entries);
     buffer_release(&batch->patches);
@@ -135,8 +129,7 @@ static int compare_keys(const void *a, const void *b) {
 
 void leaf_batch_keep_unique(struct leaf_batch *batch) {
     struct leaf_batch unique = {0};
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct leaf_entry *entries = ARENA_ARRAY(&arena, struct leaf_entry, batch->count + 1);
     for (size_t position = 0, i = 0; leaf_batch_next(batch, &position, &entries[i]); i++) {
     }
@@ -155,7 +148,6 @@ void leaf_batch_keep_unique(struct leaf_batch *batch) {
 
 void leaf_run_init(struct leaf_run *run, enum leaf_family family, uint32_t records_most, size_t bytes_most) {
     *run = (struct leaf_run){.family = family, .records_most = records_most, .bytes_most = bytes_most};
-    leaf_batch_init(&run->entries);
 }
 
 void leaf_run_filter(struct leaf_run *run, struct view pattern) {

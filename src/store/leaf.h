@@ -28,14 +28,14 @@ enum leaf_status {
     LEAF_FAILED,  /* I/O error; sticky for writes */
 };
 
-/* One batch is a run of entries in one buffer, in order: see leaf_batch_put() and leaf_batch_delete(). */
+/* One batch is a run of entries in one buffer, in order: see leaf_batch_put() and leaf_batch_delete(). Starts as zero.
+ */
 struct leaf_batch {
     struct buffer entries;
     uint32_t count;
     struct buffer patches; /* shorter forms of some entries, which an engine may log instead */
 };
 
-void leaf_batch_init(struct leaf_batch *batch);
 void leaf_batch_release(struct leaf_batch *batch);
 void leaf_batch_clear(struct leaf_batch *batch);
 void leaf_batch_put(struct leaf_batch *batch, enum leaf_family family, struct view key, struct view value);

@@ -305,12 +305,11 @@ static void find_unsynced_keys(struct survey *survey, const struct keyspace_tabl
 /* Records the keys in doubt, and the table that every shard of this run starts with. */
 static void put_keyspaces(struct survey *survey, const struct store_opening *opening) {
     struct keyspace_table default_table;
-    struct buffer record;
+    struct buffer record = {0};
     keyspace_table_init(&default_table);
     const struct keyspace_table *configured =
         opening->configured_keyspaces != NULL ? opening->configured_keyspaces : &default_table;
     find_unsynced_keys(survey, configured);
-    buffer_init(&record);
     write_u64(&record, opening->run);
     keyspace_table_encode(&record, &survey->birth.unsynced.table);
     put_sealed(&survey->changes, VIEW("unsynced"), buffer_view(&record));
@@ -322,8 +321,7 @@ static void put_keyspaces(struct survey *survey, const struct store_opening *ope
 }
 
 static void put_lineage(struct survey *survey, const struct store_opening *opening) {
-    struct buffer record;
-    buffer_init(&record);
+    struct buffer record = {0};
     if (opening->accepts_older_data) {
         survey->birth.lineage = (struct lineage){0}; /* it is another store from now on: nobody remembers more of it */
     }
@@ -407,10 +405,9 @@ static bool hint_visit(void *self, struct view key, struct view value) {
 /* Hints of older data are of before fences that have passed since: their owners would refuse them for ever. What was
  * acknowledged of them went home in the history that the others remember. */
 static enum leaf_status drop_hints(struct leaf_port *port) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     enum leaf_status status = LEAF_DONE;
     bool is_any = true;
-    leaf_batch_init(&batch);
     while (status == LEAF_DONE && is_any) {
         status = scan_all(port, LEAF_HINTS, hint_visit, &batch);
         is_any = batch.count > 0;
@@ -444,7 +441,6 @@ enum leaf_status store_open_metadata(struct leaf_port *port, const struct store_
                                      struct store_birth *ret_birth) {
     uint8_t identity[IDENTITY_BYTES];
     struct survey survey = {.identity = identity_write(identity, opening->node, opening->cluster)};
-    leaf_batch_init(&survey.changes);
     unsynced_keys_init_none(&survey.last_run_keys);
     enum leaf_status status = survey_and_make(port, &survey, opening);
     leaf_batch_release(&survey.changes);
@@ -487,10 +483,9 @@ void store_birth_release(struct store_birth *birth) {
 }
 
 enum leaf_status store_mark_clean_stop(struct leaf_port *port, uint64_t stop) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     uint64_t number = htole64(stop);
     ENSURE(stop != 0);
-    leaf_batch_init(&batch);
     put_sealed(&batch, VIEW("clean"), view_of(&number, sizeof(number)));
     enum leaf_status status = submit_and_wait(port, &batch, DURABILITY_SYNC);
     leaf_batch_release(&batch);

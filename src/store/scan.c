@@ -29,7 +29,6 @@ void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffe
     *scans = (struct scans){.port = port, .objects = objects, .cache = cache};
     list_init(&scans->waiting);
     leaf_run_init(&scans->direct, LEAF_OBJECTS, 0, 0);
-    buffer_init(&scans->records);
 }
 
 static void scan_free(struct scan *scan) {

@@ -46,7 +46,6 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
     group_commit_init(&store->group, port, options.pacing_bytes);
     scans_init(&store->scans, port, &store->objects, &store->cache);
     bulks_init(&store->bulks, &store->group, &store->scans);
-    buffer_init(&store->leaf_key);
     return store;
 }
 

@@ -253,7 +253,7 @@ static bool write_rows(struct row_copy *copy, struct wave *wave) {
 
 bool copy_batch(struct row_copy *copy) {
     struct wave wave = {.copy = copy};
-    compressor_init(&copy->compressor);
+    copy->compressor = (struct compressor){0};
     /* A failed read only ends the batch early, if some rows have been scanned. */
     const bool has_scanned = scan(copy, &wave) || arena_bytes(&copy->memory) > 0;
     const bool is_written = has_scanned && !copy->has_malformed_piece && write_rows(copy, &wave);

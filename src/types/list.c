@@ -344,8 +344,7 @@ static void type_lpos(struct type_call *call) {
     if (list == NULL) {
         return;
     }
-    struct buffer indexes;
-    buffer_init(&indexes);
+    struct buffer indexes = {0};
     uint32_t found = find_matches(call, list, &search, &indexes);
     if (search.count >= 0) {
         resp_write_array(call->reply, found);

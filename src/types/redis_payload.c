@@ -187,11 +187,10 @@ static const char *error_of(const struct rdb_reader *reader) {
 const char *redis_payload_read(struct view payload, const struct payload_context *context,
                                struct redis_value *ret_value) {
     struct rdb_input input;
-    struct arena scratch;
+    struct arena scratch = {0};
     if (!rdb_payload_open(payload, &input)) {
         return "ERR DUMP payload version or checksum are wrong";
     }
-    arena_init(&scratch);
     struct builder builder = {
         .context = context,
         .reader = rdb_reader_of(input, &scratch),

@@ -33,8 +33,7 @@ void type_syntax_error(struct type_call *call) {
 }
 
 void type_error_of(struct type_call *call, const struct view *pieces, size_t count) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     for (size_t i = 0; i < count; i++) {
         buffer_append_view(&text, pieces[i]);
     }

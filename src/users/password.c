@@ -92,8 +92,7 @@ static bool is_same_hash(const uint8_t a[PASSWORD_HASH_BYTES], const uint8_t b[P
 static void begin_own(const struct password_question *question, const struct password_means *means,
                       struct password_hash *own) {
     uint8_t digest[PASSWORD_DIGEST_BYTES];
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     write_sized(&text, means->cluster);
     write_bytes(&text, question->user);
     means->digest(buffer_view(&text), digest);

@@ -47,9 +47,8 @@ bool users_find(struct view table, struct view name, struct user_line *ret_user)
 
 static bool line_is_valid(const struct user_line *found) {
     struct user user;
-    struct buffer text;
+    struct buffer text = {0};
     user_init(&user);
-    buffer_init(&text);
     bool is_read = user_read(&user, found->rules);
     buffer_append_view(&text, VIEW("user "));
     words_add(&text, found->name);

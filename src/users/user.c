@@ -123,8 +123,7 @@ static const char *apply_password(struct user *user, struct view rule) {
     if (!password_hash_read(password, &hash)) {
         return syntax_error;
     }
-    struct buffer word;
-    buffer_init(&word);
+    struct buffer word = {0};
     buffer_append_byte(&word, '#');
     buffer_append_view(&word, password);
     const char *problem = NULL;
@@ -186,11 +185,10 @@ static const char *apply_key(struct selector *selector, struct view rule) {
     if (!key_rule_read(rule, &uses, &pattern)) {
         return syntax_error;
     }
-    struct buffer keys;
+    struct buffer keys = {0};
     struct view rest = buffer_view(&selector->keys);
     struct view word;
     bool is_there = false;
-    buffer_init(&keys);
     while (words_next(&rest, &word)) {
         unsigned other_uses = 0;
         struct view other = {0};
@@ -222,11 +220,10 @@ static const char *apply_channel(struct selector *selector, struct view rule) {
 
 /* A rule about a command takes the place of those about it, and about its subcommands. */
 static const char *apply_command(struct selector *selector, struct view rule) {
-    struct buffer kept;
+    struct buffer kept = {0};
     struct view rest = buffer_view(&selector->commands);
     struct view word;
     struct view name = view_slice(rule, 1, rule.size - 1);
-    buffer_init(&kept);
     while (words_next(&rest, &word)) {
         struct view other = view_slice(word, 1, word.size - 1);
         bool is_about = other.size >= name.size && view_equal_ignoring_case(view_slice(other, 0, name.size), name) &&

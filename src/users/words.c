@@ -34,11 +34,10 @@ void words_add(struct buffer *words, struct view word) {
 }
 
 bool words_remove(struct buffer *words, struct view word) {
-    struct buffer kept;
+    struct buffer kept = {0};
     struct view rest = buffer_view(words);
     struct view other;
     bool was_there = false;
-    buffer_init(&kept);
     while (words_next(&rest, &other)) {
         if (view_equal(other, word)) {
             was_there = true;

@@ -141,10 +141,6 @@ bool frame_peek(struct view *input, struct frame *ret_frame) {
     return true;
 }
 
-void frame_reader_init(struct frame_reader *reader) {
-    memset(reader, 0, sizeof(*reader));
-}
-
 void frame_reader_release(struct frame_reader *reader) {
     buffer_release(&reader->partial);
     buffer_release(&reader->message);

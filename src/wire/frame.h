@@ -61,7 +61,7 @@ struct frame {
 bool frame_peek(struct view *input, struct frame *ret_frame);
 
 /* One per stream. Holds what came of an incomplete message: memory follows the bytes that arrived, never a length that
- * was announced, and is at most about twice LIMIT_MESSAGE_BYTES. */
+ * was announced, and is at most about twice LIMIT_MESSAGE_BYTES. Starts as zero. */
 struct frame_reader {
     struct buffer
         partial; /* header and body of the frame that is not here yet as a whole; of a message's, the header */
@@ -74,7 +74,6 @@ struct frame_reader {
     bool corrupt;
 };
 
-void frame_reader_init(struct frame_reader *reader); /* allocates nothing */
 void frame_reader_release(struct frame_reader *reader);
 
 /* Takes the next message off the front of *input; ask again until FRAME_MORE. Messages do not depend on the pieces in

@@ -370,10 +370,9 @@ bool message_decode_still_working(struct view body, uint64_t *ret_request, uint3
 }
 
 enum hello_status hello_target(struct view input, uint32_t *ret_shard) {
-    struct frame_reader reader;
+    struct frame_reader reader = {0};
     struct frame frame;
     struct view rest = input;
-    frame_reader_init(&reader);
     enum frame_status status = frame_reader_next(&reader, &rest, &frame);
     enum hello_status answer = status == FRAME_MORE ? HELLO_MORE : HELLO_CORRUPT;
     struct message_hello hello;

@@ -38,10 +38,6 @@ enum {
     TLS_HANDSHAKE = 0x16, /* the first byte of its first record */
 };
 
-void resp_parser_init(struct resp_parser *parser) {
-    memset(parser, 0, sizeof(*parser));
-}
-
 void resp_parser_release(struct resp_parser *parser) {
     buffer_release(&parser->places);
     buffer_release(&parser->unquoted);

@@ -32,6 +32,7 @@ enum {
     RESP_PROBLEM_BYTES = 64,
 };
 
+/* Starts as zero. */
 struct resp_parser {
     struct buffer places;   /* of the arguments found so far; afterwards the views lent out */
     struct buffer unquoted; /* arguments of an inline line with quotes */
@@ -58,7 +59,6 @@ enum resp_status {
     RESP_ERROR,   /* for good: send resp_problem(), if it has words, and close */
 };
 
-void resp_parser_init(struct resp_parser *parser); /* allocates nothing */
 void resp_parser_release(struct resp_parser *parser);
 
 /* *ret_consumed: bytes from the front that are done with; after RESP_MORE too (empty requests are skipped without a

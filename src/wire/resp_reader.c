@@ -14,10 +14,6 @@ struct item {
     size_t bytes; /* of the item without those in it */
 };
 
-void resp_reader_init(struct resp_reader *reader) {
-    memset(reader, 0, sizeof(*reader));
-}
-
 static enum resp_reply_status read_scalar(struct view line, struct item *item) {
     struct view text = view_slice(line, 1, line.size - 1);
     item->text = text;

@@ -53,8 +53,6 @@ enum resp_reply_status {
     RESP_REPLY_CORRUPT, /* for good */
 };
 
-void resp_reader_init(struct resp_reader *reader);
-
 /* READY: *ret_reply lives in the arena, *ret_consumed bytes of the input are done with once it is not needed any more.
  * Otherwise nothing was consumed. Nothing is taken from the arena before the reply is here as a whole. */
 enum resp_reply_status resp_read(struct resp_reader *reader, struct view input, struct arena *arena,

@@ -62,12 +62,9 @@ static void load_from_environment(struct view input) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     load_from_environment(view_of(data, size));
     struct view text = view_of(data, size);
-    struct buffer marked;
-    struct buffer one;
-    struct buffer other;
-    buffer_init(&marked);
-    buffer_init(&one);
-    buffer_init(&other);
+    struct buffer marked = {0};
+    struct buffer one = {0};
+    struct buffer other = {0};
     bool has_letter_first = size > 1 && data[0] > 0 && data[0] < 0x80 && data[1] != 0;
     if (describe(text, &one) && has_letter_first) {
         buffer_append_view(&marked, VIEW("\xef\xbb\xbf"));

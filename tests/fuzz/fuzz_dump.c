@@ -19,11 +19,9 @@ static const char *read_payload(struct view payload, struct arena *arena, struct
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    struct arena arena;
-    struct buffer sealed;
+    struct arena arena = {0};
+    struct buffer sealed = {0};
     struct redis_value value;
-    arena_init(&arena);
-    buffer_init(&sealed);
     (void)read_payload(view_of(data, size), &arena, &value);
     buffer_append_view(&sealed, view_of(data, size));
     rdb_payload_finish(&sealed, RDB_VERSION_REDIS_8_8);

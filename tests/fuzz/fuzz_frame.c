@@ -20,8 +20,7 @@ enum {
 
 /* Every message as kind, body and one tagged field, and at the end the status. */
 static enum frame_status read_frames(struct view stream, struct rng *cuts, struct buffer *messages) {
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     enum frame_status status = FRAME_MORE;
     size_t arrived = 0;
     /* Not so small that a long stream takes thousands of pieces: that tries nothing new, and slowly. */
@@ -29,8 +28,7 @@ static enum frame_status read_frames(struct view stream, struct rng *cuts, struc
     while (stream.size > 0 && status == FRAME_MORE) {
         size_t piece = cuts == NULL ? stream.size : rng_between(cuts, 1, piece_most);
         piece = piece < stream.size ? piece : stream.size;
-        struct buffer moved;
-        buffer_init(&moved);
+        struct buffer moved = {0};
         buffer_append_view(&moved, view_slice(stream, 0, piece));
         stream = view_slice(stream, piece, stream.size - piece);
         arrived += piece;
@@ -51,10 +49,8 @@ static enum frame_status read_frames(struct view stream, struct rng *cuts, struc
 }
 
 static void check_cuts(struct view stream, struct rng *cuts) {
-    struct buffer whole;
-    struct buffer pieces;
-    buffer_init(&whole);
-    buffer_init(&pieces);
+    struct buffer whole = {0};
+    struct buffer pieces = {0};
     enum frame_status status = read_frames(stream, NULL, &whole);
     ENSURE(read_frames(stream, cuts, &pieces) == status);
     ENSURE(view_equal(buffer_view(&whole), buffer_view(&pieces)));
@@ -85,12 +81,9 @@ static void repair_checksums(uint8_t *stream, size_t size) {
 
 /* Messages of the lengths that the input names: what is written is what is read. */
 static void check_messages(struct view script, struct rng *cuts) {
-    struct buffer stream;
-    struct buffer expected;
-    struct buffer body;
-    buffer_init(&stream);
-    buffer_init(&expected);
-    buffer_init(&body);
+    struct buffer stream = {0};
+    struct buffer expected = {0};
+    struct buffer body = {0};
     struct reader reader = reader_of(script);
     while (reader_left(&reader) >= 4 && buffer_size(&stream) < 32 * 1024) {
         uint8_t kind = read_u8(&reader);
@@ -116,8 +109,7 @@ static void check_messages(struct view script, struct rng *cuts) {
         write_sized(&expected, buffer_view(&body));
         write_sized(&expected, value);
     }
-    struct buffer messages;
-    buffer_init(&messages);
+    struct buffer messages = {0};
     ENSURE(read_frames(buffer_view(&stream), cuts, &messages) == FRAME_MORE);
     ENSURE(view_equal(buffer_view(&messages), buffer_view(&expected)));
 
@@ -148,8 +140,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_cuts(rest, &cuts);
         break;
     case 1: {
-        struct buffer repaired;
-        buffer_init(&repaired);
+        struct buffer repaired = {0};
         buffer_append_view(&repaired, rest);
         repair_checksums(repaired.data, buffer_size(&repaired));
         check_cuts(buffer_view(&repaired), &cuts);

@@ -10,8 +10,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     }
     struct reader entries = health_report_entries(&report);
     struct health_entry entry;
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     while (health_report_next(&entries, &entry)) {
         finding_explain(&(struct finding){.kind = entry.kind, .detail = entry.detail}, &text);
     }

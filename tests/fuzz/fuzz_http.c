@@ -12,10 +12,8 @@ static void check_within(struct view part, struct view whole) {
 }
 
 static void check_fields(const struct http_request *request) {
-    struct buffer user;
-    struct buffer password;
-    buffer_init(&user);
-    buffer_init(&password);
+    struct buffer user = {0};
+    struct buffer password = {0};
     check_within(http_host_name(request->host), request->host);
     (void)http_host_is_plain(request->host);
     (void)http_read_login(request->authorization, &user, &password);
@@ -26,8 +24,7 @@ static void check_fields(const struct http_request *request) {
 
 /* Of any text: every byte that would end a string, or the line, is written as something else. */
 static void check_json(struct view text) {
-    struct buffer output;
-    buffer_init(&output);
+    struct buffer output = {0};
     struct json json = {.output = &output};
     json_text(&json, JSON_NO_NAME, text);
     struct view written = buffer_view(&output);

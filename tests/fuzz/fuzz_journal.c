@@ -74,8 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         read_all(rest);
         return 0;
     }
-    struct buffer file;
-    buffer_init(&file);
+    struct buffer file = {0};
     for (size_t at = 0; at < rest.size; at += BODY_BYTES) {
         struct view body = view_slice(rest, at, rest.size - at < BODY_BYTES ? rest.size - at : BODY_BYTES);
         uint8_t *frame = buffer_reserve(&file, JOURNAL_FRAME_BYTES + body.size);

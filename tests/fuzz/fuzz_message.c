@@ -90,12 +90,10 @@ static void check_exchange(uint8_t kind, struct view body) {
 }
 
 static void check_parcel(struct view body) {
-    struct compressor compressor;
-    struct buffer room;
+    struct compressor compressor = {0};
+    struct buffer room = {0};
     struct message_parcel parcel;
     struct parcel_object object;
-    compressor_init(&compressor);
-    buffer_init(&room);
     if (message_decode_parcel(body, &compressor, &room, &parcel)) {
         struct reader list = reader_of(parcel.list);
         while (parcel_next(&list, &object)) {
@@ -145,8 +143,7 @@ static void check_question(struct view body) {
 static void check_consensus(uint8_t kind, struct view body) {
     struct consensus_word word;
     struct consensus_state state;
-    struct buffer again;
-    buffer_init(&again);
+    struct buffer again = {0};
     if (message_decode_consensus(kind, body, &word)) {
         ENSURE(ballot_compare(word.accepted, word.ballot) <= 0 && word.entry.size <= CONSENSUS_ENTRY_BYTES_MOST);
         message_encode_consensus(&again, &word);
@@ -182,8 +179,7 @@ static void check_users(uint8_t kind, struct view body) {
 static void check_member_record(struct view payload) {
     struct member_record record;
     struct member_record again;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     if (member_record_decode(payload, &record)) {
         member_record_encode(&bytes, &record);
         ENSURE(buffer_size(&bytes) <= GOSSIP_PAYLOAD_BYTES_MOST && buffer_size(&bytes) <= payload.size);
@@ -205,8 +201,7 @@ static void check_addresses(struct view body) {
 static void check_gossip(uint8_t kind, struct view body) {
     struct gossip_word word;
     struct gossip_record record;
-    struct buffer again;
-    buffer_init(&again);
+    struct buffer again = {0};
     if (message_decode_gossip(kind, body, &word)) {
         struct reader list = reader_of(word.list);
         while (gossip_list_next(&list, word.kind, &record)) {
@@ -262,10 +257,8 @@ static void check_group(struct view body) {
 /* What is accepted is written again as the same bytes. */
 static void check_held(struct view bytes) {
     struct held_message held;
-    struct buffer again;
-    struct arena arena;
-    arena_init(&arena);
-    buffer_init(&again);
+    struct buffer again = {0};
+    struct arena arena = {0};
     if (held_message_decode(bytes, &arena, &held)) {
         held_message_encode(&again, &held);
         ENSURE(view_equal(buffer_view(&again), bytes));
@@ -288,8 +281,7 @@ static void check_changes(const struct settle_part *part) {
 static void check_settle(struct view value) {
     struct reader reader = reader_of(value);
     struct settle_part part;
-    struct buffer again;
-    buffer_init(&again);
+    struct buffer again = {0};
     settle_begin(&again, settle_read_time(&reader));
     while (settle_read(&reader, &part)) {
         check_changes(&part);
@@ -317,10 +309,8 @@ static void check_batch(struct view entries, struct arena *arena) {
 static void check_script(struct view value) {
     struct script_message script;
     struct script_message same;
-    struct buffer again;
-    struct arena arena;
-    arena_init(&arena);
-    buffer_init(&again);
+    struct buffer again = {0};
+    struct arena arena = {0};
     if (script_message_decode(value, &arena, &script)) {
         script_message_encode(&again, &script);
         ENSURE(buffer_size(&again) <= value.size);
@@ -438,8 +428,7 @@ static void check_request(uint8_t kind, struct view body) {
 static void check_replica_states(struct view body) {
     struct reader list = reader_of(body);
     struct replica_state_entry entry;
-    struct buffer again;
-    buffer_init(&again);
+    struct buffer again = {0};
     while (message_next_replica_state(&list, &entry)) {
         message_add_replica_state(&again, entry);
     }
@@ -459,10 +448,9 @@ static void check_catch_up(uint8_t kind, struct view body) {
         ENSURE(answer.epoch <= FENCE_NUMBER_MOST);
         message_encode_catch_up_answer(&again, &answer);
     }
-    struct frame_reader frames;
+    struct frame_reader frames = {0};
     struct frame frame;
     struct view rest = buffer_view(&again);
-    frame_reader_init(&frames);
     ENSURE(rest.size == 0 ||
            (frame_reader_next(&frames, &rest, &frame) == FRAME_READY && view_equal(frame.body, body)));
     frame_reader_release(&frames);

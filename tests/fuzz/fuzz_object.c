@@ -95,10 +95,8 @@ static void check_merge(const struct object *a, const struct object *b, enum con
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    struct arena arena;
-    struct buffer buffer;
-    arena_init(&arena);
-    buffer_init(&buffer);
+    struct arena arena = {0};
+    struct buffer buffer = {0};
     struct view bytes = view_of(data, size);
     check_whole(bytes, &arena, &buffer);
     /* The first two bytes may say where the second object begins. */

@@ -37,7 +37,7 @@ static void pass_on(struct store *store, bool wants_cells) {
     if (orset_status(set) != FOREST_COMPLETE) {
         return;
     }
-    arena_init(&sound.arena);
+    sound.arena = (struct arena){0};
     update_encode(&bytes, &update, &store->arena);
     if (update_decode(buffer_view(&bytes), &sound.arena, &update)) {
         store_merge(&sound, &update);
@@ -54,7 +54,7 @@ static void pass_on(struct store *store, bool wants_cells) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct store store = {.header = view_of(data, size)};
-    arena_init(&store.arena);
+    store.arena = (struct arena){0};
     if (store_open(&store) != NULL) {
         read_elements(&store);
         pass_on(&store, true);

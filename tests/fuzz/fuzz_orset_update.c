@@ -33,7 +33,7 @@ static void write_elements(struct store *store, uint64_t actor, enum value_type 
 
 static void add_concurrent_elements(struct store *store, uint64_t actor, enum value_type kind) {
     struct store other = {0};
-    arena_init(&other.arena);
+    other.arena = (struct arena){0};
     write_elements(&other, actor, kind);
     struct orset *set = store_open(&other);
     struct update update = update_of(set);
@@ -67,7 +67,7 @@ static void check_structure(struct store *store) {
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct store store = {0};
     struct update update;
-    arena_init(&store.arena);
+    store.arena = (struct arena){0};
     if (update_decode(view_of(data, size), &store.arena, &update)) {
         write_elements(&store, 1, VALUE_SCORE);
         add_concurrent_elements(&store, 2, VALUE_FIELD);

@@ -26,9 +26,8 @@ static void check_groups(const struct message_shipment *message) {
 
 static void recode_shipment(struct view body, struct buffer *encoded) {
     struct message_shipment message;
-    struct compressor compressor;
+    struct compressor compressor = {0};
     struct buffer room = {0};
-    compressor_init(&compressor);
     if (message_decode_shipment(body, &compressor, &room, &message)) {
         check_groups(&message);
         (void)message_encode_shipment(encoded, &message, &compressor);

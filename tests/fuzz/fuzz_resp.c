@@ -22,8 +22,7 @@ static void session_input(struct session *session, struct view piece) {
     session->arrived += piece.size;
     buffer_append_view(&session->kept, piece);
     /* A copy that ends where the input ends and lies somewhere else each time. */
-    struct buffer moved;
-    buffer_init(&moved);
+    struct buffer moved = {0};
     buffer_append_view(&moved, buffer_view(&session->kept));
     struct view input = buffer_view(&moved);
     enum resp_status status;
@@ -58,9 +57,9 @@ static void session_input(struct session *session, struct view piece) {
 
 static void session_run(struct session *session, struct view stream, struct rng *cuts) {
     memset(session, 0, sizeof(*session));
-    resp_parser_init(&session->parser);
-    buffer_init(&session->kept);
-    buffer_init(&session->commands);
+    session->parser = (struct resp_parser){0};
+    session->kept = (struct buffer){0};
+    session->commands = (struct buffer){0};
     uint64_t piece_most = cuts == NULL ? SIZE_MAX : (uint64_t)1 << rng_below(cuts, 8);
     do {
         size_t piece = cuts == NULL ? stream.size : rng_between(cuts, 1, piece_most);
@@ -94,10 +93,8 @@ static size_t count_nodes(const struct resp_reply *reply) {
 
 /* The digest of every reply up to the end or to corruption, the input growing by pieces. */
 static uint64_t read_replies(struct view stream, struct rng *cuts) {
-    struct arena arena;
-    struct resp_reader reader;
-    arena_init(&arena);
-    resp_reader_init(&reader);
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     uint64_t digest = 0;
     enum resp_reply_status status = RESP_REPLY_MORE;
     size_t begin = 0;

@@ -120,11 +120,9 @@ static const char LOOK[] =
     "return t";
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    struct buffer before;
-    struct buffer reply;
+    struct buffer before = {0};
+    struct buffer reply = {0};
     struct scripts *scripts = scripts_new();
-    buffer_init(&before);
-    buffer_init(&reply);
     run(scripts, view_of_string(LOOK), VIEW(""), 2, &before);
     run(scripts, view_of(data, size), VIEW(""), 2 + (int)(size % 2), &reply);
     run_as_library(scripts, view_of(data, size), &reply);

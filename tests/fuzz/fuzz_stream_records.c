@@ -74,7 +74,7 @@ static void run(struct orset *set, const char *const *command) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct store store = {0};
-    arena_init(&store.arena);
+    store.arena = (struct arena){0};
     struct orset *set = store_open(&store);
     fill(set, reader_of(view_of(data, size)));
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {

@@ -37,8 +37,7 @@ static struct view sign(struct view body, struct arena *arena) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct context context;
     struct view input = view_of(data, size);
     if (token_decode(&secrets, key, input, &arena, &context)) {

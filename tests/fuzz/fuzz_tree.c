@@ -125,7 +125,7 @@ static struct view read_chunk(struct reader *reader, struct arena *arena) {
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     struct world world = {0};
-    arena_init(&world.arena);
+    world.arena = (struct arena){0};
     struct reader reader = reader_of(view_of(data, size));
     struct view calls = read_chunk(&reader, &world.arena);
     world.roots[0] = read_chunk(&reader, &world.arena);

@@ -564,8 +564,8 @@ enum { INSTRUCTION_KINDS = sizeof(instructions) / sizeof(instructions[0]) };
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     static struct fuzzed_program program;
     program = (struct fuzzed_program){.input = reader_of(view_of(data, size))};
-    arena_init(&program.arena);
-    buffer_init(&program.bytes);
+    program.arena = (struct arena){0};
+    program.bytes = (struct buffer){0};
     rng_init(&program.rng, 1);
     for (uint64_t i = 0; i < REPLICAS; i++) {
         program.replicas[i] = (struct replica){.last = {1000 + i, 0}, .now = {1000 * 1000}};

@@ -11,11 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* What is written is what was read, and applied anew it leads to the same. */
 static void check_user(const struct user *user) {
-    struct buffer text;
-    struct buffer again;
+    struct buffer text = {0};
+    struct buffer again = {0};
     struct user other;
-    buffer_init(&text);
-    buffer_init(&again);
     user_init(&other);
     user_write(user, &text);
     ENSURE(user_read(&other, buffer_view(&text)));
@@ -31,14 +29,12 @@ static void check_rules(struct view text) {
     static const struct view get[] = {{(const uint8_t *)"get", 3}, {(const uint8_t *)"{t}1", 4}};
     struct command_index commands;
     struct user user;
-    struct rights rights;
-    struct buffer rules;
+    struct rights rights = {0};
+    struct buffer rules = {0};
     struct view object;
     const struct refusal *refusal;
     command_index_init(&commands);
     user_init(&user);
-    rights_init(&rights);
-    buffer_init(&rules);
     while (text.size > 0) {
         size_t end = view_find(text, '\n');
         struct view rule = view_slice(text, 0, end);
@@ -58,13 +54,11 @@ static void check_rules(struct view text) {
 
 /* The first line is a change; what follows the table that it is for. */
 static void check_table(struct view text) {
-    struct buffer table;
-    struct buffer problem;
+    struct buffer table = {0};
+    struct buffer problem = {0};
     size_t end = view_find(text, '\n');
     struct view before =
         view_slice(text, end < text.size ? end + 1 : end, text.size - (end < text.size ? end + 1 : end));
-    buffer_init(&table);
-    buffer_init(&problem);
     if (users_table_is_valid(before)) {
         bool is_good = users_apply(before, view_slice(text, 0, end), &table, &problem);
         ENSURE(is_good == (buffer_size(&problem) == 0) && (is_good || buffer_size(&table) == 0));

@@ -8,10 +8,9 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void keep_body(struct buffer *frame) {
-    struct frame_reader reader;
+    struct frame_reader reader = {0};
     struct frame found;
     struct view rest = buffer_view(frame);
-    frame_reader_init(&reader);
     ENSURE(frame_reader_next(&reader, &rest, &found) == FRAME_READY);
     buffer_consume(frame, buffer_size(frame) - found.body.size);
     frame_reader_release(&reader);

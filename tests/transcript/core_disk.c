@@ -6,9 +6,9 @@ void disk_init(struct disk *disk, disk_watch *watch, void *context) {
     memset(disk, 0, sizeof(*disk));
     disk->watch = watch;
     disk->watch_context = context;
-    buffer_init(&disk->membership);
-    buffer_init(&disk->promise);
-    buffer_init(&disk->data_loss);
+    disk->membership = (struct buffer){0};
+    disk->promise = (struct buffer){0};
+    disk->data_loss = (struct buffer){0};
 }
 
 static void loan_end(struct disk *disk, size_t place) {

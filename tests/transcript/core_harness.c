@@ -273,7 +273,7 @@ static void use_defaults(struct rig_options *options) {
 
 static void make_ring(struct rig *rig) {
     static const char *const regions[] = {"east", "west", "south"};
-    membership_init(&rig->birth);
+    rig->birth = (struct membership){0};
     for (uint32_t i = 0; i < rig->options.regions; i++) {
         struct membership_event event = {.lamport = 1,
                                          .issuer.bytes = {'A'},
@@ -394,7 +394,7 @@ struct rig *rig_new(struct rig_options options) {
     set_now(rig, NS_PER_S);
     rig->next_ping_ns = rig->moment.now.ns + PING_MS * NS_PER_MS;
     notation_init(&rig->notation);
-    buffer_init(&rig->log);
+    rig->log = (struct buffer){0};
     disk_init(&rig->disk, rig_watch_disk, rig);
     rig->disk.holds_clock = options.holds_clock;
     rig->holds_scans = options.holds_scans;
@@ -557,8 +557,7 @@ static void encode_command(struct rig *rig, struct buffer *bytes, const char *te
 }
 
 static void client_says(struct rig *rig, int number, const char *command) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     encode_command(rig, &bytes, command);
     step_begin(rig);
     if (rig->sessions[number] == NULL) {
@@ -639,9 +638,8 @@ void disk_holds(struct rig *rig, const char *key, const char *text) {
 }
 
 void disk_holds_object(struct rig *rig, const char *key, struct object object) {
-    struct buffer bytes;
+    struct buffer bytes = {0};
     struct local_actor nobody = {0};
-    buffer_init(&bytes);
     if (!object_is_absent(&object)) {
         record_encode(&bytes, &nobody, &object);
     }
@@ -688,8 +686,7 @@ struct object disk_object(struct rig *rig, const char *key) {
 
 void disk_has(struct rig *rig, const char *key, const char *wanted) {
     struct object object = disk_object(rig, key);
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     print_object(&rig->notation, &text, &object);
     if (!view_equal(buffer_view(&text), view_of_string(wanted))) {
         fail_msg("the disk has %.*s, not %s", (int)buffer_size(&text), (const char *)buffer_view(&text).data, wanted);

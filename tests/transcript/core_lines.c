@@ -336,8 +336,7 @@ static void print_question(struct rig *rig, const struct frame *frame) {
 
 static void print_stage(struct rig *rig, const struct frame *frame) {
     struct message_stage message;
-    struct membership list;
-    membership_init(&list);
+    struct membership list = {0};
     assert_true(message_decode_stage(frame->body, &message) && membership_decode(message.events, &list));
     print_format(&rig->log, "stage of %zu", list.count);
     membership_release(&list);
@@ -406,13 +405,11 @@ static void print_fill(struct rig *rig, struct view body) {
 }
 
 static void print_parcel(struct rig *rig, struct view body) {
-    struct compressor compressor;
-    struct buffer room;
+    struct compressor compressor = {0};
+    struct buffer room = {0};
     struct message_parcel parcel;
     struct parcel_object object;
     uint32_t count = 0;
-    compressor_init(&compressor);
-    buffer_init(&room);
     assert_true(message_decode_parcel(body, &compressor, &room, &parcel));
     struct reader list = reader_of(parcel.list);
     while (parcel_next(&list, &object)) {
@@ -666,10 +663,9 @@ static void print_reply(struct rig *rig, const struct resp_reply *reply, int dep
 }
 
 bool line_of_reply(struct rig *rig, int client, struct view reply, size_t *ret_consumed) {
-    struct resp_reader reader;
+    struct resp_reader reader = {0};
     const struct resp_reply *tree;
     char who[16];
-    resp_reader_init(&reader);
     enum resp_reply_status status = resp_read(&reader, reply, &rig->notation.arena, ret_consumed, &tree);
     if (status == RESP_REPLY_MORE) {
         return false;

@@ -15,7 +15,7 @@ enum { ENTRIES_MOST = 256, REPEATED_LEAST = 64 };
 
 void notation_init(struct notation *notation) {
     memset(notation, 0, sizeof(*notation));
-    arena_init(&notation->arena);
+    notation->arena = (struct arena){0};
 }
 
 void notation_release(struct notation *notation) {
@@ -238,17 +238,15 @@ static struct view keep(struct notation *notation, struct buffer *buffer) {
 }
 
 struct view notation_object_bytes(struct notation *notation, const char *text) {
-    struct buffer buffer;
+    struct buffer buffer = {0};
     struct object object = notation_object(notation, text);
-    buffer_init(&buffer);
     object_encode(&buffer, &object);
     return keep(notation, &buffer);
 }
 
 struct view notation_context_bytes(struct notation *notation, const char *text) {
-    struct buffer buffer;
+    struct buffer buffer = {0};
     struct context context = notation_context(notation, text);
-    buffer_init(&buffer);
     context_encode(&buffer, &context);
     return keep(notation, &buffer);
 }

@@ -86,8 +86,7 @@ static void note_asked(struct rig *rig, const struct fake_link *fake, const stru
 }
 
 static void keep_message(struct rig *rig, const struct fake_link *fake, const struct frame *frame) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     size_t begun = frame_begin(&bytes, frame->kind);
     buffer_append_view(&bytes, frame->body);
     frame_end(&bytes, begun);
@@ -221,12 +220,11 @@ static void flush_link(struct rig *rig, struct fake_link *fake) {
 /* A peer that is there takes a dial and greets. */
 static void welcome(struct rig *rig, struct fake_link *fake) {
     fake->state = FAKE_OPEN;
-    frame_reader_init(&fake->reader);
+    fake->reader = (struct frame_reader){0};
     shard_link_connected(rig->shard, fake->link, fake, rig->moment);
     flush_link(rig, fake);
     struct message_hello hello = rig_hello(rig, fake->peer, fake->shard, fake->is_bulk);
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     message_encode_hello(&bytes, &hello);
     shard_link_input(rig->shard, fake->link, buffer_view(&bytes), rig->moment);
     buffer_release(&bytes);
@@ -290,7 +288,7 @@ struct fake_link *link_connects(struct rig *rig, char peer) {
         struct fake_link *fake = &rig->links[i];
         if (fake->state == FAKE_DIALING && fake->peer == peer) {
             fake->state = FAKE_OPEN;
-            frame_reader_init(&fake->reader);
+            fake->reader = (struct frame_reader){0};
             step_begin(rig);
             shard_link_connected(rig->shard, fake->link, fake, rig->moment);
             step_end(rig);
@@ -306,7 +304,7 @@ struct fake_link *link_accepts(struct rig *rig, char peer, uint16_t shard, bool 
         struct fake_link *fake = &rig->links[i];
         if (fake->state == FAKE_FREE) {
             *fake = (struct fake_link){.state = FAKE_OPEN, .peer = peer, .shard = shard, .is_bulk = is_bulk};
-            frame_reader_init(&fake->reader);
+            fake->reader = (struct frame_reader){0};
             step_begin(rig);
             fake->link = shard_link_accept(rig->shard, fake, rig->moment);
             step_end(rig);
@@ -325,8 +323,7 @@ void link_sends(struct rig *rig, struct fake_link *fake, struct view bytes) {
 }
 
 void link_sends_hello(struct rig *rig, struct fake_link *fake, const struct message_hello *hello) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     message_encode_hello(&bytes, hello);
     link_sends(rig, fake, buffer_view(&bytes));
     buffer_release(&bytes);
@@ -389,8 +386,7 @@ static void say_to_all(struct rig *rig, char peer, enum message_kind kind) {
     ping.wall.ms = (uint64_t)((int64_t)rig->moment.wall.ms + rig->wall_offset_ms[index_of(peer)]);
     for (size_t i = 0; i < RIG_LINKS; i++) {
         if (rig->links[i].state == FAKE_OPEN && rig->links[i].peer == peer) {
-            struct buffer bytes;
-            buffer_init(&bytes);
+            struct buffer bytes = {0};
             message_encode_ping(&bytes, kind, &ping, PROTOCOL_VERSION);
             link_sends(rig, &rig->links[i], buffer_view(&bytes));
             buffer_release(&bytes);
@@ -426,8 +422,7 @@ static struct message_put put_of(struct rig *rig, const char *key, const char *o
 }
 
 static void peer_sends_put(struct rig *rig, char peer, const struct message_put *put) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_put(&frames, put);
     bool is_bulk = put->object.size >= BULK_BYTES && rig_link(rig, peer, 0, true) != NULL;
     peer_sends(rig, peer, 0, is_bulk, &frames);
@@ -464,8 +459,7 @@ void peer_proves(struct rig *rig, char peer, enum fence_message_kind kind, const
     struct view bytes = object == NULL ? record.object_bytes : notation_object_bytes(&rig->notation, object);
     struct message_proof head = {
         .partition = rig_partition(rig, key), .number = number, .attempt = rig->attempt, .ground = rig->ground};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t begun = message_begin_proof(&frames, kind, &head);
     message_add_proof(&frames, &(struct proof_key){name, hash_tree_entry(0, name, bytes)});
     frame_end(&frames, begun);
@@ -480,8 +474,7 @@ void peer_prunes(struct rig *rig, char peer, enum fence_message_kind kind, const
                                  .number = number,
                                  .attempt = rig->attempt,
                                  .ground = rig->ground};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t begun = message_begin_proof(&frames, kind, &head);
     message_add_proof(&frames, &(struct proof_key){rig_key_name(rig, key), proof_of_entry(context.vector[0])});
     frame_end(&frames, begun);
@@ -493,8 +486,7 @@ static void peer_speaks(struct rig *rig, char peer, enum question_message_kind k
     struct wall_time wall = {(uint64_t)((int64_t)rig->moment.wall.ms + ms)};
     struct message_question message = {
         .question = question, .attempt = rig->attempt, .time = hybrid_time_of_wall(wall)};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_question(&frames, kind, &message);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -509,8 +501,7 @@ void peer_responds(struct rig *rig, char peer, enum question question, int64_t m
 
 void peer_fence(struct rig *rig, char peer, uint64_t heard, uint64_t drained, uint64_t passed) {
     struct message_fence message = {.heard = heard, .drained = drained, .agreed = drained, .passed = passed};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_fence(&frames, &message);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -518,18 +509,15 @@ void peer_fence(struct rig *rig, char peer, uint64_t heard, uint64_t drained, ui
 void peer_summary(struct rig *rig, char peer, uint64_t version) {
     struct gossip_word word = {.kind = MESSAGE_GOSSIP_SUMMARY, .version = version};
     word.hash = rig->shard->records->gossip.hash;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_gossip(&frames, &word);
     send_and_release(rig, peer, 0, &frames);
 }
 
 void record_frame(struct rig *rig, struct buffer *frames, char of, uint64_t generation,
                   const struct member_record *record) {
-    struct buffer payload;
-    struct buffer list;
-    buffer_init(&payload);
-    buffer_init(&list);
+    struct buffer payload = {0};
+    struct buffer list = {0};
     member_record_encode(&payload, record);
     struct gossip_record one = {
         .id = rig->ids[index_of(of)], .stamp = {generation, 1}, .payload = buffer_view(&payload)};
@@ -541,8 +529,7 @@ void record_frame(struct rig *rig, struct buffer *frames, char of, uint64_t gene
 }
 
 void peer_tells_record(struct rig *rig, char peer, char of, uint64_t generation, const struct member_record *record) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     record_frame(rig, &frames, of, generation, record);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -554,17 +541,15 @@ void peer_fence_flushed(struct rig *rig, char peer, int64_t ms) {
                                     .agreed = LABEL_FIRST,
                                     .passed = LABEL_FIRST,
                                     .flushed = hybrid_time_of_wall(wall).value};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_fence(&frames, &message);
     send_and_release(rig, peer, 0, &frames);
 }
 
 static struct view outline_of(struct rig *rig, const char *text) {
     struct object object = notation_object(&rig->notation, text);
-    struct buffer bytes;
+    struct buffer bytes = {0};
     object = object_outline(&object, &rig->notation.arena);
-    buffer_init(&bytes);
     object_encode(&bytes, &object);
     struct view view = arena_copy(&rig->notation.arena, buffer_view(&bytes));
     buffer_release(&bytes);
@@ -585,8 +570,7 @@ static void peer_asks(struct rig *rig, char peer, const char *key, const char *c
         struct view bytes = is_absent ? (struct view){0} : notation_object_bytes(&rig->notation, compare_with);
         read.digest = hash128(bytes.size < RIG_OUTLINE_BYTES ? bytes : outline_of(rig, compare_with));
     }
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_read(&frames, &read);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -658,8 +642,7 @@ static void encode_operation(struct rig *rig, struct buffer *frames, bool hopped
 }
 
 void peer_operates(struct rig *rig, char peer, bool hopped, const char *text) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     encode_operation(rig, &frames, hopped, text);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -674,8 +657,7 @@ static void peer_asks_operation(struct rig *rig, char peer, uint64_t request, co
         .sent = {rig->moment.now.ns - rig->on_its_way_ms * NS_PER_MS},
         .operation = *operation,
     };
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_operation(&frames, &message);
     send_and_release(rig, peer, 0, &frames);
 }
@@ -716,13 +698,11 @@ static uint64_t hold_of(struct rig *rig, char peer, struct view name) {
 
 void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size_t count) {
     struct operation settle = {.kind = OPERATION_SETTLE, .deadline_ms = 1000, .target = rig->ids[rig->options.self]};
-    struct buffer value;
-    buffer_init(&value);
+    struct buffer value = {0};
     settle_begin(&value, rig->moment.wall);
     for (size_t i = 0; i < count; i++) {
-        struct buffer changes;
+        struct buffer changes = {0};
         struct settle_part part;
-        buffer_init(&changes);
         if (strncmp(texts[i], "leave ", 6) == 0) {
             part.key = rig_key_name(rig, texts[i] + 6);
         } else {
@@ -744,12 +724,10 @@ void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size
 void peer_groups(struct rig *rig, char peer, const char *key, const char *object, const char *other_key,
                  const char *other_object) {
     struct message_put puts[] = {put_of(rig, key, object, 0), put_of(rig, other_key, other_object, 0)};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t frame = frame_begin(&frames, MESSAGE_GROUP);
     for (size_t i = 0; i < 2; i++) {
-        struct buffer put;
-        buffer_init(&put);
+        struct buffer put = {0};
         if (!ring_is_owner(rig->ring, puts[i].partition, (struct member_index){(uint16_t)rig->options.self})) {
             puts[i].flags = PUT_HINT;
             puts[i].hint_for = rig->ids[peer - 'A'];
@@ -771,8 +749,7 @@ static void mail_sends(struct rig *rig, uint32_t from_shard, struct buffer *fram
 }
 
 void mail_operates(struct rig *rig, uint32_t from_shard, const char *text) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     encode_operation(rig, &frames, false, text);
     mail_sends(rig, from_shard, &frames);
 }
@@ -840,8 +817,7 @@ static void encode_held(struct rig *rig, struct buffer *frames, const struct ask
         .stamp = {.dot = next.vector[0], .time = hybrid_time_of_wall(later), .mark = LABEL_FIRST},
         .object = is_absent ? (struct view){0} : notation_object_bytes(&rig->notation, object),
     };
-    struct buffer encoded;
-    buffer_init(&encoded);
+    struct buffer encoded = {0};
     held_message_encode(&encoded, &held);
     struct message_result message = {.request = asked->request, .result.object = buffer_view(&encoded)};
     message_encode_result(frames, &message);
@@ -870,8 +846,7 @@ static void encode_result(struct rig *rig, struct buffer *frames, const struct a
 }
 
 void give_answer(struct rig *rig, struct asked *asked, const char *text) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     asked->is_answered = true;
     switch (asked->kind) {
     case MESSAGE_PUT:

@@ -29,8 +29,8 @@ static struct rig *with(const char *object, struct rig_options options) {
 /* The peer answers the oldest question that it was asked, of all that it was asked for, and lacks nothing. */
 static void tells(struct rig *rig, char peer, struct position reached, const struct buffer *entries) {
     struct share share = {.reached = reached};
-    struct buffer object;
-    struct buffer frames;
+    struct buffer object = {0};
+    struct buffer frames = {0};
     struct asked *asked = NULL;
     for (size_t i = rig->asked_count; i > 0; i--) {
         bool is_it = rig->asked[i - 1].peer == peer && !rig->asked[i - 1].is_answered;
@@ -41,8 +41,6 @@ static void tells(struct rig *rig, char peer, struct position reached, const str
     share.told = view_of(asked->partitions, sizeof(asked->partitions));
     share.sure = share.told;
     share.entries = entries == NULL ? (struct view){0} : buffer_view(entries);
-    buffer_init(&object);
-    buffer_init(&frames);
     share_encode(&object, &share);
     struct message_result message = {.request = asked->request, .result = {.object = buffer_view(&object)}};
     message_encode_result(&frames, &message);
@@ -60,8 +58,7 @@ static void tells_nothing(struct rig *rig, char peer) {
 /* So many milliseconds from now. */
 static void tells_of_k(struct rig *rig, char peer, int64_t ms, bool is_shown) {
     struct wall_time wall = {(uint64_t)((int64_t)rig->moment.wall.ms + ms)};
-    struct buffer entries;
-    buffer_init(&entries);
+    struct buffer entries = {0};
     share_write_key(&entries, &(struct share_key){.time = hybrid_time_of_wall(wall).value,
                                                   .is_shown = is_shown,
                                                   .key = rig_key_name(rig, "k")});
@@ -70,8 +67,7 @@ static void tells_of_k(struct rig *rig, char peer, int64_t ms, bool is_shown) {
 }
 
 static void counts_k(struct rig *rig, char peer, uint64_t keys) {
-    struct buffer entries;
-    buffer_init(&entries);
+    struct buffer entries = {0};
     share_write_count(&entries, &(struct share_count){rig_partition(rig, "k").value, keys});
     tells(rig, peer, the_end, &entries);
     buffer_release(&entries);
@@ -175,8 +171,8 @@ static const char no_script[] = "client: -NOSCRIPT No matching script. Please us
 
 /* Two threads of the peer answer its oldest question; the second has the text, if any. */
 static void tells_text(struct rig *rig, char peer, const char *text) {
-    struct buffer object;
-    struct buffer frames;
+    struct buffer object = {0};
+    struct buffer frames = {0};
     struct asked *asked = NULL;
     for (size_t i = rig->asked_count; i > 0; i--) {
         bool is_it = rig->asked[i - 1].peer == peer && !rig->asked[i - 1].is_answered;
@@ -184,8 +180,6 @@ static void tells_text(struct rig *rig, char peer, const char *text) {
     }
     assert_non_null(asked);
     asked->is_answered = true;
-    buffer_init(&object);
-    buffer_init(&frames);
     write_sized(&object, (struct view){0});
     write_varint(&object, text == NULL ? 0 : 1 + strlen(text));
     if (text != NULL) {

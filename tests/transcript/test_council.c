@@ -47,9 +47,8 @@ static void while_an_entry_is_chosen_it_abstains_from_that(void **state) {
 static void started_again_it_abstains_still(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.log_is_new = true, .stays_alone = true});
-    struct buffer promise;
+    struct buffer promise = {0};
     pass_ms(rig, 500);
-    buffer_init(&promise);
     buffer_append_view(&promise, buffer_view(&rig->disk.promise));
     rig_free(rig);
     rig = rig_new((struct rig_options){.promise = buffer_view(&promise), .stays_alone = true});

@@ -24,8 +24,7 @@ static struct rig *rig_in_round(void) {
 
 static void summary_from(struct rig *rig, char peer, enum exchange_message_kind kind,
                          const struct message_summary *summary) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_summary(&frames, kind, summary);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
@@ -126,8 +125,7 @@ static void roots_of_one_who_has_not_heard_of_a_loss_are_no_meeting(void **state
     replica_lost(rig->shard, (struct partition){1});
     for (uint32_t heard = 0; heard < 2; heard++) {
         struct message_roots head = {.ring = ring_digest(rig->ring), .your_losses = heard};
-        struct buffer frames;
-        buffer_init(&frames);
+        struct buffer frames = {0};
         size_t begun = message_begin_roots(&frames, &head);
         message_add_root(&frames, &(struct exchange_root){.partition = {0}, .root = (struct digest){0}});
         frame_end(&frames, begun);
@@ -140,8 +138,7 @@ static void roots_of_one_who_has_not_heard_of_a_loss_are_no_meeting(void **state
 
 static void root_from(struct rig *rig, char peer, struct partition partition, struct digest digest) {
     struct message_roots head = {.ring = ring_digest(rig->ring), .losses = 7};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t begun = message_begin_roots(&frames, &head);
     message_add_root(&frames, &(struct exchange_root){.partition = partition, .root = digest});
     frame_end(&frames, begun);

@@ -27,12 +27,9 @@ static void root_from(struct rig *rig, char peer, struct partition partition) {
 
 /* Without an object, it is an empty batch of tree nodes. */
 static void parcel_from(struct rig *rig, char peer, const char *key, const char *object, uint64_t pull, bool is_end) {
-    struct compressor compressor;
-    struct buffer list;
-    struct buffer frames;
-    compressor_init(&compressor);
-    buffer_init(&list);
-    buffer_init(&frames);
+    struct compressor compressor = {0};
+    struct buffer list = {0};
+    struct buffer frames = {0};
     if (object != NULL) {
         parcel_add(&list,
                    &(struct parcel_object){rig_key_name(rig, key), notation_object_bytes(&rig->notation, object)});
@@ -55,8 +52,7 @@ static void parcel_from(struct rig *rig, char peer, const char *key, const char 
 }
 
 static void fill_from(struct rig *rig, char peer, const char *key) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_fill(&frames, &(struct message_fill){.partition = rig_partition(rig, key), .pull = 5});
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);

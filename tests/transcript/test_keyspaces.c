@@ -101,10 +101,8 @@ static void who_is_behind_is_told_before_anything_else(void **state) {
 
 static void hear_table(struct rig *rig, char peer, bool is_bulk, uint64_t version, uint8_t write_quorum) {
     struct keyspace_table table = rig->keyspaces;
-    struct buffer bytes;
-    struct buffer frames;
-    buffer_init(&bytes);
-    buffer_init(&frames);
+    struct buffer bytes = {0};
+    struct buffer frames = {0};
     table.version = version;
     table.keyspaces[0].write_quorum = write_quorum;
     keyspace_table_encode(&bytes, &table);

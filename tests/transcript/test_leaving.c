@@ -2,9 +2,8 @@
 #include "core_harness.h"
 
 static void peer_says(struct rig *rig, char peer, bool is_bulk, enum message_kind kind) {
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_ping ping = {.wall = rig->moment.wall, .now = rig->moment.now};
-    buffer_init(&frames);
     if (kind == MESSAGE_LEAVING) {
         message_encode_leaving(&frames);
     } else {
@@ -79,8 +78,7 @@ static void its_next_process_is_asked_again(void **state) {
     hello.run++;
     link_sends_hello(rig, link, &hello);
     assert_int_equal(shard_reachable_members(rig->shard), 3);
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_leaving(&frames);
     link_sends(rig, late, buffer_view(&frames)); /* says nothing of this one */
     buffer_release(&frames);

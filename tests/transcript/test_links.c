@@ -211,8 +211,7 @@ static void check_release(uint16_t protocol, struct release release, const char 
     link_sends_hello(rig, link, &hello);
     assert_int_equal(shard_reachable_members(rig->shard), 2);
 
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     core_describe(rig->shard, VIEW("members"), &text);
     buffer_append_view(&text, view_of("", 1));
     char expected[64];
@@ -245,9 +244,8 @@ static void a_message_that_is_not_of_the_links_protocol_ends_it(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.protocol = PROTOCOL_VERSION_LEAST});
     rig->shows_links = true;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_ping ping = {.wall = rig->moment.wall, .now = rig->moment.now};
-    buffer_init(&frames);
     message_encode_ping(&frames, MESSAGE_PING, &ping, PROTOCOL_VERSION);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);
@@ -289,9 +287,8 @@ static void a_link_begins_with_a_greeting(void **state) {
     struct rig *rig = alone();
     struct fake_link *link = link_connects(rig, 'B');
     rig_forget(rig);
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_ping ping = {.wall = rig->moment.wall};
-    buffer_init(&frames);
     message_encode_ping(&frames, MESSAGE_PING, &ping, PROTOCOL_VERSION);
     link_sends(rig, link, buffer_view(&frames));
     says(rig, "refused: the connection did not start with a handshake", "closes B");
@@ -323,8 +320,7 @@ static void a_corrupt_frame_ends_the_link(void **state) {
 static void a_message_of_a_later_protocol_is_passed_over(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t position = frame_begin(&frames, 200);
     buffer_append_view(&frames, VIEW("news"));
     frame_end(&frames, position);
@@ -542,8 +538,7 @@ static void a_message_that_comes_in_pieces_is_a_sign_of_life(void **state) {
         .key = rig_key_name(rig, "k"),
         .object = notation_object_bytes(&rig->notation, "b1=x*3000000"),
     };
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_put(&frames, &put);
     rig->shows_links = true;
     rig->is_silent[1] = true;

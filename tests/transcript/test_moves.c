@@ -32,7 +32,7 @@ struct chain {
 
 static void then(struct rig *rig, struct chain *chain, const struct membership_event *events, size_t count) {
     if (chain->version == 0) {
-        membership_init(&chain->log);
+        chain->log = (struct membership){0};
         chain->version = roster_version(rig->shard);
     }
     chain->version++;
@@ -53,8 +53,7 @@ static void then_one(struct rig *rig, struct chain *chain, enum membership_kind 
 
 /* The shard learns all that is in the chain, at once. */
 static void adopts(struct rig *rig, struct chain *chain) {
-    struct buffer events;
-    buffer_init(&events);
+    struct buffer events = {0};
     membership_encode(&events, &chain->log, roster_version(rig->shard));
     step_begin(rig);
     assert_true(roster_chosen(rig->shard, buffer_view(&events)));
@@ -350,9 +349,8 @@ static void keep_a_hint_and_become_an_owner(struct rig *rig, struct chain *chain
     pass_ms(rig, 4000);
     struct membership_event move[2] = {weight(rig, 'D', 50), {.kind = MEMBERSHIP_MOVE}};
     /* A key of A, B, C that D is to own. */
-    struct membership log;
+    struct membership log = {0};
     struct ring *joint;
-    membership_init(&log);
     (void)membership_merge(&log, &rig->shard->roster->log);
     for (int i = 0; i < 2; i++) {
         struct membership_event event = move[i];

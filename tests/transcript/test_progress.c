@@ -48,8 +48,7 @@ static void a_write_waits_while_an_owner_stores_what_it_had_before(void **state)
 }
 
 static void says_that_its_disk_moves(struct rig *rig, char peer) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_moving(&frames);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);

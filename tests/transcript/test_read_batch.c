@@ -136,9 +136,8 @@ static void fallbacks_are_asked_when_a_replica_is_lost(void **state) {
 static void a_new_ring_ends_the_batch(void **state) {
     (void)state;
     struct rig *rig = rig_with_batch((struct rig_options){.members = 4});
-    struct membership log;
+    struct membership log = {0};
     struct buffer events = {0};
-    membership_init(&log);
     const struct membership_event event = {.kind = MEMBERSHIP_EXCUSE,
                                            .lamport = roster_version(rig->shard) + 1,
                                            .issuer = rig->ids[1],

@@ -29,11 +29,9 @@ static struct message_report report_of_c(const struct rig *rig) {
 }
 
 static void peer_wants(struct rig *rig, char peer, char of) {
-    struct buffer list;
-    struct buffer frames;
+    struct buffer list = {0};
+    struct buffer frames = {0};
     struct gossip_record record = {.id = rig->ids[of - 'A']};
-    buffer_init(&list);
-    buffer_init(&frames);
     gossip_list_add(&list, MESSAGE_GOSSIP_WANT, &record);
     struct gossip_word word = {.kind = MESSAGE_GOSSIP_WANT, .list = buffer_view(&list)};
     message_encode_gossip(&frames, &word);
@@ -174,15 +172,12 @@ static void one_that_is_behind_is_told_and_one_that_is_ahead_is_answered(void **
 
 /* The next entry: that one is dead. */
 static void frame_excuse(struct rig *rig, struct buffer *frames, char member) {
-    struct membership log;
-    struct membership entry;
+    struct membership log = {0};
+    struct membership entry = {0};
     struct ring *ring;
     struct membership_event event = {.lamport = 4, .issuer = rig->ids[1], .kind = MEMBERSHIP_EXCUSE};
-    struct buffer events;
+    struct buffer events = {0};
     event.member.id = rig->ids[member - 'A'];
-    membership_init(&log);
-    membership_init(&entry);
-    buffer_init(&events);
     (void)membership_merge(&log, &rig->birth);
     assert_int_equal(membership_add(&log, &event), MEMBERSHIP_ADDED);
     assert_int_equal(membership_add(&entry, &event), MEMBERSHIP_ADDED);
@@ -202,8 +197,7 @@ static void a_removed_member_stays_out(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     struct member_record record = record_of_c(RUN_OF_C);
     struct gossip_record found;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     peer_tells_record(rig, 'B', 'C', 10, &record);
     assert_true(gossip_record(&rig->shard->records->gossip, (struct member_index){2}, &found));
     frame_excuse(rig, &frames, 'C');
@@ -221,8 +215,7 @@ static void a_removed_member_stays_out(void **state) {
 static void a_removed_member_tells_no_later_log(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     frame_excuse(rig, &frames, 'C');
     peer_sends(rig, 'B', 0, false, &frames);
     rig_forget(rig);
@@ -240,8 +233,7 @@ static void a_removed_member_tells_no_later_log(void **state) {
 static void a_stale_restart_is_brought_up_to_date_before_anything_else(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.stays_alone = true});
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     frame_excuse(rig, &frames, 'C'); /* and the peers know it */
     rig->shows_links = true;
     struct fake_link *link = link_connects(rig, 'B');
@@ -304,13 +296,11 @@ static void a_restart_knows_where_members_were_last(void **state) {
     struct member_record record = record_at("10.0.1.3:7000", "10.0.1.3:17000", RUN_OF_C);
     peer_tells_record(rig, 'B', 'C', 10, &record);
     pass_ms(rig, 200);
-    struct membership log;
+    struct membership log = {0};
     struct roster_kept found;
-    struct buffer kept;
-    buffer_init(&kept);
+    struct buffer kept = {0};
     buffer_append_view(&kept, buffer_view(&rig->disk.membership));
     rig_free(rig);
-    membership_init(&log);
     assert_true(roster_read(buffer_view(&kept), &log, &found));
     assert_int_equal(log.count, 3);
     membership_release(&log);
@@ -323,7 +313,7 @@ static void a_restart_knows_where_members_were_last(void **state) {
     struct roster_kept again;
     struct node_id id;
     struct member_addresses addresses;
-    membership_init(&log);
+    log = (struct membership){0};
     assert_true(roster_read(buffer_view(&rig->disk.membership), &log, &again));
     membership_release(&log);
     struct reader list = reader_of(again.addresses);
@@ -339,8 +329,7 @@ static void a_restart_knows_where_members_were_last(void **state) {
 
 static void for_itself_a_node_goes_by_its_configuration(void **state) {
     (void)state;
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     (void)list_of(&list, 'A', "10.0.2.1:7000", "10.0.2.1:17000");
     struct rig *rig = rig_new((struct rig_options){.configured_addresses = buffer_view(&list)});
     assert_true(nodes_show(rig, "10.0.2.1:7000@17000 myself"));
@@ -352,8 +341,7 @@ static void for_itself_a_node_goes_by_its_configuration(void **state) {
 
 static void one_that_is_not_where_it_was_is_looked_for_where_the_configuration_says(void **state) {
     (void)state;
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     (void)list_of(&list, 'B', "10.0.2.2:7000", "10.0.2.2:17000");
     struct rig *rig =
         rig_new((struct rig_options){.members = 2, .configured_addresses = buffer_view(&list), .stays_alone = true});
@@ -399,8 +387,7 @@ typedef void spoil_hello(struct message_hello *hello);
 static void knock(struct rig *rig, spoil_hello *spoil, const struct member_record *record) {
     struct fake_link *link = link_accepts(rig, 'B', 0, false);
     struct message_hello hello = rig_hello(rig, 'B', 0, false);
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     hello.is_knock = true;
     if (spoil != NULL) {
         spoil(&hello);
@@ -453,8 +440,7 @@ static void contradicted_it_goes_above_what_it_told_and_knocks_again(void **stat
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 2, .self = 1, .stays_alone = true});
     struct member_record before = record_at("10.0.9.2:7000", "10.0.9.2:17000", 6);
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     pass_ms(rig, 1100);
     struct fake_link *link = link_connects(rig, 'A');
     uint64_t generation = rig->last_stamp.generation + 1000;

@@ -34,8 +34,7 @@ static struct rig *rig_replaced(void) {
 
 /* The peer says that all of its replicas are in this state. */
 static void peer_is(struct rig *rig, char peer, enum replica_state state) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t begun = frame_begin(&frames, MESSAGE_REPLICA_STATES);
     for (uint32_t index = 0; state != REPLICA_COMPLETE && index < ring_partition_count(rig->ring); index++) {
         message_add_replica_state(&frames, (struct replica_state_entry){{(uint16_t)index}, state});
@@ -48,8 +47,7 @@ static void peer_is(struct rig *rig, char peer, enum replica_state state) {
 
 /* Anti-entropy finds all partitions equal to the peer's. */
 static void peer_is_equal(struct rig *rig, char peer) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_summary(&frames, MESSAGE_ALL_SAME,
                            &(struct message_summary){.ring = ring_digest(rig->ring),
                                                      .your_losses = rig->shard->exchange->losses,

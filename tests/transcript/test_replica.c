@@ -131,8 +131,7 @@ static struct message_put good_put(struct rig *rig) {
 }
 
 static void send_put(struct rig *rig, const struct message_put *put) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_put(&frames, put);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);
@@ -173,8 +172,7 @@ static void a_read_of_the_wrong_partition_is_no_absence(void **state) {
     struct message_read read = {.request = 5, .partition = rig_partition(rig, "k"), .key = rig_key_name(rig, "k")};
     read.partition.value ^= 1;
     read.placement_mark = ring_placement_mark(rig->ring, read.partition);
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_read(&frames, &read);
     peer_sends(rig, 'B', 0, false, &frames);
     says(rig, "B: refused");

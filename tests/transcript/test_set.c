@@ -77,8 +77,7 @@ static void a_new_run_draws_a_new_actor(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     struct local_actor before = {.run = 6, .actor = 'b', .n = 3};
     struct object object = notation_object(&rig->notation, "b3=x");
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     record_encode(&bytes, &before, &object);
     disk_record_set(disk_record(&rig->disk, rig_key_name(rig, "k")), buffer_view(&bytes));
     buffer_release(&bytes);

@@ -237,8 +237,7 @@ static void peer_raves(struct soak *soak) {
     uint8_t body[64];
     size_t size = (size_t)rng_below(&soak->rng, sizeof(body));
     rng_fill(&soak->rng, body, size);
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t position = frame_begin(&frames, (uint8_t)rng_below(&soak->rng, 12));
     buffer_append(&frames, body, size);
     frame_end(&frames, position);

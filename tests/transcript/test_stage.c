@@ -65,13 +65,10 @@ static void who_comes_back_is_told_again(void **state) {
 }
 
 static void hear_list(struct rig *rig, char peer, uint64_t time, bool is_empty) {
-    struct membership list;
-    struct buffer events;
-    struct buffer frames;
+    struct membership list = {0};
+    struct buffer events = {0};
+    struct buffer frames = {0};
     struct membership_event event = {.kind = MEMBERSHIP_LEAVE, .member.id = {{'C'}}};
-    buffer_init(&events);
-    buffer_init(&frames);
-    membership_init(&list);
     stage_placeholder(&event);
     assert_int_equal(membership_add(&list, &event), MEMBERSHIP_ADDED);
     if (!is_empty) {
@@ -166,8 +163,7 @@ static void who_waits_to_join_is_forgotten_when_silent(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     struct member member = {.id = {{'Z'}}, .zone = "zone", .weight = 1, .client_address = "a:1", .peer_address = "a:2"};
     struct members_seeker seeker = {.member = member};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     size_t begun = frame_begin(&frames, MESSAGE_SEEKER);
     members_write_seeker(&frames, &seeker);
     frame_end(&frames, begun);
@@ -186,8 +182,7 @@ static void what_seekers_say_is_read_strictly(void **state) {
     (void)state;
     struct members_seeker seeker = {.member = {.zone = "z", .client_address = "a:1", .peer_address = "a:2"}};
     struct members_seeker read;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     members_write_seeker(&bytes, &seeker);
     for (size_t size = 0; size <= buffer_size(&bytes); size++) {
         struct reader reader = reader_of(view_slice(buffer_view(&bytes), 0, size));

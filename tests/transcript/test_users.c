@@ -7,16 +7,14 @@
 static void votes(struct rig *rig, char peer, enum consensus_kind kind) {
     const struct consensus *machine = &rig->shard->users->table->changes.paxos.machine;
     struct consensus_word word = {.kind = kind, .version = machine->version, .ballot = machine->proposer.ballot};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_table_vote(&frames, TABLE_USERS, &word);
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
 }
 
 static void knows(struct rig *rig, char peer, uint64_t version) {
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_table_progress(&frames, TABLE_USERS, &(struct table_progress){.version = version, .whole = version});
     peer_sends(rig, peer, 0, false, &frames);
     buffer_release(&frames);
@@ -94,8 +92,7 @@ static void who_does_not_say_that_he_has_it_is_told_again(void **state) {
 static void who_is_told_again_says_that_he_has_it(void **state) {
     (void)state;
     struct rig *rig = with_ann();
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     cluster_table_encode(rig->shard->users->table, &frames);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);

@@ -75,8 +75,7 @@ static void deleting_with_a_context_leaves_what_it_has_not_seen(void **state) {
 static void siblings_have_a_limit_for_clients(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     for (int i = 1; i <= LIMIT_SIBLINGS; i++) {
         print_format(&text, "%sb%d!=x", i == 1 ? "" : " & ", i + 1);
     }

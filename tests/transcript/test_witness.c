@@ -65,8 +65,7 @@ static void what_others_tell_of_theirs_is_told_back(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     uint64_t run = rig_hello(rig, 'B', 0, false).run;
     struct message_bound bound = {.store = 11, .run = run, .bound = {13}};
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_bound(&frames, &bound);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);
@@ -87,8 +86,7 @@ static void stores_that_others_remember_are_told_to_all(void **state) {
     struct rig *rig = rig_remembered_as((struct witnessed){.store = 4, .run = 4, .bound = {5000}, .retired = {3}});
     uint64_t before[WITNESS_RETIRED] = {4, 3};
     assert_memory_equal(rig->shard->witness->own.retired, before, sizeof(before));
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     message_encode_stores_before(&frames, before);
     peer_sends(rig, 'B', 0, false, &frames);
     buffer_release(&frames);

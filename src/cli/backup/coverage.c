@@ -36,10 +36,9 @@ struct replicas {
 /* ---- the cluster that the backups describe ---- */
 
 static struct ring *ring_of(const struct store_birth *metadata) {
-    struct membership log;
+    struct membership log = {0};
     struct roster_kept kept;
     struct ring *ring = NULL;
-    membership_init(&log);
     if (roster_read(buffer_view(&metadata->membership), &log, &kept)) {
         (void)ring_new(&log, kept.shape, &ring);
     }

@@ -112,7 +112,6 @@ static bool check_manifest(struct backup_reader *reader, struct backup_folder *b
 static void stream_open(struct stream *stream, const struct backup *backup, enum leaf_family family) {
     *stream = (struct stream){.leaf = backup->leaf, .port = backup->port, .family = family};
     leaf_run_init(&stream->run, family, RUN_RECORDS, RUN_BYTES);
-    buffer_init(&stream->from);
 }
 
 static void stream_close(struct stream *stream) {
@@ -140,8 +139,7 @@ static void stream_read(struct stream *stream) {
         buffer_append_byte(&stream->from, 0);
     }
     if (status != LEAF_DONE) {
-        struct buffer next;
-        buffer_init(&next);
+        struct buffer next = {0};
         stream->holes++;
         stream->is_last_run =
             !rocksdb_leaf_pass_damage(stream->leaf, stream->family, buffer_view(&stream->from), &next) ||
@@ -234,8 +232,6 @@ struct backup_reader *backup_reader_open(const char *const *folders, size_t coun
                                          char ret_error[BACKUP_ERROR_SIZE]) {
     struct backup_reader *reader = heap_take_zeroed(sizeof(*reader));
     reader->backups = heap_take_zeroed(count * sizeof(*reader->backups));
-    arena_init(&reader->arena);
-    buffer_init(&reader->key);
     reader->report = report;
     backup_allow_many_files();
     size_t readable = 0;

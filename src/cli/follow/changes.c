@@ -56,7 +56,6 @@ static struct tracked_key *find_or_add(struct changes *changes, uint64_t databas
 static void enter(struct changes *changes, struct tracked_key *key, enum key_state state) {
     changes->bytes -= buffer_size(&key->log);
     buffer_release(&key->log);
-    buffer_init(&key->log);
     key->state = state;
     if (state == KEY_CLEAN && !key->is_queued) {
         changes->bytes -= sizeof(*key) + key->size;

@@ -31,8 +31,7 @@ static void append_escaped(struct buffer *text, struct view bytes) {
 }
 
 static json_t *escaped_string(const char *prefix, struct view bytes, size_t bytes_max) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     buffer_append_view(&text, view_of_string(prefix));
     append_escaped(&text, view_slice(bytes, 0, bytes.size < bytes_max ? bytes.size : bytes_max));
     buffer_append_view(&text, bytes.size > bytes_max ? VIEW("...") : VIEW(""));
@@ -127,8 +126,7 @@ static void append_items(struct buffer *text, const json_t *finding) {
 }
 
 static void print_findings(const json_t *findings, const char *label, const struct command *command) {
-    struct buffer items;
-    buffer_init(&items);
+    struct buffer items = {0};
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
         buffer_clear(&items);

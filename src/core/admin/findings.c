@@ -356,7 +356,6 @@ static void compare_releases(struct survey *survey) {
 void findings_each(const struct shard *shard, void (*visit)(void *context, const struct finding *finding),
                    void *context) {
     struct survey survey = {.shard = shard, .visit = visit, .context = context};
-    buffer_init(&survey.detail);
     for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         if (ring_is_awaited(shard->ring, ring_nth_by_id(shard->ring, nth))) {
             classify(&survey, ring_nth_by_id(shard->ring, nth));

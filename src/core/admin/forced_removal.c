@@ -48,8 +48,7 @@ static void encode_entry(const struct shard *shard, struct buffer *bytes) {
     const struct node_id issuer = ring_member(shard->ring, ring_nth_by_id(shard->ring, 0))->id;
     struct membership_event event = {
         .lamport = roster_version(shard) + 1, .issuer = issuer, .kind = MEMBERSHIP_ABORT, .member.id = issuer};
-    struct membership entry;
-    membership_init(&entry);
+    struct membership entry = {0};
     if (ring_phase(shard->ring) == RING_GATHERING || ring_phase(shard->ring) == RING_JOINT) {
         (void)membership_add(&entry, &event);
     }
@@ -64,8 +63,7 @@ static void encode_entry(const struct shard *shard, struct buffer *bytes) {
 
 /* Returns the version that the events are for, or 0 unless they declare other current members dead. */
 static uint64_t decode_entry(const struct shard *shard, struct view events, struct member_set *ret_lost) {
-    struct membership entry;
-    membership_init(&entry);
+    struct membership entry = {0};
     member_set_clear(ret_lost);
     bool is_valid = membership_decode(events, &entry);
     for (size_t i = 0; is_valid && i < entry.count; i++) {
@@ -200,8 +198,7 @@ static void append_entry(struct shard *shard) {
     if (majorities_count_lost(shard, &shard->forced_removal->excluded) > 0) {
         data_loss_majority_found(shard);
     }
-    struct buffer entry;
-    buffer_init(&entry);
+    struct buffer entry = {0};
     encode_entry(shard, &entry);
     bool is_appended = roster_chosen(shard, buffer_view(&entry));
     ENSURE(is_appended);

@@ -84,8 +84,7 @@ static void add_troubles(struct json *json, uint64_t troubles) {
 }
 
 static void add_finding(void *json, const struct finding *finding) {
-    struct buffer sentence;
-    buffer_init(&sentence);
+    struct buffer sentence = {0};
     finding_explain(finding, &sentence);
     json_begin(json, JSON_NO_NAME, '{');
     add_string(json, "name", finding_name(finding->kind));
@@ -328,8 +327,8 @@ static const char *seeker_problem(const struct shard *shard, const struct member
 
 static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
     struct members_seeker seeker;
-    struct buffer events;
-    struct buffer text;
+    struct buffer events = {0};
+    struct buffer text = {0};
     const struct view users_hash = read_sized(reader);
     const char *problem =
         members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash) : "ERR syntax error";
@@ -337,8 +336,6 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
     }
-    buffer_init(&events);
-    buffer_init(&text);
     if (!node_id_equal(seeker.member.id, MEMBERS_INQUIRY_ID)) {
         stage_heard(shard, &seeker.member);
     }
@@ -374,8 +371,7 @@ static void commit(struct shard *shard, struct reader *reader, const struct orig
 
 void members_asked(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct reader reader = reader_of(operation->value);
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     uint8_t question = read_u8(&reader);
     if (question == MEMBERS_STATUS) {
         members_describe(shard, &text);

@@ -14,7 +14,6 @@ static bool id_is_zero(struct node_id id) {
 
 void stage_init(struct shard *shard) {
     struct stage *stage = shard->stage;
-    membership_init(&stage->list);
     if (shard_is_first(shard)) {
         size_t members = shard_member_capacity(shard);
         stage->told = ARENA_ZEROED(&shard->permanent, uint32_t, members);
@@ -27,8 +26,7 @@ void stage_release(struct shard *shard) {
 }
 
 uint64_t stage_digest(const struct shard *shard) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     write_u64(&text, roster_version(shard));
     membership_encode(&text, &shard->stage->list, 0);
     uint64_t digest = hash64(buffer_view(&text), 0);
@@ -50,8 +48,7 @@ static bool is_other_member(const struct shard *shard, struct member_index membe
 /* Whoever has not had this list by the link that is up; nobody needs to be told of one that never was. */
 static void tell(struct shard *shard) {
     struct stage *stage = shard->stage;
-    struct buffer events;
-    buffer_init(&events);
+    struct buffer events = {0};
     membership_encode(&events, &stage->list, 0);
     struct message_stage message = {.time = stage->time, .by = stage->by, .events = buffer_view(&events)};
     for (uint16_t index = 0; stage->time.value > 0 && index < ring_member_count(shard->ring); index++) {
@@ -178,9 +175,8 @@ static const char *add_problem(const struct shard *shard, const struct membershi
 
 /* Leaves the list as it was if the result would break a rule of regions. */
 static const char *add_events(struct shard *shard, struct membership *asked) {
-    struct membership list;
+    struct membership list = {0};
     const char *problem = NULL;
-    membership_init(&list);
     (void)membership_merge(&list, &shard->stage->list);
     for (struct membership_event *event = asked->events; event < asked->events + asked->count; event++) {
         rules_complete_event(shard, event);
@@ -199,9 +195,8 @@ static const char *add_events(struct shard *shard, struct membership *asked) {
 
 const char *stage_add(struct shard *shard, struct view events) {
     struct stage *stage = shard->stage;
-    struct membership asked;
+    struct membership asked = {0};
     const char *problem = NULL;
-    membership_init(&asked);
     if (!membership_decode(events, &asked) || !events_are_changes(&asked)) {
         problem = "these changes are malformed or cannot be staged";
     }
@@ -301,8 +296,7 @@ static void forget_silent(struct shard *shard) {
 static void receive_list(struct shard *shard, const struct source *source, struct view body) {
     struct stage *stage = shard->stage;
     struct message_stage message;
-    struct membership list;
-    membership_init(&list);
+    struct membership list = {0};
     if (!message_decode_stage(body, &message) || !membership_decode(message.events, &list)) {
         membership_release(&list);
         return;
@@ -346,8 +340,7 @@ static void end_commit(struct shard *shard, enum outcome outcome, const char *de
 /* NULL, or why there is no such entry now. */
 static const char *propose(struct shard *shard, enum stage_step step) {
     struct stage *stage = shard->stage;
-    struct membership asked;
-    membership_init(&asked);
+    struct membership asked = {0};
     for (size_t index = 0; index < stage->entry_count; index++) {
         (void)membership_add(&asked, &stage->entry[index]);
     }

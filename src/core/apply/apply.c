@@ -698,10 +698,9 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
     if (operation_is(operation, TRAIT_COMMAND)) {
         kept.value = arena_copy(env->arena, operation->value);
     }
-    struct buffer reply;
+    struct buffer reply = {0};
     struct apply_env own_env = *env;
     struct effect effect;
-    buffer_init(&reply);
     own_env.reply = &reply;
     struct result result = apply_evaluate(&draft->object, &kept, &own_env, &effect);
     if (env->events != NULL) {

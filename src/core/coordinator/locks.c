@@ -64,8 +64,7 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
         .object = copy->record.object_bytes,
     };
     message.reserved_count = item_leases_of(shard, request->operation.key, &message.reserved);
-    struct buffer encoded;
-    buffer_init(&encoded);
+    struct buffer encoded = {0};
     held_message_encode(&encoded, &message);
     request_keep(shard, &request->reply.object, buffer_view(&encoded));
     buffer_release(&encoded);

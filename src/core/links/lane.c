@@ -222,7 +222,7 @@ struct link *link_new(struct shard *shard, struct lane *lane, enum link_state st
     link->last_heard = shard_now(shard);
     link->last_sent = shard_now(shard);
     link->probe_at = instant_after_ms(shard_now(shard), PROBE_MS);
-    frame_reader_init(&link->reader);
+    link->reader = (struct frame_reader){0};
     list_push_back(&shard->links, &link->all);
     return link;
 }

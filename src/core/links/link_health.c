@@ -29,8 +29,7 @@ void link_health_check(struct shard *shard, struct health_report *report) {
     uint64_t slow_ms = shard->options.deadline_ms / DEADLINE_DIVISOR;
     slow_ms = slow_ms < SLOW_MS_MIN ? SLOW_MS_MIN : slow_ms;
     struct health_report dead = {0}; /* added last, so that stopped nodes cannot crowd out a broken link */
-    struct buffer limit;
-    buffer_init(&limit);
+    struct buffer limit = {0};
     text_append_number(&limit, slow_ms);
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct peer *peer = &shard->peers[index];

@@ -37,8 +37,7 @@ static void answer(struct shard *shard, enum outcome outcome, const char *detail
 
 /* The events of the latest version, as the log has them. */
 static bool was_chosen(struct shard *shard) {
-    struct buffer latest;
-    buffer_init(&latest);
+    struct buffer latest = {0};
     membership_encode(&latest, &shard->roster->log, roster_version(shard) - 1);
     bool is_same = view_equal(buffer_view(&latest), blob_view(&shard->council->entry));
     buffer_release(&latest);
@@ -214,8 +213,7 @@ static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {
 /* ---- proposals ---- */
 
 static struct view entry_of(struct shard *shard, const struct membership_event *events, size_t count) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (size_t index = 0; index < count; index++) {
         struct membership_event event = events[index];
         rules_complete_event(shard, &event);
@@ -300,8 +298,7 @@ static void refuse(struct shard *shard, const struct origin *origin, const char 
 
 void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms, const struct origin *origin) {
     struct council *council = shard->council;
-    struct membership asked;
-    membership_init(&asked);
+    struct membership asked = {0};
     const char *problem = "the membership change is malformed, or this version does not support it";
     if (membership_decode(events, &asked) && asked.count > 0 && asked.count <= ENTRY_EVENTS_MOST) {
         problem = rules_problem(shard, &asked);

@@ -189,8 +189,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         return;
     }
     table.version = shard->options.keyspaces->version + 1;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     keyspace_table_encode(&bytes, &table);
     everyone_ask(shard, QUESTION_KEYSPACES, (struct hybrid_time){0}, buffer_view(&bytes));
     buffer_release(&bytes);

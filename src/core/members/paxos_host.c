@@ -27,8 +27,7 @@ static void send_message(void *self, struct member_index to, const struct consen
 static void store_promise(void *self, uint64_t number, const struct consensus_state *state) {
     struct paxos_host *host = self;
     struct storage *storage = &host->shard->options.storage;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     consensus_state_write(&bytes, state);
     const uint64_t token = write_token(host->shard, host->subject->on_durable, host->subject->first_write_id + number);
     enum storage_status status =

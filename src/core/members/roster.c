@@ -12,7 +12,6 @@ static write_handler on_durable;
 
 void roster_init(struct shard *shard) {
     struct roster *roster = shard->roster;
-    membership_init(&roster->log);
     if (shard->options.log != NULL) {
         (void)membership_merge(&roster->log, shard->options.log);
         shard->options.log = NULL; /* lent for the start alone */
@@ -53,8 +52,7 @@ uint64_t roster_durable(const struct shard *shard) {
 /* ---- keeping ---- */
 
 static void write_addresses(const struct shard *shard, struct buffer *bytes) {
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     addresses_write(shard, &list);
     write_sized(bytes, buffer_view(&list));
     buffer_release(&list);
@@ -63,7 +61,7 @@ static void write_addresses(const struct shard *shard, struct buffer *bytes) {
 static void keep(struct shard *shard) {
     struct roster *roster = shard->roster;
     struct storage *storage = &shard->options.storage;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     uint64_t clean = advance_clean_of_node(shard);
     bool is_kept = roster->durable == roster_version(shard) && roster->cleaned == clean &&
                    roster->addresses == shard->addresses->changes;
@@ -71,7 +69,6 @@ static void keep(struct shard *shard) {
         return;
     }
     council_log_is_to_be_kept(shard);
-    buffer_init(&bytes);
     write_u8(&bytes, KEPT_FORMAT);
     write_u64(&bytes, clean);
     write_u32(&bytes, ring_partition_count(shard->ring));
@@ -168,17 +165,15 @@ static struct ring *follow(const struct shard *shard, struct view events, struct
 }
 
 struct ring *roster_try(const struct shard *shard, struct view events, const char **ret_problem) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     struct ring *ring = follow(shard, events, &log, ret_problem);
     membership_release(&log);
     return ring;
 }
 
 static enum roster_news adopt(struct shard *shard, struct view events, const struct digest *expected) {
-    struct membership log;
+    struct membership log = {0};
     const char *problem;
-    membership_init(&log);
     struct ring *ring = follow(shard, events, &log, &problem);
     bool is_it = ring != NULL && (expected == NULL || digest_equal(*expected, ring_digest(ring)));
     if (!is_it) {
@@ -211,8 +206,7 @@ bool roster_chosen(struct shard *shard, struct view events) {
 /* ---- telling ---- */
 
 void roster_tell(struct shard *shard, struct buffer *output, uint64_t after) {
-    struct buffer events;
-    buffer_init(&events);
+    struct buffer events = {0};
     membership_encode(&events, &shard->roster->log, after);
     struct message_membership message = {
         .version = roster_version(shard), .ring = ring_digest(shard->ring), .events = buffer_view(&events)};

@@ -148,11 +148,10 @@ static void append_voters(const struct shard *shard, struct buffer *ids) {
 
 bool table_has_current_voters(const struct cluster_table *table) {
     struct table_record record;
-    struct buffer ids;
+    struct buffer ids = {0};
     if (table->version == 0 || MUTANT(USERS_VOTERS_STAY) || !table_record_decode(blob_view(&table->record), &record)) {
         return true;
     }
-    buffer_init(&ids);
     append_voters(table->shard, &ids);
     bool are_current = view_equal(buffer_view(&ids), record.voters);
     buffer_release(&ids);
@@ -215,10 +214,8 @@ static bool apply(struct cluster_table *table, const struct table_change *change
                   struct buffer *problem) {
     struct table_record before = {0};
     struct table_record after = {0};
-    struct buffer contents;
-    struct buffer voters;
-    buffer_init(&contents);
-    buffer_init(&voters);
+    struct buffer contents = {0};
+    struct buffer voters = {0};
     (void)table_record_decode(blob_view(&table->record), &before);
     bool is_done = change->is_renewal;
     if (is_done) {
@@ -309,10 +306,8 @@ static void continue_check(const struct cluster_table *table, struct table_chang
 
 static void propose(struct cluster_table *table, struct table_change *change) {
     struct shard *shard = table->shard;
-    struct buffer record;
-    struct buffer problem;
-    buffer_init(&record);
-    buffer_init(&problem);
+    struct buffer record = {0};
+    struct buffer problem = {0};
     if (!apply(table, change, &record, &problem)) {
         struct result result = {.outcome = OUTCOME_REFUSED};
         result.detail = arena_copy(&shard->scratch, buffer_view(&problem));

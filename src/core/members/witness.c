@@ -124,8 +124,7 @@ void witness_receive(struct shard *shard, const struct source *source, uint8_t k
 
 static void write_down(struct shard *shard) {
     struct storage *storage = &shard->options.storage;
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct node_id node = ring_member(shard->ring, (struct member_index){index})->id;
         if (shard->witness->of[index].store != 0 && ring_is_present(shard->ring, (struct member_index){index})) {

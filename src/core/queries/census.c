@@ -664,8 +664,7 @@ static void on_read(struct shard *shard, uint64_t token, const struct result *re
 /* ---- being asked ---- */
 
 static void answer_question(struct shard *shard, const struct share_ask *ask, const struct origin *origin) {
-    struct buffer answer;
-    buffer_init(&answer);
+    struct buffer answer = {0};
     bool is_known = rule_of(ask->text) != NULL;
     if (is_known && ask->text.data[0] == THREAD_SHIPPING) {
         shipping_report_write(shard, view_slice(ask->text, 1, ask->text.size - 1), &answer);

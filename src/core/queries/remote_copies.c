@@ -322,7 +322,7 @@ static uint32_t copies_in_majorities(const struct ring *ring, struct region from
 static void begin_poll(struct shard *shard, struct region region) {
     struct remote_copies *state = shard->remote_copies;
     struct shipping_poll poll = {0};
-    struct buffer question;
+    struct buffer question = {0};
     for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
         const struct wait_progress *progress = progress_of(waiter);
         poll.wants_full_recount |= progress->wants_recount;
@@ -335,7 +335,6 @@ static void begin_poll(struct shard *shard, struct region region) {
     state->open_poll[region.value] = ++state->polls;
     state->poll_began[region.value] = shard_now(shard);
     state->poll_recounts[region.value] = poll.recounted_keys;
-    buffer_init(&question);
     write_u8(&question, THREAD_SHIPPING);
     shipping_poll_encode(&question, &poll);
     census_ask_region(shard, region, buffer_view(&question),

@@ -37,8 +37,6 @@ void inbox_init(struct inbox *inbox) {
     map_init(&inbox->by_id, 0);
     list_init(&inbox->all);
     pool_init(&inbox->pool, sizeof(struct delivery), 32);
-    buffer_init(&inbox->unpacked);
-    buffer_init(&inbox->group);
 }
 
 void inbox_release(struct inbox *inbox) {

@@ -11,7 +11,6 @@ static void turn_on(struct shard *shard) {
     struct shipping *shipping = ARENA_ZEROED(&shard->permanent, struct shipping, 1);
     shard->shipping = shipping;
     shipping->neighbour_lost_at = shard_now(shard);
-    compressor_init(&shipping->compressor);
     for (size_t i = 0; i < LIMIT_REGIONS; i++) {
         shipping->destinations[i].region.value = (uint8_t)i;
         outbox_init(&shipping->destinations[i].outbox);

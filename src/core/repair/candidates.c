@@ -42,8 +42,7 @@ void candidates_keep_done(struct candidates *candidates, struct blobs *blobs) {
     struct candidates_cursor cursor = candidates_first(candidates);
     struct proof_key key;
     if (candidates->done < candidates->count) {
-        struct buffer left;
-        buffer_init(&left);
+        struct buffer left = {0};
         while (proof_next_key(&cursor.list, &key)) {
             if ((marks_of(candidates)[cursor.index++] & CANDIDATE_DONE) != 0) {
                 message_add_proof(&left, &key);

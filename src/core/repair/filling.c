@@ -23,7 +23,6 @@ void filling_init(struct shard *shard) {
     filling->partitions = arena_take_zeroed(&shard->permanent, bytes);
     filling->serves_from = instant_after_ms(shard_now(shard), FILLING_JUDGED_MS);
     pool_init(&filling->request_pool, sizeof(struct fill_request), 64);
-    compressor_init(&filling->compressor);
     filling_adopt(shard);
 }
 

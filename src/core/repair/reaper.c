@@ -243,8 +243,7 @@ static enum storage_status load_same(struct shard *shard, const struct message_p
 /* Asked again for that key alone when storage has answered. */
 static void park(struct shard *shard, const struct source *source, uint8_t kind, const struct message_proof *message,
                  const struct proof_key *key) {
-    struct buffer body;
-    buffer_init(&body);
+    struct buffer body = {0};
     message_add_proof_head(&body, message);
     message_add_proof(&body, key);
     struct parked *parked = replica_park(shard, key->key, on_loaded, kind);
@@ -269,10 +268,9 @@ static bool awaits_leaders_time(const struct shard *shard, const struct message_
 static void on_prove(struct shard *shard, const struct source *source, const struct message_proof *message) {
     struct reader list = reader_of(message->list);
     struct proof_key key;
-    struct buffer proven;
+    struct buffer proven = {0};
     uint32_t count = 0;
     bool needs_leader = false;
-    buffer_init(&proven);
     label_hear(shard, message->number);
     struct message_proof head = {
         .partition = message->partition,
@@ -385,11 +383,10 @@ static void on_reap(struct shard *shard, const struct source *source, const stru
 static void on_confirmed(struct shard *shard, struct member_index from, const struct message_proof *message) {
     struct candidates *candidates = meant_by(shard, message, CANDIDATES_CONFIRMING);
     struct source self = {.shard = shard->options.shard_index};
-    struct buffer done;
+    struct buffer done = {0};
     if (candidates == NULL) {
         return;
     }
-    buffer_init(&done);
     if (!add_owner(shard, candidates, from, message, &done)) {
         shard->reaper->changed += candidates->count - candidates->done;
         end(shard, candidates); /* the next pass proves it anew */
@@ -410,8 +407,7 @@ static void on_confirmed(struct shard *shard, struct member_index from, const st
 static void on_confirm(struct shard *shard, const struct source *source, const struct message_proof *message) {
     struct reader list = reader_of(message->list);
     struct proof_key key;
-    struct buffer confirmed;
-    buffer_init(&confirmed);
+    struct buffer confirmed = {0};
     if (!MUTANT(FENCE_BEFORE_PROOF)) {
         label_hear_passed(shard, message->number);
     }

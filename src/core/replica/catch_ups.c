@@ -66,8 +66,6 @@ void catch_ups_init(struct shard *shard) {
     list_init(&jobs->expected);
     jobs->local.running_max = RUNNING_MAX;
     jobs->remote.running_max = REMOTE_RUNNING_MAX;
-    compressor_init(&jobs->compressor);
-    buffer_init(&jobs->converted);
     pool_init(&jobs->pool, sizeof(struct job), 16);
 }
 

@@ -62,7 +62,7 @@ static void load(const struct shard *shard, struct hybrid_time ret_times[LIMIT_K
 static void allocate(struct shard *shard) {
     struct horizons *horizons = shard->horizons;
     const size_t bytes = ring_partition_count(shard->ring) * sizeof(struct partition_horizons);
-    arena_init(&horizons->memory);
+    horizons->memory = (struct arena){0};
     horizons->table = shard->options.keyspaces;
     horizons->keyspaces = ARENA_ARRAY(&horizons->memory, struct keyspace_horizons, horizons->table->count);
     for (size_t i = 0; i < horizons->table->count; i++) {

@@ -26,7 +26,6 @@ void ingestion_init(struct ingestion *ingestion, struct partition partition, str
     *ingestion =
         (struct ingestion){.partition = partition, .began = now, .on_table = on_table, .next_report.ring = report_some};
     map_init(&ingestion->trees, 0);
-    arena_init(&ingestion->memory);
 }
 
 void ingestion_release(struct ingestion *ingestion) {

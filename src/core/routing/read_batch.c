@@ -57,7 +57,6 @@ void read_batches_init(struct shard *shard) {
     struct read_batches *batches = &shard->coordinator->read_batches;
     map_init(&batches->by_id, 64);
     list_init(&batches->all);
-    buffer_init(&batches->gathered);
 }
 
 void read_batches_release(struct shard *shard) {

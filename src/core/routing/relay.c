@@ -355,12 +355,11 @@ static void relay_disown(struct shard *shard, struct relay *relay) {
 
 static void let_go(struct shard *shard, const struct relay *relay, const struct result *result) {
     struct held_message held;
-    struct buffer message;
+    struct buffer message = {0};
     struct view key = relay->operation.key;
     if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &shard->scratch, &held)) {
         return;
     }
-    buffer_init(&message);
     settle_begin(&message, shard_wall(shard));
     settle_add(&message, &(struct settle_part){.hold = held.hold, .key = key});
     const struct operation operation = {

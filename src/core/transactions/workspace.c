@@ -5,8 +5,7 @@
 enum { GARBAGE_BYTES_MIN = 16 * 1024 * 1024 };
 
 void draft_move(struct draft *copy, struct arena *to) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     object_encode(&bytes, &copy->object);
     const struct collection_part *part = copy->object.collection;
     *copy = (struct draft){.stamp = copy->stamp,

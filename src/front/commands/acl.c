@@ -200,7 +200,7 @@ void run_acl_dryrun(struct call *call) {
     size_t count = call->count - 3;
     const struct command *command = command_named(front, arguments, count);
     struct user_line line;
-    struct rights rights;
+    struct rights rights = {0};
     struct view object = {0};
     if (!users_find(buffer_view(&front->users), call->arguments[2], &line)) {
         CALL_ERROR_OF(call, VIEW("ERR User '"), call->arguments[2], VIEW("' not found"));
@@ -214,7 +214,6 @@ void run_acl_dryrun(struct call *call) {
         call_wrong_arity(call, command);
         return;
     }
-    rights_init(&rights);
     rights_read(&rights, &front->commands, line.rules);
     enum denial denial = rights_check(&rights, command, arguments, count, &object);
     if (denial == DENIED_NOTHING) {

@@ -174,9 +174,8 @@ static void add_event(struct words *words, struct membership *log, struct member
 /* The changes in the arguments, as the value of that question. */
 static void submit_events(struct call *call, enum members_question question, bool is_entry) {
     struct words words = {.call = call, .next = question == MEMBERS_FORCE ? 3 : 2};
-    struct membership log;
+    struct membership log = {0};
     bool is_move = false;
-    membership_init(&log);
     while (!words.failed && words.next < call->count) {
         struct membership_event event = {0};
         is_move = read_event(&words, &event) || is_move;
@@ -269,13 +268,12 @@ void run_gramme_members_acknowledge_loss(struct call *call) {
 /* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
-    struct membership log;
+    struct membership log = {0};
     struct membership_event event = {0};
     struct members_seeker seeker;
     if (call_must_wait_alone(call)) {
         return;
     }
-    membership_init(&log);
     read_hex16(&words, seeker.cluster.bytes);
     read_hex16(&words, seeker.proof);
     read_member(&words, &event);

@@ -91,8 +91,7 @@ static void take_offer(struct answer *answer, struct move *move) {
     struct view bytes;
     (void)blocking_note_new_items(answer);
     if (offer_read(answer, &position, &bytes)) {
-        struct buffer bulk;
-        buffer_init(&bulk);
+        struct buffer bulk = {0};
         resp_write_bulk(&bulk, bytes);
         keep(answer, buffer_view(&bulk), position, bytes);
         buffer_release(&bulk);

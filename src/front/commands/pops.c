@@ -72,8 +72,7 @@ static void take_offer(struct answer *answer, struct pops *pops) {
     struct view position;
     struct view bytes;
     if (offer_read(answer, &position, &bytes)) {
-        struct buffer told;
-        buffer_init(&told);
+        struct buffer told = {0};
         resp_write_array(&told, 2);
         resp_write_bulk(&told, key_at(answer, pops->next - 1).shown);
         resp_write_bulk(&told, bytes);
@@ -230,7 +229,7 @@ static const struct pending_kind pop_kind = {
 /* `count` empty: one element, in the reply's short form. */
 static void begin_pops(struct call *call, const struct blocking *blocking, struct view end, struct view count) {
     struct buffer *kept = &call->front->encoding;
-    struct buffer command;
+    struct buffer command = {0};
     const enum key_mix mix = MUTANT(POP_USES_LEASE) ? KEYS_NONE : call_key_mix(call);
     struct pops pops = {.blocking = *blocking,
                         .offers = blocking->kind == VALUE_ITEM && count.size == 0 && (mix & KEYS_LINEARIZABLE) == 0};
@@ -246,7 +245,6 @@ static void begin_pops(struct call *call, const struct blocking *blocking, struc
         return;
     }
     buffer_clear(kept);
-    buffer_init(&command);
     write_bytes(kept, view_of(&pops, sizeof(pops)));
     for (size_t key = command_next_key(call->command, call->arguments, call->count, 0); key != 0;
          key = command_next_key(call->command, call->arguments, call->count, key)) {

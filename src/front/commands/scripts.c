@@ -140,8 +140,7 @@ static bool declares(const struct call *call, struct view text, enum script_flag
         return function != NULL && (function->flags & flag) != 0;
     }
     struct script_flags flags;
-    struct buffer ignored_error;
-    buffer_init(&ignored_error);
+    struct buffer ignored_error = {0};
     bool is_valid = script_read_flags(text, &flags, &ignored_error);
     buffer_release(&ignored_error);
     return is_valid && (flags.bits & flag) != 0;
@@ -282,15 +281,13 @@ void script_add_to_batch(struct call *call, struct buffer *batch) {
     bool is_read_only = (call->command->flags & COMMAND_READONLY) != 0;
     struct view text = text_of(call);
     struct script_message message;
-    struct buffer told;
-    buffer_init(&told);
+    struct buffer told = {0};
     struct buffer *reply = call->reply;
     call->reply = &told;
     if (text.data == NULL && calls_by_name(call)) {
         call_error(call, VIEW(NO_SCRIPT_ERROR));
     } else if (text_fits(call, text) && read_script(call, text, is_read_only, &message) && cache_script(call, text)) {
-        struct buffer encoded;
-        buffer_init(&encoded);
+        struct buffer encoded = {0};
         script_message_encode(&encoded, &message);
         batch_add_bytes(batch, BATCH_SCRIPT, buffer_view(&encoded));
         buffer_release(&encoded);

@@ -257,11 +257,10 @@ void run_gramme_put(struct call *call) {
 void run_gramme_hset(struct call *call) {
     struct operation operation = {.kind = OPERATION_UPDATE, .key = call->arguments[1]};
     struct view key = token_key(operation.key, call->arguments[2], call->turn->arena);
-    struct buffer command;
+    struct buffer command = {0};
     if (!read_write_options(call, 4, key, &operation)) {
         return;
     }
-    buffer_init(&command);
     type_arguments_encode(&command,
                           (struct view[]){VIEW("gramme.hset"), operation.key, call->arguments[2], call->arguments[3]},
                           4, call_protocol(call));

@@ -107,9 +107,8 @@ bool environment_expand(struct parser *parser, struct view *word) {
     if (parser->is_literal || view_find(*word, '$') == word->size) {
         return true;
     }
-    struct buffer text;
+    struct buffer text = {0};
     bool is_valid = true;
-    buffer_init(&text);
     for (struct view rest = *word; is_valid && rest.size > 0;) {
         size_t size = reference_size(rest);
         if (size > 0) {

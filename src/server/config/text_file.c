@@ -31,10 +31,8 @@ bool text_file_read(const char *path, struct buffer *text, struct config_error *
 
 bool text_file_read_value(struct parser *parser, const char *path, struct view *ret_text) {
     struct config_error error;
-    struct buffer bytes;
-    struct buffer text;
-    buffer_init(&bytes);
-    buffer_init(&text);
+    struct buffer bytes = {0};
+    struct buffer text = {0};
     bool is_read = text_file_read(path, &bytes, &error) || parser_fail(parser, "%s", error.text);
     if (is_read && encoding_read(buffer_view(&bytes), &text) == ENCODING_UNKNOWN) {
         is_read = parser_fail(parser, "%s is not text; save it as UTF-8", path);

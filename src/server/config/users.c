@@ -82,14 +82,13 @@ static bool is_there(const struct buffer *users, struct view name) {
 }
 
 bool parse_password(struct parser *parser, struct view password) {
-    struct buffer rules;
+    struct buffer rules = {0};
     if (buffer_size(&parser->config.password) > 0) {
         return parser_fail(parser, "'requirepass' is set twice");
     }
     if (!environment_expand_password(parser, &password, 0)) {
         return false;
     }
-    buffer_init(&rules);
     write_sized(&rules, VIEW("resetpass"));
     if (password.size == 0) {
         write_sized(&rules, VIEW("nopass"));
@@ -142,7 +141,7 @@ static bool parse_rules(struct parser *parser, struct view name, struct view lin
 
 static bool parse_user(struct parser *parser, struct view line) {
     struct view name;
-    struct buffer rules;
+    struct buffer rules = {0};
     bool has_name = take_word(&line, &name);
     if (has_name && !environment_expand(parser, &name)) {
         return false;
@@ -154,7 +153,6 @@ static bool parse_user(struct parser *parser, struct view line) {
     if (is_there(&parser->config.users, name)) {
         return parser_fail(parser, "user '%.*s' is defined twice", SHOWN(name));
     }
-    buffer_init(&rules);
     bool is_good = parse_rules(parser, name, line, &rules);
     if (is_good) {
         write_sized(&parser->config.users, name);

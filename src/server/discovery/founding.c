@@ -15,9 +15,8 @@
 enum { TIMEOUT_MS = 2000, POLL_MS = 100, REPLY_BYTES_MAX = 4096 };
 
 uint64_t founding_fingerprint(const struct config *config, uint32_t number) {
-    struct buffer facts;
+    struct buffer facts = {0};
     uint8_t tag[16];
-    buffer_init(&facts);
     buffer_append_view(&facts, VIEW("founders"));
     buffer_append(&facts, &config->secrets.cluster, sizeof(config->secrets.cluster));
     write_u64(&facts, number);

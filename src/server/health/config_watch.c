@@ -100,10 +100,8 @@ static void list_restart_settings(const struct config *config, struct buffer *li
 }
 
 static void check_restart_settings(const struct config *running, struct edition *edition) {
-    struct buffer before;
-    struct buffer after;
-    buffer_init(&before);
-    buffer_init(&after);
+    struct buffer before = {0};
+    struct buffer after = {0};
     list_restart_settings(running, &before);
     list_restart_settings(&edition->config, &after);
     struct reader used = reader_of(buffer_view(&before));

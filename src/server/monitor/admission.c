@@ -22,8 +22,7 @@ static void add_request(struct buffer *text, const struct view *words, size_t co
 
 /* A section that there is not, and none of the entries: only whether it is allowed matters. */
 static bool ask(const struct admission *admission, const struct admission_login *login, struct table_query query) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     if (login->is_given) {
         add_request(
             &text, (struct view[]){VIEW("AUTH"), login->user.size > 0 ? login->user : VIEW("default"), login->password},
@@ -56,7 +55,7 @@ bool admission_begin(struct admission *admission, struct node *node, const struc
     admission->descriptor = ends[0];
     admission->has_login = login->is_given;
     admission->has_query = query.operation.size > 0;
-    buffer_init(&admission->answer);
+    admission->answer = (struct buffer){0};
     bool is_asked = ask(admission, login, query);
     atomic_fetch_add(&node->clients, 1);
     loop_hand_over(&loops[0], arrival);

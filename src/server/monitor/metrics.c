@@ -180,10 +180,9 @@ static void write_keys(struct buffer *text, const struct figures *figures) {
     for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++) {
         family(text, families[i].name, EXPOSITION_GAUGE, families[i].help);
         for (uint64_t database = 0; database < DATABASE_COUNT; database++) {
-            struct buffer number;
+            struct buffer number = {0};
             uint64_t keys;
             memcpy(&keys, (const char *)&figures->keys + families[i].at + database * sizeof(keys), sizeof(keys));
-            buffer_init(&number);
             exposition_number(&number, database, 0);
             if (database == 0 || figures->keys.keys[database] > 0) {
                 sample(text, families[i].name, "database", buffer_view(&number), keys);

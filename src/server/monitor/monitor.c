@@ -128,10 +128,8 @@ static void answer_table_query(struct monitor *monitor, struct visitor *visitor)
 }
 
 static void ask_for_admission(struct monitor *monitor, struct visitor *visitor) {
-    struct buffer user;
-    struct buffer password;
-    buffer_init(&user);
-    buffer_init(&password);
+    struct buffer user = {0};
+    struct buffer password = {0};
     bool is_given = http_read_login(visitor->request.authorization, &user, &password);
     struct admission_login login = {is_given, buffer_view(&user), buffer_view(&password)};
     if (admission_begin(&visitor->admission, monitor->node, visitor->arrival, buffer_view(&visitor->arrival->names),

@@ -197,8 +197,7 @@ static void write_typed(struct json *json, struct view text, size_t words_max) {
     size_t told = 0;
     size_t bytes;
     struct view start;
-    struct buffer word;
-    buffer_init(&word);
+    struct buffer word = {0};
     json_begin(json, VIEW("words"), '[');
     for (; told < words_max && latency_read_typed(&typed, &bytes, &start); told++) {
         buffer_clear(&word);

@@ -55,8 +55,7 @@ static void begin_tls(struct visitor *visitor, const struct node *node) {
 static bool send_sealed(struct visitor *visitor);
 
 static void name_user(struct visitor *visitor, const struct node *node) {
-    struct buffer uri;
-    buffer_init(&uri);
+    struct buffer uri = {0};
     buffer_clear(&visitor->arrival->names);
     for (size_t nth = 0; node->name.certificates_name_users && tls_uri(visitor->tls, nth, &uri); nth++) {
         write_sized(&visitor->arrival->names, tls_read_user(buffer_view(&uri)));

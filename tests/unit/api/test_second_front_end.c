@@ -127,7 +127,7 @@ static int set_up(void **state) {
     struct world *world = test_calloc(1, sizeof(*world));
     world->cluster = tiny_cluster_new();
     world->client = (struct core_client){.self = world, .complete = complete};
-    arena_init(&world->arena);
+    world->arena = (struct arena){0};
     for (uint32_t node = 0; node < TINY_NODES; node++) {
         struct shard *shard = world->cluster->nodes[node].shard;
         core_add_program(shard, &swap_program);

@@ -74,7 +74,7 @@ void tiny_cluster_run(struct tiny_cluster *cluster, uint32_t ms) {
 /* ---- life ---- */
 
 static void make_ring(struct tiny_cluster *cluster) {
-    membership_init(&cluster->log);
+    cluster->log = (struct membership){0};
     for (uint32_t i = 0; i < TINY_NODES; i++) {
         struct membership_event event = {.lamport = i + 1, .kind = MEMBERSHIP_JOIN, .member.weight = 1};
         event.member.id.bytes[0] = (uint8_t)('A' + i);

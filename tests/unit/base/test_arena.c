@@ -9,8 +9,7 @@
 
 static void test_alignment_and_distinctness(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     arena_reset(&arena);
     uint8_t *previous = NULL;
     for (size_t size = 0; size < 5000; size += 7) {
@@ -40,8 +39,7 @@ static void test_the_end_of_the_last_allocation_is_used_again(void **state) {
 
 static void test_warm_arena_reuses(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     uint8_t *first[3];
     for (int round = 0; round < 3; round++) {
         for (int i = 0; i < 3; i++) {
@@ -59,8 +57,7 @@ static void test_warm_arena_reuses(void **state) {
 
 static void test_large_is_given_back(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     uint8_t *large = arena_take(&arena, 8 * 1024 * 1024);
     large[8 * 1024 * 1024 - 1] = 1;
     uint8_t *small = arena_take(&arena, 100);

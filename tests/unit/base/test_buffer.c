@@ -11,8 +11,7 @@
 
 static void test_empty(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     assert_int_equal(buffer_size(&buffer), 0);
     assert_null(buffer_view(&buffer).data);
     buffer_append(&buffer, NULL, 0);
@@ -25,8 +24,7 @@ static void test_empty(void **state) {
 
 static void test_ends(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     buffer_append_view(&buffer, VIEW("hello "));
     buffer_append_byte(&buffer, 'w');
     memcpy(buffer_reserve(&buffer, 100), "orld", 4);
@@ -36,8 +34,7 @@ static void test_ends(void **state) {
     buffer_truncate(&buffer, 3);
     assert_true(view_equal(buffer_view(&buffer), VIEW("wor")));
 
-    struct buffer other;
-    buffer_init(&other);
+    struct buffer other = {0};
     buffer_swap(&buffer, &other);
     assert_int_equal(buffer_size(&buffer), 0);
     assert_true(view_equal(buffer_view(&other), VIEW("wor")));
@@ -53,8 +50,7 @@ static void test_ends(void **state) {
 /* A queue whose bytes count up; whatever moves and grows inside, they come out in order. */
 static void test_queue(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     struct rng rng;
     rng_init(&rng, 9);
     uint8_t in = 0;

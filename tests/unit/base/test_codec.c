@@ -11,8 +11,7 @@
 
 static void test_round_trip(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     write_u8(&buffer, 0xfe);
     write_u16(&buffer, 0x1234);
     write_u32(&buffer, 0x12345678);
@@ -60,8 +59,7 @@ static void test_varint_round_trip(void **state) {
     (void)state;
     struct rng rng;
     rng_init(&rng, 4);
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     for (int i = 0; i < 20000; i++) {
         uint64_t value = i < 64    ? UINT64_C(1) << i
                          : i < 128 ? UINT64_MAX >> (i - 64)

@@ -21,13 +21,9 @@ static void fill(struct buffer *bytes, size_t size, uint64_t kinds) {
 static void bytes_come_back_as_they_were(void **state) {
     (void)state;
     const size_t sizes[] = {COMPRESS_BYTES_LEAST, 1000, 65536, COMPRESS_BYTES_MOST};
-    struct compressor compressor;
-    compressor_init(&compressor);
+    struct compressor compressor = {0};
     for (size_t index = 0; index < sizeof(sizes) / sizeof(sizes[0]); index++) {
-        struct buffer bytes, packed, again;
-        buffer_init(&bytes);
-        buffer_init(&packed);
-        buffer_init(&again);
+        struct buffer bytes = {0}, packed = {0}, again = {0};
         fill(&bytes, sizes[index], 4);
         buffer_append_byte(&packed, 'p');
         buffer_append_byte(&again, 'a');
@@ -45,11 +41,8 @@ static void bytes_come_back_as_they_were(void **state) {
 
 static void what_would_not_shrink_stays_as_it_is(void **state) {
     (void)state;
-    struct compressor compressor;
-    struct buffer bytes, packed;
-    compressor_init(&compressor);
-    buffer_init(&bytes);
-    buffer_init(&packed);
+    struct compressor compressor = {0};
+    struct buffer bytes = {0}, packed = {0};
     fill(&bytes, 5000, 256);
     assert_false(compress_append(&compressor, &packed, buffer_view(&bytes)));
     assert_false(compress_append(&compressor, &packed, VIEW("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa")));
@@ -64,12 +57,8 @@ static void what_would_not_shrink_stays_as_it_is(void **state) {
 
 static void damaged_bytes_and_other_sizes_are_refused(void **state) {
     (void)state;
-    struct compressor compressor;
-    struct buffer bytes, packed, again;
-    compressor_init(&compressor);
-    buffer_init(&bytes);
-    buffer_init(&packed);
-    buffer_init(&again);
+    struct compressor compressor = {0};
+    struct buffer bytes = {0}, packed = {0}, again = {0};
     fill(&bytes, 3000, 4);
     assert_true(compress_append(&compressor, &packed, buffer_view(&bytes)));
     struct view compressed = buffer_view(&packed);

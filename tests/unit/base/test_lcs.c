@@ -60,10 +60,9 @@ static void check_way_back(struct lcs *lcs, struct view a, struct view b) {
 static void test_as_the_textbook(void **state) {
     (void)state;
     struct rng rng;
-    struct arena arena;
+    struct arena arena = {0};
     uint8_t memory[2][BYTES];
     rng_init(&rng, 1);
-    arena_init(&arena);
     for (int round = 0; round < ROUNDS; round++) {
         struct lcs lcs;
         uint64_t letters = 1 + rng_below(&rng, 20);

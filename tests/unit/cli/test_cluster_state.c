@@ -70,7 +70,7 @@ static void test_fields_that_are_not_there(void **unused) {
 
 static void make_log(struct membership *log) {
     static const char *const ids[] = {ID1, ID2};
-    membership_init(log);
+    *log = (struct membership){0};
     for (unsigned i = 0; i < 2; i++) {
         struct membership_event event = {.lamport = i + 1, .kind = MEMBERSHIP_JOIN, .member.weight = 1};
         assert_true(node_id_from_text(ids[i], &event.member.id));

@@ -70,14 +70,12 @@ struct rendered {
 };
 
 static struct rendered render(struct view bytes) {
-    struct arena arena;
-    struct resp_reader reader;
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     const struct resp_reply *reply;
     size_t consumed;
     struct rendered rendered = {false, {0}};
-    arena_init(&arena);
-    resp_reader_init(&reader);
-    buffer_init(&rendered.text);
+    rendered.text = (struct buffer){0};
     if (resp_read(&reader, bytes, &arena, &consumed, &reply) == RESP_REPLY_READY) {
         rendered.good = explain_render(reply, &rendered.text);
     }
@@ -98,8 +96,7 @@ static void expect(struct view bytes, const char *part) {
 
 static void test_shows_all(void **state) {
     (void)state;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     explanation(&reply, "foo", "cafe");
     expect(buffer_view(&reply), "key        foo\n"
                                 "slot       12182\n"
@@ -152,8 +149,7 @@ static void collection(struct buffer *to) {
 
 static void test_shows_who_has_which_element(void **state) {
     (void)state;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     collection(&reply);
     expect(buffer_view(&reply), "    kind hash, elements 2, expires -\n    values that some replicas lack: 1\n");
     expect(buffer_view(&reply), "\n! 1 -  pe\\x0aars                         7  ");
@@ -177,15 +173,13 @@ static void test_refuses_what_is_no_explanation(void **state) {
 /* Whatever a node answers, the command only prints something. */
 static void test_mutations(void **state) {
     (void)state;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     explanation(&reply, "foo", "cafe");
     collection(&reply);
     struct rng rng;
     rng_init(&rng, 7);
     for (int i = 0; i < 20000; i++) {
-        struct buffer damaged;
-        buffer_init(&damaged);
+        struct buffer damaged = {0};
         buffer_append_view(&damaged, buffer_view(&reply));
         for (uint64_t edits = rng_between(&rng, 1, 6); edits > 0; edits--) {
             char byte = "*:$+-0123456789_%~#,\r\n"[rng_below(&rng, 22)];

@@ -169,8 +169,7 @@ void gossip_world_extend(struct gossip_world *world, uint32_t index) {
 }
 
 void gossip_world_settle(struct gossip_world *world, uint32_t payload_bytes) {
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     for (uint32_t from = 0; from < world->node_count; from++) {
         struct gossip_record record;
         gossip_world_change(world, from, payload_bytes, 1);

@@ -162,8 +162,7 @@ static void two_refutations_are_told_apart(void **state) {
 
 static void hear(uint32_t observer, uint32_t about, struct gossip_stamp stamp, struct view payload) {
     struct gossip_record record = {gossip_world_id(about), stamp, payload};
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     gossip_list_add(&list, MESSAGE_GOSSIP_RECORDS, &record);
     struct gossip_word word = {.kind = MESSAGE_GOSSIP_RECORDS, .list = buffer_view(&list)};
     gossip_receive(&world.nodes[observer].gossip, member_of(observer == 0 ? 1 : 0), &word,
@@ -175,8 +174,7 @@ static void hear(uint32_t observer, uint32_t about, struct gossip_stamp stamp, s
 /* Node 0 hears a word of node 1 with the digests of these; what it says to that. */
 static void hear_list(enum gossip_kind kind, uint32_t from, uint32_t to, struct gossip_stamp stamp) {
     struct gossip_word word = {.kind = kind, .version = 1, .hash = {1, 1}};
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     for (uint32_t about = from; about < to; about++) {
         struct gossip_record record = {.id = gossip_world_id(about), .stamp = stamp};
         gossip_list_add(&list, kind, &record);
@@ -215,8 +213,7 @@ static void an_outdated_change_explains_a_difference(void **state) {
     struct digest before = world.nodes[1].gossip.hash;
     hear(0, 3, newer, VIEW("newer"));
     struct gossip_record old = {.id = gossip_world_id(3), .stamp = {1000, 1}};
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     gossip_list_add(&list, MESSAGE_GOSSIP_SUMMARY, &old);
     struct gossip_word word = {MESSAGE_GOSSIP_SUMMARY, false, 1, before, buffer_view(&list)};
     gossip_world_forget_bytes(&world);

@@ -101,16 +101,15 @@ static void segments_part_the_places(void **state) {
 /* Replicas that hold equal objects under different marks have nothing to exchange. */
 static void the_mark_is_not_in_it(void **state) {
     (void)state;
-    struct arena arena;
+    struct arena arena = {0};
     struct buffer bytes[2];
     struct digest entries[2];
-    arena_init(&arena);
     for (uint32_t index = 0; index < 2; index++) {
         struct stamp stamp = {.dot = {7, 1}, .time = {1000}, .mark = index == 0 ? 1 : 100000};
         struct value value = {.format = VALUE_FORMAT, .hash = hash128(VIEW("v")), .bytes = VIEW("v")};
         struct object empty = object_empty();
         struct object object = object_put(&empty, &empty.context, &stamp, &value, CONFLICT_SIBLINGS, &arena);
-        buffer_init(&bytes[index]);
+        bytes[index] = (struct buffer){0};
         object_encode(&bytes[index], &object);
         entries[index] = hash_tree_entry(SEED, VIEW("k"), buffer_view(&bytes[index]));
     }

@@ -41,10 +41,8 @@ static void the_set_holds_each_owner_once(void **state) {
 
 static void a_record_comes_back_as_it_was(void **state) {
     (void)state;
-    struct arena arena;
-    struct buffer bytes;
-    arena_init(&arena);
-    buffer_init(&bytes);
+    struct arena arena = {0};
+    struct buffer bytes = {0};
     struct object object = one_value(&arena, "apples");
     struct hint_owners owners = {.count = 2, .ids = {id_of(3), id_of(4)}};
     struct local_actor local = {.run = 5, .actor = 7, .n = 1};
@@ -65,13 +63,11 @@ static void a_record_comes_back_as_it_was(void **state) {
 
 static void other_bytes_are_refused(void **state) {
     (void)state;
-    struct arena arena;
-    struct buffer bytes;
+    struct arena arena = {0};
+    struct buffer bytes = {0};
     struct hint_owners owners = {.count = 1, .ids = {id_of(3)}};
     struct local_actor local = {0};
     struct record record;
-    arena_init(&arena);
-    buffer_init(&bytes);
     struct object object = one_value(&arena, "apples");
     hint_record_encode(&bytes, &owners, &local, &object);
     struct view whole = buffer_view(&bytes);

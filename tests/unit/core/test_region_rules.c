@@ -27,8 +27,7 @@ static const struct step plain[] = {JOIN(1, "a"), {0}};
 static const struct step two_regions[] = {REGION("east"), REGION("west"), JOIN(1, "east/a"), JOIN(2, "west/a"), {0}};
 
 static struct membership log_of(const struct step *steps) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (const struct step *step = steps; step->kind != 0; step++) {
         struct membership_event event = {.lamport = log.count + 1,
                                          .issuer.bytes = {1},

@@ -11,11 +11,10 @@
 
 /* As roster.c writes it down. */
 static void write_record(struct buffer *record, bool has_member) {
-    struct membership log;
+    struct membership log = {0};
     struct membership_event event = {.lamport = 1, .issuer = {{1}}, .kind = MEMBERSHIP_JOIN};
     event.member = (struct member){
         .id = {{1}}, .zone = "z", .weight = 1, .client_address = "127.0.0.1:1", .peer_address = "127.0.0.1:2"};
-    membership_init(&log);
     if (has_member) {
         assert_int_equal(membership_add(&log, &event), MEMBERSHIP_ADDED);
     }
@@ -29,8 +28,7 @@ static void write_record(struct buffer *record, bool has_member) {
 }
 
 static bool reads(struct view record, struct roster_kept *ret_kept) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     bool is_whole = roster_read(record, &log, ret_kept);
     assert_true(!is_whole || log.count == 1);
     membership_release(&log);
@@ -39,9 +37,8 @@ static bool reads(struct view record, struct roster_kept *ret_kept) {
 
 static void test_what_was_kept_is_read(void **state) {
     (void)state;
-    struct buffer record;
+    struct buffer record = {0};
     struct roster_kept kept;
-    buffer_init(&record);
     write_record(&record, true);
     assert_true(reads(buffer_view(&record), &kept));
     assert_int_equal(kept.cleaned, 7);
@@ -53,9 +50,8 @@ static void test_what_was_kept_is_read(void **state) {
 
 static void test_another_format_is_not(void **state) {
     (void)state;
-    struct buffer record;
+    struct buffer record = {0};
     struct roster_kept kept;
-    buffer_init(&record);
     write_record(&record, true);
     record.data[record.begin]++;
     assert_false(reads(buffer_view(&record), &kept));
@@ -64,9 +60,8 @@ static void test_another_format_is_not(void **state) {
 
 static void test_what_is_empty_or_cut_is_not(void **state) {
     (void)state;
-    struct buffer record;
+    struct buffer record = {0};
     struct roster_kept kept;
-    buffer_init(&record);
     write_record(&record, false);
     assert_false(reads(buffer_view(&record), &kept));
     buffer_clear(&record);

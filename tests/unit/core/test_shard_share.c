@@ -12,9 +12,8 @@
 enum { PARTITIONS = 1024, SHARDS_MOST = 8 };
 
 static struct ring *ring_of(uint32_t members) {
-    struct membership log;
+    struct membership log = {0};
     struct ring *ring;
-    membership_init(&log);
     for (uint32_t i = 0; i < members; i++) {
         struct membership_event event = {.lamport = i + 1, .kind = MEMBERSHIP_JOIN, .member.weight = 1};
         memset(event.member.id.bytes, (int)(11 + 37 * i), sizeof(event.member.id.bytes));

@@ -25,8 +25,8 @@ static struct world_entry *entry_of(struct world *world, struct view key) {
     }
     assert_true(world->entry_count < WORLD_ENTRIES);
     struct world_entry *entry = &world->entries[world->entry_count++];
-    buffer_init(&entry->key);
-    buffer_init(&entry->object);
+    entry->key = (struct buffer){0};
+    entry->object = (struct buffer){0};
     buffer_append_view(&entry->key, key);
     return entry;
 }
@@ -40,8 +40,7 @@ static struct object object_of(struct world *world, const struct world_entry *en
 }
 
 static void entry_write(struct world_entry *entry, const struct object *object) {
-    struct buffer encoded;
-    buffer_init(&encoded);
+    struct buffer encoded = {0};
     object_encode(&encoded, object);
     buffer_swap(&encoded, &entry->object);
     buffer_release(&encoded);
@@ -199,8 +198,7 @@ static struct view ask_thread(struct world *world, struct front *front, struct v
 static void do_ask_threads(struct world *world, struct view question, struct result *result) {
     struct front *fronts[] = {world->front, world->other};
     struct listing_answer answer = {0};
-    struct buffer answers;
-    buffer_init(&answers);
+    struct buffer answers = {0};
     for (size_t i = 0; i < 2 && fronts[i] != NULL; i++) {
         write_sized(&answers, ask_thread(world, fronts[i], question));
     }
@@ -212,8 +210,7 @@ static void do_ask_threads(struct world *world, struct view question, struct res
 }
 
 static void do_users(struct world *world, const struct operation *operation, struct result *result) {
-    struct buffer table;
-    buffer_init(&table);
+    struct buffer table = {0};
     buffer_clear(&world->scratch);
     if (users_apply(buffer_view(&world->users), operation->value, &table, &world->scratch)) {
         buffer_swap(&table, &world->users);
@@ -228,14 +225,13 @@ static void do_users(struct world *world, const struct operation *operation, str
 /* The cursor is the place in the table; a random key is looked for from the middle. */
 static void do_list(struct world *world, const struct operation *operation, struct result *result) {
     struct listing_ask ask;
-    struct buffer keys;
+    struct buffer keys = {0};
     struct listing_answer answer = {0};
     assert_true(listing_ask_decode(operation->value, &ask));
     if (ask.question == LISTING_THREADS) {
         do_ask_threads(world, ask.text, result);
         return;
     }
-    buffer_init(&keys);
     size_t at = ask.question == LISTING_RANDOM ? world->entry_count / 2 : (size_t)ask.cursor;
     for (; at < world->entry_count && (ask.question == LISTING_COUNT || answer.count < ask.most); at++) {
         struct object object = object_of(world, &world->entries[at]);
@@ -369,7 +365,7 @@ static void port_submit(void *self, const struct operation *operation, uint64_t 
     assert_true(world->held_count < WORLD_HELD);
     struct world_held *held = &world->held[world->held_count++];
     held->token = token;
-    buffer_init(&held->bytes);
+    held->bytes = (struct buffer){0};
     operation_encode(&held->bytes, operation);
     world->most_held = world->held_count > world->most_held ? (uint32_t)world->held_count : world->most_held;
 }
@@ -527,9 +523,9 @@ int world_setup(void **state) {
                                     .slow_most = 128,
                                     .ordering = ORDERING_PER_KEY};
     memset(options.secrets.current.bytes, 5, sizeof(options.secrets.current.bytes));
-    arena_init(&world->arena);
+    world->arena = (struct arena){0};
     rng_init(&world->rng, 1);
-    buffer_init(&world->scratch);
+    world->scratch = (struct buffer){0};
     world->now.ns = 5 * NS_PER_S;
     world->wall.ms = 1700000000123;
     world->replica_count = 3;

@@ -80,8 +80,7 @@ static void test_scripts_that_are_kept(void **state) {
     world_send(world, "INFO memory\r\n");
     assert_true(view_has(world_take(world), "number_of_cached_scripts:2\r\n"));
     static struct figures zeros;
-    struct buffer told;
-    buffer_init(&told);
+    struct buffer told = {0};
     figures_tell(world->front, &told);
     figures_add(&zeros, buffer_view(&told));
     assert_int_equal(zeros.scripts.count, 0);

@@ -64,8 +64,7 @@ static void test_a_monitor_sends_commands(void **state) {
 static void test_who_leaves_too_much_unread_is_closed(void **state) {
     struct world *world = *state;
     struct session *other = monitor(world);
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     buffer_append_view(&request, VIEW("*2\r\n$4\r\nECHO\r\n$8000000\r\n"));
     memset(buffer_reserve(&request, 8000002), 'x', 8000000);
     buffer_commit(&request, 8000000);
@@ -83,8 +82,7 @@ static void test_who_leaves_too_much_unread_is_closed(void **state) {
 static void test_other_threads(void **state) {
     struct world *world = *state;
     const uint8_t question[] = {THREAD_MONITOR, OTHER};
-    struct buffer answer;
-    buffer_init(&answer);
+    struct buffer answer = {0};
     assert_true(front_asked(world->front, view_of(question, sizeof(question)), world->now, world->wall, &world->arena,
                             &answer));
     ask(world, "PING", "+PONG\r\n");

@@ -75,9 +75,8 @@ static void client_init(struct client *client) {
     world_setup(&world);
     client->world = world;
     client->publisher = world_open(client->world);
-    buffer_init(&client->replies);
-    struct buffer set;
-    buffer_init(&set);
+    client->replies = (struct buffer){0};
+    struct buffer set = {0};
     buffer_append_view(&set, VIEW("*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$200000\r\n"));
     memset(buffer_reserve(&set, LARGE_BYTES), 'v', LARGE_BYTES);
     buffer_commit(&set, LARGE_BYTES);
@@ -169,8 +168,7 @@ static void print_from_difference(const char *name, struct view text, struct vie
 }
 
 static void run_round(struct client *client, struct client *model, struct rng *rng, uint32_t *number) {
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     for (int i = 0; i < COMMANDS_PER_ROUND; i++) {
         append_command(rng, &request, number);
     }

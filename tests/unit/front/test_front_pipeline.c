@@ -125,9 +125,8 @@ static void test_commands_in_flight(void **state) {
 }
 
 static void set_big(struct world *world, size_t bytes) {
-    struct buffer request;
+    struct buffer request = {0};
     char head[64];
-    buffer_init(&request);
     int size = snprintf(head, sizeof(head), "*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%zu\r\n", bytes);
     buffer_append(&request, head, (size_t)size);
     memset(buffer_reserve(&request, bytes), 'v', bytes);
@@ -189,8 +188,7 @@ static void wait_unread(struct world *world, uint64_t ms) {
 static void test_all_is_written_before_any_is_read(void **state) {
     enum { COMMANDS = 1500, REPLY_BYTES = 7 + 4000 + 2 };
     struct world *world = *state;
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     buffer_append_view(&request, VIEW("*2\r\n$4\r\nECHO\r\n$4000\r\n"));
     memset(buffer_reserve(&request, 4000), 'x', 4000);
     buffer_commit(&request, 4000);
@@ -218,8 +216,7 @@ static void test_all_is_written_before_any_is_read(void **state) {
 /* Who never reads is closed in the end, and one who reads a little now and then is not. */
 static void test_who_never_reads(void **state) {
     struct world *world = *state;
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     for (int i = 0; i < 200; i++) {
         buffer_append_view(&request, VIEW("GET big\r\n"));
     }
@@ -275,8 +272,7 @@ static void test_large_mget(void **state) {
 /* Once the reply is too long, the rest of the keys are not read. */
 static void test_too_large_mget_is_cut_short(void **state) {
     struct world *world = *state;
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     buffer_append_view(&request, VIEW("MGET"));
     for (int i = 0; i < 1000; i++) {
         buffer_append_view(&request, VIEW(" big"));
@@ -358,9 +354,8 @@ static void test_protocol_of_the_command(void **state) {
 /* ---- commands of many keys ---- */
 
 static void send_many(struct world *world, const char *command, const char *tail, int count) {
-    struct buffer request;
+    struct buffer request = {0};
     char text[64];
-    buffer_init(&request);
     buffer_append(&request, command, strlen(command));
     for (int i = 0; i < count; i++) {
         int size = snprintf(text, sizeof(text), " k%d%s", i, tail);
@@ -485,8 +480,7 @@ static void test_a_pipeline_goes_on_beside_busy_keys(void **state) {
 /* What stands in line is kept in memory: past a bound the session waits itself. */
 static void test_a_line_has_an_end(void **state) {
     struct world *world = *state;
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     buffer_append_view(&request, VIEW("INCR a\r\n"));
     for (int i = 0; i < 1000; i++) {
         buffer_append_view(&request, VIEW("INCR a\r\n"));

@@ -31,10 +31,8 @@ static void test_names(void **state) {
 #define NOSCRIPT "-NOSCRIPT No matching script. Please use EVAL.\r\n"
 
 static void other_knows(struct world *world, const char *text) {
-    struct buffer question;
-    struct buffer nothing;
-    buffer_init(&question);
-    buffer_init(&nothing);
+    struct buffer question = {0};
+    struct buffer nothing = {0};
     world->other = world->other != NULL ? world->other
                                         : front_new((struct front_options){.max_pipelined = 1, .shard_count = 1},
                                                     (struct front_port){0});

@@ -92,11 +92,9 @@ static void release_some(struct world *world, struct rng *rng) {
 }
 
 static size_t count_replies(struct view output) {
-    struct arena arena;
-    struct resp_reader reader;
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     size_t count = 0;
-    arena_init(&arena);
-    resp_reader_init(&reader);
     while (output.size > 0) {
         const struct resp_reply *reply;
         size_t consumed;
@@ -117,10 +115,8 @@ static void collect(struct world *world, struct buffer *replies) {
 }
 
 static void run_round(struct world *world, struct rng *rng) {
-    struct buffer request;
-    struct buffer replies;
-    buffer_init(&request);
-    buffer_init(&replies);
+    struct buffer request = {0};
+    struct buffer replies = {0};
     for (int i = 0; i < COMMANDS_PER_ROUND; i++) {
         append_command(rng, &request);
     }
@@ -192,10 +188,8 @@ static void test_a_pipeline_is_as_good_as_a_conversation(void **state) {
     void *other = NULL;
     struct rng rng;
     uint32_t number = 0;
-    struct buffer request;
-    struct buffer replies;
-    buffer_init(&request);
-    buffer_init(&replies);
+    struct buffer request = {0};
+    struct buffer replies = {0};
     rng_init(&rng, 0x6f72646572);
     print_message("seed 0x6f72646572\n");
     world_setup(&other);

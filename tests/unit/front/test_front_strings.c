@@ -158,8 +158,7 @@ static void test_partial_failures(void **state) {
 
 static void test_limits(void **state) {
     struct world *world = *state;
-    struct buffer request;
-    buffer_init(&request);
+    struct buffer request = {0};
     buffer_append_view(&request, VIEW("*2\r\n$3\r\nGET\r\n$65537\r\n"));
     memset(buffer_reserve(&request, 65537), 'k', 65537);
     buffer_commit(&request, 65537);

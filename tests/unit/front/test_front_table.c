@@ -104,10 +104,9 @@ static void test_command_info(void **state) {
 
 /* Every reply of COMMAND is one whole reply, in both protocols. */
 static void read_whole_reply(struct world *world, const char *request, enum resp_reply_kind kind, size_t least) {
-    struct resp_reader reader;
+    struct resp_reader reader = {0};
     const struct resp_reply *reply;
     size_t consumed;
-    resp_reader_init(&reader);
     world_send(world, request);
     struct view output = world_take(world);
     assert_int_equal(resp_read(&reader, output, &world->arena, &consumed, &reply), RESP_REPLY_READY);

@@ -52,10 +52,8 @@ static void test_logins(void **state) {
         {"", NULL, NULL},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct buffer user;
-        struct buffer password;
-        buffer_init(&user);
-        buffer_init(&password);
+        struct buffer user = {0};
+        struct buffer password = {0};
         bool is_read = http_read_login(view_of_string(cases[i].authorization), &user, &password);
         assert_int_equal(is_read, cases[i].user != NULL);
         if (is_read) {

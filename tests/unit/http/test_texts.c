@@ -19,8 +19,7 @@ static void assert_written(struct buffer *buffer, const char *expected) {
 
 static void test_json(void **state) {
     (void)state;
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     struct json json = {.output = &text};
     json_begin(&json, JSON_NO_NAME, '{');
     json_text(&json, VIEW("a\"b"), VIEW("<script>\\\n\x01\x7f"));
@@ -39,8 +38,7 @@ static void test_json(void **state) {
 
 static void test_exposition(void **state) {
     (void)state;
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     exposition_family(&text, VIEW("a_seconds"), EXPOSITION_GAUGE, VIEW("One\\two\n\"three\""));
     const struct exposition_sample sample = {
         .name = VIEW("a_seconds"), .labels = {{VIEW("b"), VIEW("\"\\\n\xff")}, {VIEW("c"), VIEW("d")}}, .value = 1};
@@ -58,8 +56,7 @@ static void test_fractions(void **state) {
     } cases[] = {{0, 0, "0"},    {16, 6, "0.000016"}, {1500, 3, "1.5"},
                  {2000, 3, "2"}, {1, 3, "0.001"},     {UINT64_MAX, 6, "18446744073709.551615"}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct buffer text;
-        buffer_init(&text);
+        struct buffer text = {0};
         exposition_number(&text, cases[i].value, cases[i].decimals);
         assert_written(&text, cases[i].text);
     }
@@ -68,10 +65,8 @@ static void test_fractions(void **state) {
 /* A HEAD is told how much a GET would get, and no more. */
 static void test_responses(void **state) {
     (void)state;
-    struct buffer whole;
-    struct buffer head;
-    buffer_init(&whole);
-    buffer_init(&head);
+    struct buffer whole = {0};
+    struct buffer head = {0};
     struct http_response response = {.status = 401, .type = HTTP_TYPE_TEXT, .body = VIEW("who?"), .stays = true};
     http_response_write(&whole, &response);
     response.is_head = true;

@@ -19,7 +19,7 @@ struct replica *replica_new(uint64_t actor) {
     assert_true(replica_total < REPLICAS_MAX);
     struct replica *replica = &replicas[replica_total++];
     *replica = (struct replica){.next_dot = {actor, 1}, .now = {RIG_START_MS}, .step_bytes = RIG_STEP_BYTES};
-    arena_init(&replica->arena);
+    replica->arena = (struct arena){0};
     return replica;
 }
 

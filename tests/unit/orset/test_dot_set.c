@@ -69,9 +69,8 @@ static void check_bridge(uint64_t set, uint64_t filler, struct arena *arena) {
 
 static void test_operations_agree_with_bitmaps(void **state) {
     (void)state;
-    struct arena arena;
+    struct arena arena = {0};
     struct rng rng;
-    arena_init(&arena);
     rng_init(&rng, 1);
     for (int round = 0; round < ROUNDS; round++) {
         uint64_t x = draw_bits(&rng);
@@ -100,8 +99,7 @@ static void test_operations_agree_with_bitmaps(void **state) {
 }
 
 static bool can_be_read(const struct dot_run runs[2]) {
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct reader reader = reader_of(dot_set_bytes((struct dot_set){runs, 2}, &arena));
     (void)dot_set_read(&reader, &arena);
     arena_release(&arena);

@@ -26,7 +26,7 @@ struct fixture {
 static int setup(void **state) {
     static struct fixture fixture;
     fixture = (struct fixture){0};
-    arena_init(&fixture.arena);
+    fixture.arena = (struct arena){0};
     *state = &fixture;
     return 0;
 }

@@ -109,8 +109,7 @@ static void test_a_table_comes_back(void **state) {
     (void)state;
     struct keyspace_table table;
     struct keyspace_table back;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     keyspace_table_init(&table);
     table.version = 7;
     assert_true(add(&table, "one", 1) && add(&table, "two", 2));
@@ -145,11 +144,10 @@ static void test_changes(void **state) {
     (void)state;
     struct keyspace_table table;
     struct keyspace_change back;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     keyspace_table_init(&table);
     struct keyspace_change change = nothing_said("cart:");
     change.keyspace.write_quorum = 3;
-    buffer_init(&bytes);
     keyspace_change_encode(&bytes, &change);
     assert_true(keyspace_change_decode(buffer_view(&bytes), &back));
     assert_null(keyspace_table_change(&table, &back, 3));

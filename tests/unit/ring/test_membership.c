@@ -13,8 +13,7 @@
 
 static void test_add_keeps_the_order(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     assert_int_equal(membership_lamport(&log), 0);
     add_event(&log, make_join(7, 1, "a", 1));
     add_event(&log, make_join(3, 2, "a", 1));
@@ -35,10 +34,8 @@ static void test_add_keeps_the_order(void **state) {
 
 static void test_two_events_of_one_issuer_at_one_time(void **state) {
     (void)state;
-    struct membership a;
-    struct membership b;
-    membership_init(&a);
-    membership_init(&b);
+    struct membership a = {0};
+    struct membership b = {0};
     add_event(&a, make_join(1, 1, "a", 1));
     add_event(&a, make_join(1, 1, "b", 1));
     add_event(&b, make_join(1, 1, "b", 1));
@@ -49,8 +46,7 @@ static void test_two_events_of_one_issuer_at_one_time(void **state) {
 }
 
 static void refuse(struct membership_event event) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     assert_int_equal(membership_add(&log, &event), MEMBERSHIP_INVALID);
     assert_int_equal(log.count, 0);
     membership_release(&log);
@@ -101,8 +97,7 @@ static void test_impossible_events(void **state) {
 
 static void test_bytes_behind_the_zero_do_not_count(void **state) {
     (void)state;
-    struct membership a;
-    membership_init(&a);
+    struct membership a = {0};
     struct membership_event event = make_join(1, 1, "a", 1);
     add_event(&a, event);
     memset(event.member.zone + 2, 'x', sizeof(event.member.zone) - 2);
@@ -117,11 +112,10 @@ static void merge_at_random(uint64_t seed) {
     rng_init(&rng, seed);
     struct history history;
     history_init(&history, seed, 12, 3, 5);
-    struct membership all;
+    struct membership all = {0};
     struct membership logs[LOGS];
-    membership_init(&all);
     for (size_t i = 0; i < LOGS; i++) {
-        membership_init(&logs[i]);
+        logs[i] = (struct membership){0};
     }
     for (size_t i = 0; i < EVENTS; i++) {
         struct membership_event event = history_next(&history);
@@ -132,8 +126,7 @@ static void merge_at_random(uint64_t seed) {
         membership_add(&logs[rng_below(&rng, LOGS)], &event);
     }
     for (size_t target = 0; target < LOGS; target++) {
-        struct membership merged;
-        membership_init(&merged);
+        struct membership merged = {0};
         size_t start = rng_below(&rng, LOGS);
         for (size_t i = 0; i < 2 * LOGS; i++) {
             size_t before = merged.count;
@@ -161,10 +154,8 @@ static void test_merge_is_set_union(void **state) {
 
 static void test_digest_tells_logs_apart(void **state) {
     (void)state;
-    struct membership a;
-    struct membership b;
-    membership_init(&a);
-    membership_init(&b);
+    struct membership a = {0};
+    struct membership b = {0};
     assert_true(digest_equal(membership_digest(&a), membership_digest(&b)));
     add_event(&a, make_join(1, 1, "a", 1));
     assert_false(digest_equal(membership_digest(&a), membership_digest(&b)));
@@ -176,10 +167,8 @@ static void test_digest_tells_logs_apart(void **state) {
 
 static void test_placement_digest_is_blind_to_addresses(void **state) {
     (void)state;
-    struct membership a;
-    struct membership b;
-    membership_init(&a);
-    membership_init(&b);
+    struct membership a = {0};
+    struct membership b = {0};
     struct membership_event event = make_join(1, 1, "a", 1);
     add_event(&a, event);
     snprintf(event.member.peer_address, sizeof(event.member.peer_address), "elsewhere:17001");

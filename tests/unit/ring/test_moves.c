@@ -36,7 +36,7 @@ static struct ring *successor(struct ring *base, const struct membership *log) {
 
 /* Members 1 to `count`, there from the beginning. */
 static void begin(struct membership *log, uint32_t count) {
-    membership_init(log);
+    *log = (struct membership){0};
     for (uint32_t number = 1; number <= count; number++) {
         add_event(log, make_join(number, number, "z", 1));
     }
@@ -89,8 +89,7 @@ static void test_a_join_goes_through_its_phases(void **state) {
     struct membership log;
     begin(&log, 4);
     struct ring *before = fold(&log);
-    struct membership after_log;
-    membership_init(&after_log);
+    struct membership after_log = {0};
     membership_merge(&after_log, &log);
     add_event(&after_log, make_join(5, 5, "z", 1));
     struct ring *after = fold(&after_log);
@@ -239,10 +238,9 @@ static void same_state(const struct ring *a, const struct ring *b) {
 /* Whatever versions a process saw on the way, a position means the same member; and marks tell of every change. */
 static void positions_hold(uint64_t seed) {
     struct history history;
-    struct membership log;
+    struct membership log = {0};
     struct rng rng;
     rng_init(&rng, seed);
-    membership_init(&log);
     history_init(&history, seed, 9, 2, 3);
     for (int i = 0; i < 4; i++) {
         add_event(&log, history_next(&history));
@@ -312,14 +310,12 @@ static void test_a_log_travels(void **state) {
     move_to(&log, 6, replacement);
     add_event(&log, make_event(7, MEMBERSHIP_EXCUSE, 2));
     begin(&other, 5);
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     membership_encode(&bytes, &log, 5);
     assert_true(membership_decode(buffer_view(&bytes), &other));
     assert_true(digest_equal(membership_digest(&log), membership_digest(&other)));
     for (size_t cut = 1; cut < buffer_size(&bytes); cut++) {
-        struct membership rest;
-        membership_init(&rest);
+        struct membership rest = {0};
         struct view part = view_of(buffer_view(&bytes).data, buffer_size(&bytes) - cut);
         bool is_whole = membership_decode(part, &rest);
         assert_true(is_whole ? rest.count < 3 : rest.count == 0);

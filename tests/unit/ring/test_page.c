@@ -36,9 +36,8 @@ static bool place_equal(struct page_place a, struct page_place b) {
 /* Of each root in each database a page of each depth. */
 static void for_each_page(void (*check)(struct view root, struct page_place place, struct view page, void *context),
                           void *context) {
-    struct arena arena;
+    struct arena arena = {0};
     struct rng rng;
-    arena_init(&arena);
     rng_init(&rng, SEED);
     printf("seed 0x%" PRIx64 "\n", SEED);
     for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
@@ -70,8 +69,7 @@ static void a_name_leads_back_to_its_root_and_place(void **state) {
 
 static void a_root_is_at_its_own_place(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     for (size_t i = 0; i < ROOTS; i++) {
         struct page_place place = {1, 1};
         assert_true(view_equal(page_name(roots[i], page_place_at(UINT64_MAX, 0), &arena), roots[i]));
@@ -171,8 +169,7 @@ static void assert_no_page(struct view key) {
 
 static void half_a_name_is_no_page(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     for (uint32_t digits = 1; digits <= PAGE_DIGITS_MOST; digits++) {
         struct view page = page_name((struct view){0}, page_place_at(UINT64_C(0x123456789abcdef0), digits), &arena);
         for (size_t size = 0; size < page.size; size++) {
@@ -189,11 +186,10 @@ static void half_a_name_is_no_page(void **state) {
 static void bytes_behind_the_mark_are_a_page_only_if_they_are_its_name(void **state) {
     (void)state;
     struct rng rng;
-    struct arena arena;
+    struct arena arena = {0};
     uint8_t key[PAGE_NAME_BYTES_MOST + 8];
     uint64_t pages = 0;
     rng_init(&rng, SEED);
-    arena_init(&arena);
     for (int round = 0; round < 100000; round++) {
         size_t size = (size_t)rng_between(&rng, PAGE_MARK_BYTES, sizeof(key));
         rng_fill(&rng, key, sizeof(key));

@@ -16,8 +16,7 @@
 #include <stdlib.h>
 
 static char *draw(const struct ring *ring, struct picture_options options) {
-    struct buffer output;
-    buffer_init(&output);
+    struct buffer output = {0};
     picture_draw(&output, ring, &options);
     buffer_append_byte(&output, 0);
     char *text = malloc(buffer_size(&output));
@@ -37,8 +36,7 @@ static void check_text(const struct ring *ring, struct picture_options options, 
 }
 
 static struct ring *four_members(void) {
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     add_event(&log, make_join(1, 1, "rack-b", 1));
     add_event(&log, make_join(2, 2, "rack-a", 2));
     add_event(&log, make_join(3, 3, "rack-a", 1));
@@ -83,8 +81,7 @@ static void test_utf8(void **state) {
 
 static void test_lone_member(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     add_event(&log, make_join(1, 1, "z", 1000));
     struct ring *ring = fold(&log, 16384, 3);
     check_text(ring, (struct picture_options){.width = 5},
@@ -131,8 +128,7 @@ static void test_shape(void **state) {
     (void)state;
     struct history history;
     history_init(&history, 11, 40, 5, 30);
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (int i = 0; i < 60; i++) {
         add_event(&log, history_next(&history));
     }

@@ -31,7 +31,7 @@ static struct plan *compare(const struct ring *before, const struct ring *after,
 
 /* A log of `count` joins of weight 1, member i in zone (i - 1) % zones. */
 static void grow(struct membership *log, uint32_t count, uint32_t zones) {
-    membership_init(log);
+    *log = (struct membership){0};
     for (uint32_t i = 1; i <= count; i++) {
         char zone[16];
         snprintf(zone, sizeof(zone), "z%u", (i - 1) % zones);
@@ -292,8 +292,7 @@ static void test_recount(void **state) {
         for (uint32_t i = 0; i < partitions; i++) {
             bytes[i] = rng_below(&history.rng, 1000000);
         }
-        struct membership log;
-        membership_init(&log);
+        struct membership log = {0};
         add_event(&log, history_next(&history));
         struct ring *before = fold(&log, partitions, replicas);
         for (int step = 0; step < 30; step++) {

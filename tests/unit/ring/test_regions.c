@@ -65,12 +65,11 @@ static void check_region(struct ring *ring, struct region region, uint32_t repli
 }
 
 static void check_history(uint64_t seed) {
-    struct membership log;
+    struct membership log = {0};
     struct rng rng;
     uint32_t replicas[REGIONS];
     uint32_t sizes[REGIONS];
     uint32_t members[REGIONS][CHANGES + 1];
-    membership_init(&log);
     rng_init(&rng, seed);
     for (uint32_t i = 0; i < REGIONS; i++) {
         replicas[i] = 1 + (uint32_t)(rng_next(&rng) % 4);
@@ -125,8 +124,7 @@ static void advance(struct membership *log, struct membership_event event, enum 
 
 static void a_cluster_becomes_a_region_and_gains_another(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (uint32_t number = 1; number <= 5; number++) {
         add_event(&log, make_join(number, number, number % 2 == 0 ? "west/a" : "rack", 1));
     }

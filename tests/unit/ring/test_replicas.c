@@ -37,7 +37,7 @@ static struct ring *fold(const struct membership *log) {
 }
 
 static void begin(struct membership *log, uint32_t count) {
-    membership_init(log);
+    *log = (struct membership){0};
     for (uint32_t number = 1; number <= count; number++) {
         add_event(log, make_join(number, number, "z", 1));
     }
@@ -136,10 +136,9 @@ static void test_more_replicas_are_a_move_of_every_partition(void **state) {
 /* Together with joins and leaves: who comes is placed by the N that is to be, whatever the order of the kinds. */
 static void histories_hold(uint64_t seed) {
     struct history history;
-    struct membership log;
+    struct membership log = {0};
     struct rng rng;
     rng_init(&rng, seed);
-    membership_init(&log);
     history_init(&history, seed, 12, 1 + (uint32_t)(seed % 4), seed % 2 == 0 ? 1 : 3);
     add_event(&log, history_next(&history));
     for (int i = 0; i < 30; i++) {
@@ -252,10 +251,8 @@ static void test_impossible_numbers_are_invalid(void **state) {
     assert_int_equal(membership_add(&log, &none), MEMBERSHIP_INVALID);
     assert_int_equal(membership_add(&log, &many), MEMBERSHIP_INVALID);
     add_event(&log, make_replicas(4, 4));
-    struct buffer bytes;
-    struct membership read;
-    buffer_init(&bytes);
-    membership_init(&read);
+    struct buffer bytes = {0};
+    struct membership read = {0};
     membership_encode(&bytes, &log, 0);
     assert_true(membership_decode(buffer_view(&bytes), &read));
     assert_int_equal(read.events[3].replica_count, 4);

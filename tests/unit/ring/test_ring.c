@@ -25,8 +25,7 @@ static enum ring_status try_fold(const struct membership *log, uint32_t partitio
 
 static void test_refusals(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     assert_int_equal(try_fold(&log, 16, 3), RING_NO_MEMBERS);
     add_event(&log, make_join(1, 1, "a", 1));
     assert_int_equal(try_fold(&log, 16, 3), RING_OK);
@@ -51,8 +50,7 @@ static void test_refusals(void **state) {
 
 static void test_too_many_members(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (uint32_t i = 1; i <= LIMIT_MEMBERS; i++) {
         add_event(&log, make_join(i, i, "a", 1));
     }
@@ -64,8 +62,7 @@ static void test_too_many_members(void **state) {
 
 static void test_records(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     add_event(&log, make_join(1, 1, "a", 3));
     add_event(&log, make_join(2, 2, "b", 1));
     add_event(&log, make_join(3, 2, "c", 1)); /* the same member in another zone */
@@ -96,8 +93,7 @@ static void test_records(void **state) {
 
 static void test_digest(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     add_event(&log, make_join(1, 1, "a", 3));
     struct ring *a = fold(&log, 16, 3);
     struct ring *b = fold(&log, 16, 2);
@@ -117,8 +113,7 @@ static void test_digest(void **state) {
  * owners when the others don't suffice, and fallbacks in any case. */
 static void test_members_without_partitions(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     add_event(&log, make_join(1, 1, "a", 1000));
     add_event(&log, make_join(2, 2, "b", 1));
     add_event(&log, make_join(3, 3, "a", 1));
@@ -138,8 +133,7 @@ static void test_members_without_partitions(void **state) {
 static void check_small(uint32_t members, uint32_t code, uint32_t replicas) {
     static const char *zones[] = {"a", "b", "c"};
     static const uint32_t weights[] = {1, 2, 5};
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (uint32_t i = 1; i <= members; i++, code /= 9) {
         add_event(&log, make_join(i, i, zones[code % 3], weights[code / 3 % 3]));
         struct ring *ring = fold(&log, 16, replicas);
@@ -147,8 +141,7 @@ static void check_small(uint32_t members, uint32_t code, uint32_t replicas) {
         ring_free(ring);
     }
     for (uint32_t i = 1; members > 1 && i <= members; i++) {
-        struct membership shorter;
-        membership_init(&shorter);
+        struct membership shorter = {0};
         membership_merge(&shorter, &log);
         add_event(&shorter, make_leave(100, i));
         struct ring *ring = fold(&shorter, 16, replicas);
@@ -175,8 +168,7 @@ static void test_every_shape(void **state) {
     (void)state;
     for (uint32_t partitions = 16; partitions <= BUDGET(256); partitions *= 2) {
         for (uint32_t replicas = 1; replicas <= LIMIT_REPLICAS; replicas++) {
-            struct membership log;
-            membership_init(&log);
+            struct membership log = {0};
             for (uint32_t i = 1; i <= 20; i++) {
                 char zone[8];
                 snprintf(zone, sizeof(zone), "z%u", i % 4);

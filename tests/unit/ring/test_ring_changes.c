@@ -161,7 +161,7 @@ static void cluster_walk(struct cluster *cluster) {
 static void cluster_init(struct cluster *cluster, struct shape shape) {
     *cluster = (struct cluster){.shape = shape, .next = 1};
     rng_init(&cluster->rng, shape.seed);
-    membership_init(&cluster->log);
+    cluster->log = (struct membership){0};
     placement_init(&cluster->placement, shape.partitions, shape.replicas, SEATS);
     cluster->lists = calloc((size_t)shape.partitions * LIMIT_REPLICAS, sizeof(uint16_t));
     assert_non_null(cluster->lists);
@@ -535,8 +535,7 @@ static void test_eight_nodes_in_three_zones(void **state) {
             zones[i] = (char)rng_below(&rng, 3);
         }
         uint32_t count_in[3] = {0};
-        struct membership log;
-        membership_init(&log);
+        struct membership log = {0};
         for (uint32_t i = 8; i > 0; i--) {
             size_t at = rng_below(&rng, i);
             char zone[8];
@@ -550,8 +549,7 @@ static void test_eight_nodes_in_three_zones(void **state) {
         for (uint32_t leaver = 1; leaver <= 8; leaver++) {
             const char *zone = log.events[leaver - 1].member.zone;
             if (count_in[zone[1] - '0'] > 1) {
-                struct membership shorter;
-                membership_init(&shorter);
+                struct membership shorter = {0};
                 membership_merge(&shorter, &log);
                 add_event(&shorter, make_leave(9, leaver));
                 check_three_zones(&shorter, partitions);

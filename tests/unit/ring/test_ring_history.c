@@ -85,8 +85,7 @@ static struct movement follow(struct plan plan) {
     struct movement movement = {0};
     struct history history;
     history_init(&history, plan.seed, plan.most_members, plan.zones, plan.weight_most);
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     struct ring *ring = NULL;
     for (size_t i = 0; i < plan.events; i++) {
         struct membership_event event = history_next(&history);
@@ -157,10 +156,8 @@ static void test_order_of_arrival(void **state) {
         history_init(&history, seed, 20, 3, 4);
         struct membership_event events[80];
         size_t count = sizeof(events) / sizeof(events[0]);
-        struct membership sorted;
-        struct membership shuffled;
-        membership_init(&sorted);
-        membership_init(&shuffled);
+        struct membership sorted = {0};
+        struct membership shuffled = {0};
         for (size_t i = 0; i < count; i++) {
             events[i] = history_next(&history);
             events[i].issuer = make_id(1000 + (uint32_t)i);
@@ -248,8 +245,7 @@ static void test_evenness(void **state) {
         if (members % zones != 0) {
             continue;
         }
-        struct membership log;
-        membership_init(&log);
+        struct membership log = {0};
         for (uint32_t member = 1; member <= 2 * members; member++) {
             char zone[8];
             snprintf(zone, sizeof(zone), "z%u", member % zones);
@@ -300,8 +296,7 @@ static double seconds_of_fold(const struct membership *log, uint32_t partitions)
 
 static void test_duration(void **state) {
     (void)state;
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     for (uint32_t i = 1; i <= 500; i++) {
         char zone[8];
         snprintf(zone, sizeof(zone), "z%u", i % 5);

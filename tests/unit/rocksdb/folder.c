@@ -69,8 +69,7 @@ struct rocksdb_leaf *leaf_open(const struct folder *folder) {
 }
 
 void leaf_put(struct leaf_port *port, struct view key, struct view value, enum durability durability, uint64_t token) {
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, LEAF_OBJECTS, key, value);
     assert_int_equal(port->operations->submit(port, &batch, durability, token), LEAF_PENDING);
     leaf_batch_release(&batch);

@@ -45,9 +45,8 @@ static struct view key_of(const struct known *known) {
 }
 
 static void put(struct model *model, struct known *known, uint32_t value, bool is_delete) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     struct generation *generation = &model->generation;
-    leaf_batch_init(&batch);
     if (is_delete) {
         leaf_batch_delete(&batch, known->family, key_of(known));
     } else {

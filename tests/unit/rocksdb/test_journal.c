@@ -51,12 +51,11 @@ static void open_new(struct folder *folder, struct journal *journal) {
 
 static int append(struct journal *journal, uint32_t number, size_t value_bytes, bool syncs) {
     static uint8_t value[VALUE_BYTES];
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     struct rng rng;
     char key[16];
     rng_init(&rng, number);
     rng_fill(&rng, value, sizeof(value));
-    leaf_batch_init(&batch);
     leaf_batch_put(&batch, LEAF_OBJECTS, key_of(number, key), view_of(value, value_bytes));
     int error = journal_append_begin(journal, buffer_size(&batch.entries), batch.count, true);
     if (error == 0) {
@@ -532,10 +531,9 @@ static void a_drain_waits_for_no_volume_that_is_begun_behind_it(void **state) {
 
 /* A volume too large for the next to take over: its memory goes back to the kernel. */
 static struct journal_volume *fill_unusual_volume(struct journal *journal) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     char key[16];
     uint8_t *value = calloc(1, UNUSUAL_BYTES);
-    leaf_batch_init(&batch);
     leaf_batch_put(&batch, LEAF_OBJECTS, key_of(1, key), view_of(value, UNUSUAL_BYTES));
     assert_int_equal(journal_append_begin(journal, buffer_size(&batch.entries), batch.count, true), 0);
     journal_append(journal, &batch);

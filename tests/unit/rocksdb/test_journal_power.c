@@ -53,10 +53,9 @@ static void start(struct machine *machine) {
 
 static uint64_t write_one(struct machine *machine, bool syncs) {
     static uint8_t value[VALUE_BYTES_MOST];
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     uint64_t number = ++machine->written;
     rng_fill(&machine->rng, value, sizeof(value));
-    leaf_batch_init(&batch);
     leaf_batch_put(&batch, LEAF_OBJECTS, view_of(&number, sizeof(number)),
                    view_of(value, rng_below(&machine->rng, rng_below(&machine->rng, 8) == 0 ? sizeof(value) : 300)));
     assert_int_equal(journal_append_begin(&machine->journal, buffer_size(&batch.entries), 1, true), 0);

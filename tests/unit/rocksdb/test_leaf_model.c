@@ -46,8 +46,8 @@ static struct view random_key(struct rng *rng, uint8_t to[64]) {
 static void write_both(struct pair *pair) {
     static uint8_t value[VALUE_BYTES_MOST];
     struct leaf_batch batches[2];
-    leaf_batch_init(&batches[0]);
-    leaf_batch_init(&batches[1]);
+    batches[0] = (struct leaf_batch){0};
+    batches[1] = (struct leaf_batch){0};
     for (uint64_t left = rng_below(&pair->rng, 12); left > 0; left--) {
         uint8_t bytes[64];
         struct view key = random_key(&pair->rng, bytes);
@@ -113,7 +113,7 @@ static void scan_both(struct pair *pair) {
     struct leaf_port *ports[2] = {pair->disk_port, pair->memory_port};
     struct transcript transcripts[2];
     for (size_t i = 0; i < 2; i++) {
-        leaf_batch_init(&transcripts[i].records);
+        transcripts[i].records = (struct leaf_batch){0};
         transcripts[i].left = most;
         if (view_compare(from, to) < 0) {
             assert_int_equal(ports[i]->operations->scan(ports[i], family, from, to, write_down, &transcripts[i]),

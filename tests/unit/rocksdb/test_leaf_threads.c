@@ -39,8 +39,7 @@ static void expect(struct shard_thread *shard, bool is_right) {
 
 static void write_some(struct shard_thread *shard) {
     static const uint8_t filler[VALUE_BYTES_MOST];
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     for (uint64_t left = rng_between(&shard->rng, 1, 10); left > 0; left--) {
         uint8_t bytes[PLACE_BYTES + 4];
         uint32_t key = (uint32_t)rng_below(&shard->rng, KEYS);

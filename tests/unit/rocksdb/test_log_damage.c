@@ -270,13 +270,12 @@ static void a_start_that_was_cut_short_does_not_forget_what_was_lost(void **stat
     (void)state;
     struct folder folder;
     struct log log;
-    struct buffer report;
+    struct buffer report = {0};
     bool is_torn;
     char text[ROCKSDB_LEAF_TEXT_BYTES];
     prepare(&folder, &log);
     log.bytes[batch_at(&log, 20) + 1000] ^= 0x10;
     log_store(&log);
-    buffer_init(&report);
     assert_true(damage_mend_logs(folder.database, &report, &is_torn, text, sizeof(text)));
     assert_true(buffer_size(&report) > 0);
     buffer_release(&report);

@@ -29,8 +29,7 @@ static long long journal_bytes(const struct folder *folder) {
 }
 
 static void put(struct leaf_port *port, enum leaf_family family, struct view key, struct view value) {
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, family, key, value);
     assert_int_equal(port->operations->submit(port, &batch, DURABILITY_INTERVAL, 0), LEAF_PENDING);
     leaf_batch_release(&batch);
@@ -44,8 +43,7 @@ static void what_is_seldom_written_keeps_no_volume(void **state) {
     folder_make(&folder);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct buffer value;
-    buffer_init(&value);
+    struct buffer value = {0};
     memset(buffer_reserve(&value, MIB), 'x', MIB);
     buffer_commit(&value, MIB);
     put(port, LEAF_HINTS, VIEW("hint"), VIEW("small"));

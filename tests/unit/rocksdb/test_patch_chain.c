@@ -122,13 +122,12 @@ enum { FRAMES = 300, BATCHES_PER_FRAME_MAX = 2, EDITS_PER_BATCH = 8 };
 
 /* A batch often has a key twice. Returns the number of edits. */
 static size_t write_log(struct log *log, uint64_t seed) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     size_t edits = 0;
     rng_init(&log->rng, seed);
     folder_make_in_memory(&log->folder);
     assert_int_equal(mkdir(log->folder.database, 0700), 0);
     assert_false(open_log(log));
-    leaf_batch_init(&batch);
     for (size_t number = 0; number < KEYS; number++) {
         draw(&log->rng, &log->versions[number]);
     }

@@ -31,7 +31,7 @@ static void submit(struct filled_store *store, struct leaf_batch *batch) {
 /* The values do not compress, and are all in files. */
 static void fill(struct filled_store *store, enum leaf_family family, uint32_t value_bytes) {
     static uint64_t value[LARGE_VALUE_BYTES / sizeof(uint64_t)];
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     struct rng rng;
     char key[KEY_BYTES];
     rng_init(&rng, 1);
@@ -39,7 +39,6 @@ static void fill(struct filled_store *store, enum leaf_family family, uint32_t v
     store->leaf = leaf_open(&store->folder);
     store->port = rocksdb_leaf_open_port(store->leaf, NULL, NULL);
     store->count = DATA_BYTES / value_bytes;
-    leaf_batch_init(&batch);
     for (uint32_t number = 0; number < store->count; number++) {
         for (size_t i = 0; i < value_bytes / sizeof(*value); i++) {
             value[i] = rng_next(&rng);
@@ -52,9 +51,8 @@ static void fill(struct filled_store *store, enum leaf_family family, uint32_t v
 }
 
 static void delete_range(struct filled_store *store, enum leaf_family family, uint32_t first, uint32_t end) {
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     char key[KEY_BYTES];
-    leaf_batch_init(&batch);
     for (uint32_t number = first; number < end; number++) {
         leaf_batch_delete(&batch, family, key_of(number, key));
     }

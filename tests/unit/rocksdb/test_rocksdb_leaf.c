@@ -38,8 +38,7 @@ static void written_is_there_after_a_restart(void **state) {
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
     lacks(port, LEAF_OBJECTS, VIEW("a"));
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("a"), VIEW("1"));
     leaf_batch_put(&batch, LEAF_HINTS, VIEW("h"), VIEW("2"));
     leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("gone"), VIEW("3"));
@@ -135,8 +134,7 @@ static void an_empty_batch_is_a_barrier(void **state) {
     folder_make(&folder);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct leaf_batch empty;
-    leaf_batch_init(&empty);
+    struct leaf_batch empty = {0};
     leaf_put(port, VIEW("k"), VIEW("v"), DURABILITY_NONE, 1);
     assert_int_equal(leaf_await(port).status, LEAF_DONE);
     assert_int_equal(sync_count(leaf), 0);
@@ -334,8 +332,7 @@ static void a_large_value_costs_its_neighbours_nothing(void **state) {
     folder_make(&folder);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct buffer large;
-    buffer_init(&large);
+    struct buffer large = {0};
     memset(buffer_reserve(&large, LARGE_BYTES), 'x', LARGE_BYTES);
     buffer_commit(&large, LARGE_BYTES);
     for (int i = 0; i <= 2 * NEIGHBOURS; i++) {

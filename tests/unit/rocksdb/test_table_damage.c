@@ -32,11 +32,10 @@ static struct view key_of(uint32_t number, uint8_t to[PLACE_BYTES + 4]) {
 static void write_all(const struct folder *folder, char generation, size_t value_bytes) {
     struct rocksdb_leaf *leaf = leaf_open(folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     uint8_t *value = malloc(value_bytes);
     assert_non_null(value);
     memset(value, generation, value_bytes);
-    leaf_batch_init(&batch);
     for (uint32_t i = 0; i < RECORDS; i++) {
         uint8_t key[PLACE_BYTES + 4];
         memcpy(value, &i, sizeof(i));
@@ -218,8 +217,7 @@ static void a_compaction_that_fails_is_mended(void **state) {
 
 static void write_one(struct rocksdb_leaf *leaf, enum leaf_family family, struct view key, struct view value) {
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, family, key, value);
     assert_int_equal(port->operations->submit(port, &batch, DURABILITY_SYNC, 0), LEAF_PENDING);
     assert_int_equal(leaf_await(port).status, LEAF_DONE);
@@ -326,14 +324,13 @@ static void a_block_does_not_take_the_keys_of_other_tables(void **state) {
 static void deletions_in_a_damaged_table_stay_in_effect(void **state) {
     (void)state;
     struct folder folder;
-    struct leaf_batch batch;
+    struct leaf_batch batch = {0};
     char path[600] = "";
     uint8_t key[PLACE_BYTES + 4];
     folder_make_in_memory(&folder);
     write_all(&folder, 'o', VALUE_BYTES);
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    leaf_batch_init(&batch);
     for (uint32_t number = 0; number < RECORDS; number++) {
         leaf_batch_delete(&batch, LEAF_OBJECTS, key_of(number, key));
     }

@@ -147,8 +147,7 @@ const char *rig_run_bytes(struct script_rig *rig, struct view text) {
     struct script_run run = {text,      VIEW(""), {0},           keys,      2,
                              arguments, 2,        rig->protocol, rig->seed, RIG_MEMORY_BYTES_MAX};
     rig->polls = 0;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     bool has_ended = script_run(rig->scripts, &run, &rig->world, &reply) != SCRIPT_INTERRUPTED;
     assert_true(has_ended || buffer_size(&reply) == 0);
     show(rig, text, buffer_view(&reply));

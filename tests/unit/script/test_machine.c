@@ -188,8 +188,7 @@ static void test_colliding_arguments_count_as_steps(void **state) {
                              .protocol = 2,
                              .memory_bytes_max = RIG_MEMORY_BYTES_MAX};
     rig->polls_max = 1000; /* distinct buckets would need a few dozen */
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     (void)script_run(rig->scripts, &run, &rig->world, &reply);
     assert_true(view_starts_with(buffer_view(&reply), VIEW(OVERDUE)));
     buffer_release(&reply);

@@ -91,8 +91,7 @@ static void test_first_lines(void **state) {
 static void test_flags(void **state) {
     (void)state;
     struct script_flags flags;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     assert_true(script_read_flags(VIEW("return 1"), &flags, &reply));
     assert_false(flags.has_line || flags.bits != 0);
     assert_true(script_read_flags(VIEW("#!lua flags=no-writes,no-cluster\nreturn 1"), &flags, &reply));
@@ -109,8 +108,7 @@ static void test_flags(void **state) {
 /* SCRIPT LOAD runs nothing, and tells errors. */
 static void test_compiling(void **state) {
     struct script_rig *rig = *state;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     assert_true(script_compile(rig->scripts, VIEW("return redis.call('get', 'a')"), &reply));
     assert_int_equal(buffer_size(&reply), 0);
     assert_false(script_compile(rig->scripts, VIEW("return ("), &reply));

@@ -414,8 +414,7 @@ static void test_ring(void **state) {
     assert_true(ring_find_member(ring_a, a.node, &member));
     assert_int_equal(member.value, a.self);
     assert_int_equal(ring_placement_mark(ring_a, (struct partition){0}), 3);
-    struct membership log;
-    membership_init(&log);
+    struct membership log = {0};
     config_add_members(&a, &log);
     assert_int_equal(membership_lamport(&log), 3);
     membership_release(&log);

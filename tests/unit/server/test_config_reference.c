@@ -16,8 +16,7 @@
 enum { TEXT_BYTES = 2048, WORD_BYTES = 64 };
 
 static int write_page(void **state) {
-    struct buffer page;
-    buffer_init(&page);
+    struct buffer page = {0};
     config_reference_write(&page);
     *state = strndup((const char *)buffer_view(&page).data, buffer_size(&page));
     buffer_release(&page);
@@ -64,7 +63,7 @@ static void describe_example(const char *page, const char *name, const char *val
     if (!parse_example(page, name, value, &config, &error)) {
         fail_msg("%s", error.text);
     }
-    buffer_init(ret_settings);
+    *ret_settings = (struct buffer){0};
     config_describe(&config, true, append_setting, ret_settings);
     config_release(&config);
 }

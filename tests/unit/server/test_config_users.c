@@ -21,10 +21,8 @@
 static void expect_table(const char *lines, const char *expected) {
     struct config config;
     struct config_error error = {""};
-    struct buffer text;
-    struct buffer table;
-    buffer_init(&text);
-    buffer_init(&table);
+    struct buffer text = {0};
+    struct buffer table = {0};
     buffer_append_view(&text, VIEW(HEAD));
     buffer_append_view(&text, view_of_string(lines));
     if (!config_parse(buffer_view(&text), "f", &config, &error)) {
@@ -41,8 +39,7 @@ static void expect_table(const char *lines, const char *expected) {
 static void expect_error(const char *lines, const char *expected) {
     struct config config;
     struct config_error error = {""};
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     buffer_append_view(&text, VIEW(HEAD));
     buffer_append_view(&text, view_of_string(lines));
     assert_false(config_parse(buffer_view(&text), "f", &config, &error));

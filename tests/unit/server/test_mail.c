@@ -12,8 +12,7 @@
 enum { THREADS = 4, NUMBERS = 20000 };
 
 static void post_text(struct mail *mail, uint32_t from, uint32_t to, const char *text, bool expect_wake) {
-    struct buffer letters;
-    buffer_init(&letters);
+    struct buffer letters = {0};
     buffer_append(&letters, text, strlen(text));
     assert_true(mail_post(mail, from, to, &letters) == expect_wake);
     assert_int_equal(buffer_size(&letters), 0);
@@ -23,8 +22,7 @@ static void post_text(struct mail *mail, uint32_t from, uint32_t to, const char 
 static void test_keeps_order_of_a_pair(void **state) {
     (void)state;
     struct mail *mail = mail_new(3);
-    struct buffer letters;
-    buffer_init(&letters);
+    struct buffer letters = {0};
     assert_int_equal(mail_senders(mail, 2), 0);
     post_text(mail, 0, 2, "first ", true);
     post_text(mail, 0, 2, "second", false);
@@ -45,8 +43,7 @@ static void test_keeps_order_of_a_pair(void **state) {
 static void test_letters_posted_after_the_bell_was_heard_ring_again(void **state) {
     (void)state;
     struct mail *mail = mail_new(LIMIT_SHARDS);
-    struct buffer letters;
-    buffer_init(&letters);
+    struct buffer letters = {0};
     post_text(mail, LIMIT_SHARDS - 1, 0, "a", true);
     assert_true(mail_senders(mail, 0) == UINT64_C(1) << (LIMIT_SHARDS - 1));
     post_text(mail, LIMIT_SHARDS - 1, 0, "b", true); /* heard, not taken yet */
@@ -112,12 +109,11 @@ static bool has_all(const struct correspondent *self) {
 
 static void *correspond(void *argument) {
     struct correspondent *self = argument;
-    struct buffer letters;
+    struct buffer letters = {0};
     struct buffer partial[THREADS];
     uint32_t sent = 0;
-    buffer_init(&letters);
     for (uint32_t from = 0; from < THREADS; from++) {
-        buffer_init(&partial[from]);
+        partial[from] = (struct buffer){0};
     }
     while (sent < NUMBERS || !has_all(self)) {
         if (sent < NUMBERS) {

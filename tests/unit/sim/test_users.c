@@ -94,8 +94,7 @@ static void scene_free(struct scene *scene) {
 static void asks(struct scene *scene, uint32_t node, uint64_t token, const char *name, const char *rule) {
     const struct view words[] = {view_of_string(rule)};
     struct users_change change = {.name = view_of_string(name), .words = words, .count = 1};
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     users_change_encode(&bytes, &change);
     struct operation operation = {.kind = OPERATION_TABLE, .deadline_ms = 1000, .value = buffer_view(&bytes)};
     struct origin origin = {.token = token};

@@ -8,8 +8,7 @@
 
 static void put(struct leaf_port *port, struct view key, struct view value, enum durability durability,
                 uint64_t token) {
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, LEAF_OBJECTS, key, value);
     enum leaf_status status = port->operations->submit(port, &batch, durability, token);
     assert_int_equal(status, port->synchronous ? LEAF_DONE : LEAF_PENDING);
@@ -53,8 +52,7 @@ static void synchronous_answers_at_once(void **state) {
     lacks(port, VIEW("a"));
     put(port, VIEW("a"), VIEW("1"), DURABILITY_SYNC, 1);
     holds(port, VIEW("a"), VIEW("1"));
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_delete(&batch, LEAF_OBJECTS, VIEW("a"));
     assert_int_equal(port->operations->submit(port, &batch, DURABILITY_SYNC, 2), LEAF_DONE);
     leaf_batch_release(&batch);
@@ -73,8 +71,7 @@ static void a_crash_keeps_a_prefix_of_whole_batches(void **state) {
         memory_leaf_complete(port, told(port), LEAF_DONE);
         assert_int_equal(memory_leaf_unsynced_count(leaf), 0);
         put(port, VIEW("a"), VIEW("first"), DURABILITY_SYNC, 2);
-        struct leaf_batch batch;
-        leaf_batch_init(&batch);
+        struct leaf_batch batch = {0};
         leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("a"), VIEW("second"));
         leaf_batch_delete(&batch, LEAF_OBJECTS, VIEW("a"));
         leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("b"), VIEW("second"));

@@ -126,8 +126,7 @@ static void change_keyspaces(struct memory_leaf *leaf, uint32_t shard_index, uin
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store *store = store_new(port, (struct store_options){.shard_index = shard_index});
     struct storage storage = store_storage(store);
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     keyspace_table_encode(&bytes, &table);
     assert_int_equal(storage.remember_keyspaces(storage.self, buffer_view(&bytes), 0), STORAGE_PENDING);
     store_end_turn(store);
@@ -264,8 +263,7 @@ static void damaged_or_lost_metadata_is_refused(void **state) {
     memory_leaf_corrupt(leaf, LEAF_METADATA, VIEW("identity"), 99);
     assert_int_equal(
         store_open_metadata(port, &(struct store_opening){node, cluster, 7, 2, false, NULL, false}, &birth), LEAF_DONE);
-    struct leaf_batch batch;
-    leaf_batch_init(&batch);
+    struct leaf_batch batch = {0};
     leaf_batch_put(&batch, LEAF_OBJECTS, VIEW("some object"), VIEW("of somebody"));
     port->operations->submit(port, &batch, DURABILITY_SYNC, 0);
     leaf_batch_release(&batch);

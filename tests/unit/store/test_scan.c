@@ -216,8 +216,7 @@ static void test_a_damaged_record_is_told_of(void **state) {
     struct store *store = store_new(port, (struct store_options){.hash_seed = HASH_SEED});
     struct storage storage = store_storage(store);
     struct store_event event;
-    struct buffer key;
-    buffer_init(&key);
+    struct buffer key = {0};
     storage.write(storage.self, STORAGE_OBJECTS, (struct partition){1}, VIEW("k"), VIEW("value"), DURABILITY_SYNC, 0);
     store_end_turn(store);
     memory_leaf_complete_all(leaf);

@@ -78,8 +78,7 @@ static bool copy_key(void *self, struct view key, struct view value) {
 }
 
 static void rot_the_only_object(struct rig *rig) {
-    struct buffer key;
-    buffer_init(&key);
+    struct buffer key = {0};
     memory_leaf_each(rig->leaf, LEAF_OBJECTS, copy_key, &key);
     memory_leaf_corrupt(rig->leaf, LEAF_OBJECTS, buffer_view(&key), 100);
     buffer_release(&key);
@@ -192,8 +191,7 @@ static void a_disk_that_hangs_fills_no_memory(void **state) {
     (void)state;
     enum { VALUE_BYTES = 1024 * 1024, WRITES = 2 * STORE_BACKLOG_BYTES_MOST / VALUE_BYTES };
     struct rig rig = rig_new(MEMORY_LEAF_SIMULATED, 0);
-    struct buffer value;
-    buffer_init(&value);
+    struct buffer value = {0};
     memset(buffer_reserve(&value, VALUE_BYTES), 'v', VALUE_BYTES);
     buffer_commit(&value, VALUE_BYTES);
     uint64_t taken = 0;

@@ -49,8 +49,7 @@ static struct tls_credentials *load(const struct tls_options *options) {
 }
 
 static void move(struct tls *from, struct tls *to, struct buffer *heard, enum tls_status *status) {
-    struct buffer moved;
-    buffer_init(&moved);
+    struct buffer moved = {0};
     buffer_swap(&moved, tls_output(from));
     if (buffer_size(&moved) > 0) {
         *status = tls_take(to, buffer_view(&moved), heard);
@@ -92,8 +91,7 @@ static void test_peers_know_each_other(void **state) {
     assert_true(tls_is_open(ends.near) && tls_is_open(ends.far));
     assert_int_equal(tls_peer(ends.near).bytes[0], 0xb0);
     assert_int_equal(tls_peer(ends.far).bytes[0], 0xa0);
-    struct buffer uri;
-    buffer_init(&uri);
+    struct buffer uri = {0};
     assert_true(tls_uri(ends.near, 0, &uri));
     assert_true(view_equal(buffer_view(&uri), VIEW(NODE_B)));
     assert_false(tls_uri(ends.near, 1, &uri));
@@ -162,8 +160,7 @@ static void test_what_is_no_tls_fails(void **state) {
     const struct tls_options options = authority_options(*state, "a");
     struct tls_credentials *credentials = load(&options);
     struct tls *tls = tls_new(credentials, TLS_FOR_CLIENT);
-    struct buffer plain;
-    buffer_init(&plain);
+    struct buffer plain = {0};
     assert_int_equal(tls_take(tls, VIEW("\x16\x03\x01\xff\xff and so on"), &plain), TLS_HAS_FAILED);
     assert_int_equal(tls_take(tls, VIEW("more"), &plain), TLS_HAS_FAILED);
     assert_true(strlen(tls_problem(tls)) > 0);
@@ -191,9 +188,8 @@ static void test_a_client_that_takes_no_answers_is_given_up(void **state) {
     SSL *client = SSL_new(context);
     BIO *input = BIO_new(BIO_s_mem());
     BIO *output = BIO_new(BIO_s_mem());
-    struct buffer heard;
+    struct buffer heard = {0};
     enum tls_status status = TLS_GOES_ON;
-    buffer_init(&heard);
     SSL_set_bio(client, input, output);
     while (SSL_connect(client) != 1) {
         give_output(output, tls, &heard, &status);

@@ -51,8 +51,7 @@ static void remove_damaged(struct rig *rig, uint64_t lost) {
     struct tree *tree = &rig->trees[MEASURED];
     assert_int_equal(forest_status(rig->forest), FOREST_DAMAGED);
     assert_true(tree->is_damaged && !rig->trees[COUNTED].is_damaged);
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct key_range range = {arena_copy(&arena, tree->damaged.first), arena_copy(&arena, tree->damaged.end)};
     rig_begin(rig);
     assert_int_equal(tree_remove_range(tree, range).count, lost);
@@ -128,8 +127,7 @@ static void test_an_older_copy_of_a_node_is_damage(void **state) {
     (void)state;
     const struct forest_limits limits[] = {tiny_limits, small_limits};
     size_t tried[2] = {0}; /* inner nodes, leaves */
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     for (size_t i = 0; i < 2; i++) {
         for (uint64_t id = 1, last_id = 1; id <= last_id; id++) {
             struct rig rig;

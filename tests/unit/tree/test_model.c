@@ -354,7 +354,7 @@ static void run_seed(uint64_t seed, uint64_t calls_per_forest, bool evicts) {
     struct run *run = calloc(1, sizeof(struct run));
     assert_non_null(run);
     rng_init(&run->now.rng, seed);
-    arena_init(&run->inputs);
+    run->inputs = (struct arena){0};
     rig_init(&run->rig, limits[seed % 3]);
     run->key_style = seed / 3 % 4;
     for (uint64_t done = 0, checked = 0; done < CALLS;) {

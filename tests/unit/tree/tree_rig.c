@@ -72,7 +72,7 @@ static enum forest_status load(void *self, struct tree_node_id id, struct view *
 
 void rig_init(struct rig *rig, struct forest_limits limits) {
     *rig = (struct rig){.limits = limits};
-    arena_init(&rig->arena);
+    rig->arena = (struct arena){0};
     rig_begin(rig);
 }
 
@@ -252,7 +252,7 @@ static void reach_garbage(struct check *check) {
 
 struct rig_shape rig_check(struct rig *rig) {
     struct check check = {.rig = rig};
-    arena_init(&check.arena);
+    check.arena = (struct arena){0};
     for (size_t id = 0; id < rig->capacity; id++) {
         rig->records[id].is_reached = false;
     }

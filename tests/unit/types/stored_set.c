@@ -16,7 +16,7 @@ void stored_set_init(struct stored_set *stored, struct forest_limits limits, siz
                      uint32_t misses_per_million) {
     *stored = (struct stored_set){.limits = limits, .step_bytes = step_bytes, .misses_per_million = misses_per_million};
     stored->epoch = 1;
-    buffer_init(&stored->header);
+    stored->header = (struct buffer){0};
 }
 
 void stored_set_release(struct stored_set *stored) {
@@ -83,7 +83,7 @@ static void store_node(struct stored_set *stored, struct forest_change change) {
     struct buffer *bytes = &stored->nodes[id].bytes;
     stored->node_count += (size_t)(change.node.size > 0) - (buffer_size(bytes) > 0);
     buffer_release(bytes);
-    buffer_init(bytes);
+    *bytes = (struct buffer){0};
     buffer_append_view(bytes, change.node);
 }
 

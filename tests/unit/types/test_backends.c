@@ -278,8 +278,7 @@ static void print_command(const struct world *world) {
 static bool run(struct world *world, const struct object *object, struct element_source *stored, struct view *ret_reply,
                 struct element_write *ret_write) {
     struct rng rng = world->rng;
-    struct buffer reply;
-    buffer_init(&reply);
+    struct buffer reply = {0};
     struct type_call call = {
         .arguments = world->arguments,
         .count = world->count,
@@ -330,7 +329,7 @@ static void assert_equal_states(struct world *world, size_t a, size_t b) {
     for (size_t i = 0; i < 2; i++) {
         struct orset_header header;
         assert_true(orset_header_decode(buffer_view(&world->copies[i == 0 ? a : b].header), &world->arena, &header));
-        buffer_init(&states[i]);
+        states[i] = (struct buffer){0};
         orset_state_write(&states[i], &header.state);
         buffer_append_view(&states[i], view_of(header.counts, sizeof(header.counts)));
     }
@@ -347,8 +346,7 @@ static bool write_and_replicate(struct world *world, size_t copy, struct orset *
     if (!stored_set_is_complete(&world->copies[copy], set)) {
         return false;
     }
-    struct buffer message;
-    buffer_init(&message);
+    struct buffer message = {0};
     update_encode(&message, &delta, &world->arena);
     assert_true(stored_set_commit(&world->copies[copy], set));
     world->dots[copy] = write.next - 1;
@@ -470,8 +468,8 @@ static void world_init(struct world *world, uint64_t seed) {
     const struct forest_limits normal = FOREST_DEFAULT_LIMITS;
     *world = (struct world){.seed = seed, .name_count = name_counts[seed % 3], .now = {1000 * 1000}};
     rng_init(&world->rng, seed);
-    arena_init(&world->arena);
-    buffer_init(&world->object);
+    world->arena = (struct arena){0};
+    world->object = (struct buffer){0};
     stored_set_init(&world->copies[0], tiny, 1000, 20 * 1000);
     stored_set_init(&world->copies[1], normal, 1 << 20, 0);
     stored_set_init(&world->copies[2], normal, 4000, 300 * 1000);

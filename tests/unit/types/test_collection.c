@@ -288,9 +288,8 @@ static void check_algebra(struct history *history) {
 }
 
 static void check_spelling(struct history *history, const struct object *object) {
-    struct buffer buffer;
+    struct buffer buffer = {0};
     struct object decoded;
-    buffer_init(&buffer);
     object_encode(&buffer, object);
     assert_true(object_decode(buffer_view(&buffer), &history->arena, &decoded));
     assert_true(object_equal(&decoded, object));
@@ -301,7 +300,7 @@ static void run_history(uint64_t seed, enum conflict_rule rule) {
     static struct history history;
     history = (struct history){.rule = rule};
     rng_init(&history.rng, seed);
-    arena_init(&history.arena);
+    history.arena = (struct arena){0};
     for (uint32_t i = 0; i < REPLICAS; i++) {
         history.replicas[i].actor.actor = rng_next(&history.rng) | 1;
     }
@@ -341,7 +340,7 @@ static void test_any_order_of_merges_shows_what_nobody_replaced(void **state) {
 
 static int setup(void **state) {
     static struct arena arena;
-    arena_init(&arena);
+    arena = (struct arena){0};
     *state = &arena;
     return 0;
 }

@@ -28,11 +28,9 @@ static void run_received(const struct type_command *command, uint64_t more, stru
     const struct object none[8] = {0};
     struct context nothing = {0};
     struct element_write write;
-    struct buffer encoded;
-    struct buffer reply;
+    struct buffer encoded = {0};
+    struct buffer reply = {0};
     struct rng rng;
-    buffer_init(&encoded);
-    buffer_init(&reply);
     rng_init(&rng, 1);
     write_u8(&encoded, 2);
     write_varint(&encoded, 1 + more);
@@ -54,9 +52,8 @@ static void run_received(const struct type_command *command, uint64_t more, stru
 }
 
 static void test_what_another_node_sends_may_lack_arguments(void **state) {
-    struct arena arena;
+    struct arena arena = {0};
     (void)state;
-    arena_init(&arena);
     for (size_t i = 0; type_command_at(i) != NULL; i++) {
         for (uint64_t more = 0; more < 6; more++) {
             run_received(type_command_at(i), more, &arena);

@@ -639,8 +639,8 @@ static void test_dump_and_copy_work_on_a_source(void **state) {
 
 static int setup(void **state) {
     struct world *world = calloc(1, sizeof(*world));
-    arena_init(&world->arena);
-    buffer_init(&world->reply);
+    world->arena = (struct arena){0};
+    world->reply = (struct buffer){0};
     rng_init(&world->miss_rng, 1);
     world->calls_before_miss = UINT64_MAX;
     *state = world;

@@ -22,7 +22,7 @@ static struct names names;
 
 static int setup(void **state) {
     memset(&names, 0, sizeof(names));
-    arena_init(&names.arena);
+    names.arena = (struct arena){0};
     rng_init(&names.rng, 7);
     *state = &names;
     return 0;

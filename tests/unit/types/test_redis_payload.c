@@ -79,8 +79,8 @@ struct world {
 static int setup(void **state) {
     static struct world world;
     memset(&world, 0, sizeof(world));
-    arena_init(&world.arena);
-    buffer_init(&world.buffer);
+    world.arena = (struct arena){0};
+    world.buffer = (struct buffer){0};
     rng_init(&world.rng, 1);
     world.now.ms = 1000;
     world.version = 9;
@@ -258,8 +258,7 @@ static void test_groups_need_an_upgraded_cluster(void **state) {
 
 /* A member of so many bytes, alone or with another. */
 static const char *read_large(struct world *world, size_t size, uint8_t count) {
-    struct buffer body;
-    buffer_init(&body);
+    struct buffer body = {0};
     write_u8(&body, 2);
     write_u8(&body, count);
     for (uint8_t i = 0; i < count; i++) {
@@ -285,10 +284,8 @@ static void test_large_collections_are_refused(void **state) {
 static void test_few_bytes_stand_for_few(void **state) {
     enum { FIELD_BYTES = 200 * 1000, ENTRIES = 100 };
     struct world *world = *state;
-    struct buffer run;
-    struct buffer body;
-    buffer_init(&run);
-    buffer_init(&body);
+    struct buffer run = {0};
+    struct buffer body = {0};
     write_bytes(&run, VIEW("....\xff\xff\x01\x01\x00\x01\x01\x01\xf0"));
     write_u32(&run, FIELD_BYTES);
     memset(buffer_reserve(&run, FIELD_BYTES), 'f', FIELD_BYTES);

@@ -60,7 +60,7 @@ static bool try_command(struct replica *replica, const struct view *words, size_
     struct resp_reader reader = {0};
     const struct resp_reply *parsed = NULL;
     size_t consumed = 0;
-    resp_reader_init(&reader);
+    reader = (struct resp_reader){0};
     (void)resp_read(&reader, bytes, &replica->arena, &consumed, &parsed);
     assert_int_equal(consumed, bytes.size);
     text[flatten(parsed, 0)] = 0;

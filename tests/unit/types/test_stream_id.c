@@ -35,9 +35,8 @@ static void test_texts(void **state) {
 static void test_names_are_in_the_order_of_ids(void **state) {
     static const struct stream_id ids[] = {{0, 0},   {0, 1},          {0, UINT64_MAX}, {1, 0},
                                            {255, 1}, {UINT64_MAX, 0}, {256, 0}};
-    struct arena arena;
+    struct arena arena = {0};
     (void)state;
-    arena_init(&arena);
     for (size_t a = 0; a < sizeof(ids) / sizeof(ids[0]); a++) {
         struct view name = stream_id_name(ids[a], &arena);
         assert_int_equal(stream_id_compare(stream_id_of_name(name), ids[a]), 0);

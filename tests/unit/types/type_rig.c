@@ -14,7 +14,7 @@
 
 void rig_begin(struct type_rig *rig, uint64_t seed) {
     memset(rig, 0, sizeof(*rig));
-    arena_init(&rig->arena);
+    rig->arena = (struct arena){0};
     rng_init(&rig->rng, seed);
     rig->last = (struct dot){1000 + seed, 0};
     rig->now = (struct wall_time){1000 * 1000};
@@ -111,16 +111,14 @@ static void lower(struct view name, struct arena *arena, struct view *ret) {
 }
 
 const char *rig_say(struct type_rig *rig, const char *line) {
-    struct resp_parser parser;
+    struct resp_parser parser = {0};
     struct resp_command typed;
     struct resp_reader reader = {0};
     const struct resp_reply *reply;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     size_t consumed;
     char input[4096];
     int size = snprintf(input, sizeof(input), "%s\r\n", line);
-    resp_parser_init(&parser);
-    buffer_init(&bytes);
     assert_int_equal(resp_parse(&parser, view_of(input, (size_t)size), &consumed, &typed), RESP_COMMAND);
     lower(typed.arguments[0], &rig->arena, &typed.arguments[0]);
     for (size_t i = 1; i < typed.count; i++) {

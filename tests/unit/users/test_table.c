@@ -19,10 +19,8 @@ struct world {
 };
 
 static void apply(struct world *world, const struct users_change *change) {
-    struct buffer encoded;
-    struct buffer table;
-    buffer_init(&encoded);
-    buffer_init(&table);
+    struct buffer encoded = {0};
+    struct buffer table = {0};
     buffer_clear(&world->problem);
     users_change_encode(&encoded, change);
     bool is_good = users_apply(buffer_view(&world->table), buffer_view(&encoded), &table, &world->problem);
@@ -69,8 +67,8 @@ static void expect_problem(const struct world *world, const char *problem) {
 }
 
 static void begin(struct world *world) {
-    buffer_init(&world->table);
-    buffer_init(&world->problem);
+    world->table = (struct buffer){0};
+    world->problem = (struct buffer){0};
 }
 
 static void end(struct world *world) {

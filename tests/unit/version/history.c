@@ -58,7 +58,7 @@ static void draw_actor(struct history *history, uint32_t replica) {
 void history_init(struct history *history, uint64_t seed, enum conflict_rule rule) {
     *history = (struct history){.rule = rule};
     rng_init(&history->rng, seed);
-    arena_init(&history->arena);
+    history->arena = (struct arena){0};
     history->small_actors = rng_chance(&history->rng, 500000);
     for (uint32_t i = 0; i < HISTORY_REPLICAS; i++) {
         draw_actor(history, i);
@@ -136,10 +136,8 @@ void history_check(const struct history *history, const struct copy *copy) {
 }
 
 bool same_bytes(const struct object *a, const struct object *b) {
-    struct buffer first;
-    struct buffer second;
-    buffer_init(&first);
-    buffer_init(&second);
+    struct buffer first = {0};
+    struct buffer second = {0};
     object_encode(&first, a);
     object_encode(&second, b);
     bool same = view_equal(buffer_view(&first), buffer_view(&second));
@@ -350,8 +348,7 @@ static void step_split(struct history *history) {
 /* Written down and read back. */
 static void step_store(struct history *history) {
     struct copy *copy = &history->replicas[pick(history, HISTORY_REPLICAS)];
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     object_encode(&buffer, &copy->object);
     struct view bytes = arena_copy(&history->arena, buffer_view(&buffer));
     buffer_release(&buffer);

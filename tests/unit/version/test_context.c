@@ -132,8 +132,7 @@ static void test_against_sets(void **state) {
     printf("seed 0x%" PRIx64 ", %d rounds\n", SEED, ROUNDS);
     struct rng rng;
     rng_init(&rng, SEED);
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     uint32_t covered = 0;
     for (uint32_t round = 0; round < ROUNDS; round++) {
         struct events a_events = random_events(&rng);
@@ -165,8 +164,7 @@ static void test_against_sets(void **state) {
 
 static void test_a_row_of_detached_dots_folds_at_once(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct context context = context_empty();
     for (uint64_t n = 6; n >= 2; n--) {
         context = context_add(&context, (struct dot){4, n}, &arena);
@@ -184,8 +182,7 @@ static void test_a_row_of_detached_dots_folds_at_once(void **state) {
 
 static void test_join_takes_the_greater_time(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct context a = context_empty();
     struct context b = context_empty();
     a = context_add(&a, (struct dot){1, 1}, &arena);
@@ -203,8 +200,7 @@ static void test_join_takes_the_greater_time(void **state) {
 
 static void test_the_ends_of_the_numbers(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct dot entry = {9, UINT64_MAX - 1};
     struct context context = context_normalise(&entry, 1, NULL, 0, (struct hybrid_time){UINT64_MAX}, &arena);
     assert_true(context_contains(&context, (struct dot){9, UINT64_MAX - 1}));
@@ -249,10 +245,8 @@ static void test_forms_that_are_not_canonical(void **state) {
                                   .detached_count = cases[i].detached_count};
         assert_int_equal(context_is_valid(&context), cases[i].valid);
         /* A decoder lets through the canonical ones and no other. */
-        struct buffer buffer;
-        buffer_init(&buffer);
-        struct arena arena;
-        arena_init(&arena);
+        struct buffer buffer = {0};
+        struct arena arena = {0};
         context_encode(&buffer, &context);
         assert_true(buffer_size(&buffer) <= context_encoded_most(&context));
         struct reader reader = reader_of(buffer_view(&buffer));
@@ -269,10 +263,8 @@ static void test_round_trip(void **state) {
     (void)state;
     struct rng rng;
     rng_init(&rng, SEED + 1);
-    struct arena arena;
-    arena_init(&arena);
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct arena arena = {0};
+    struct buffer buffer = {0};
     for (uint32_t round = 0; round < ROUNDS; round++) {
         struct events events = random_events(&rng);
         struct context context = context_by_normalising(&rng, &events, &arena);

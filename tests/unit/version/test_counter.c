@@ -23,7 +23,7 @@ struct fixture {
 static int setup(void **state) {
     static struct fixture fixture;
     fixture = (struct fixture){.now = {1000}, .time = 100};
-    arena_init(&fixture.arena);
+    fixture.arena = (struct arena){0};
     *state = &fixture;
     return 0;
 }

@@ -31,8 +31,7 @@ static void each_rises_by_itself_in_any_order(void **state) {
 static void they_come_back_from_bytes(void **state) {
     (void)state;
     struct floors floors = floors_at(DATABASES_ALL, at(7));
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     floors_encode_rest(&bytes, &floors);
     assert_int_equal(buffer_size(&bytes), 2);
     floors.of[0].value = 8;
@@ -54,9 +53,8 @@ static void they_come_back_from_bytes(void **state) {
 
 static void a_page_has_the_floor_of_its_root(void **state) {
     (void)state;
-    struct arena arena;
+    struct arena arena = {0};
     struct floors floors;
-    arena_init(&arena);
     for (uint8_t database = 0; database < DATABASE_COUNT; database++) {
         floors.of[database] = at(100u + database);
     }

@@ -109,10 +109,9 @@ static void test_two_shards_memories_are_joined(void **state) {
 
 static void test_encodings(void **state) {
     (void)state;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     struct lineage lineage = {0};
     struct lineage again = {0};
-    buffer_init(&bytes);
     for (uint64_t run = 1; run <= 5; run++) {
         lineage_begin(&lineage, run, (struct hybrid_time){run});
     }

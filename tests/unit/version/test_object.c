@@ -58,8 +58,7 @@ static void assert_algebra(struct history *history) {
 
 /* Nodes compare its digest, so it has one spelling however it is made. */
 static void assert_outline_of_bytes(const struct object *object, const struct object *outline, struct arena *arena) {
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     object_encode(&bytes, object);
     struct view made = object_bytes_outline(buffer_view(&bytes), arena);
     assert_int_equal(object_bytes_outline(view_slice(buffer_view(&bytes), 0, buffer_size(&bytes) - 1), arena).size, 0);
@@ -164,7 +163,7 @@ struct fixture {
 
 static int fixture_setup(void **state) {
     struct fixture *fixture = calloc(1, sizeof(*fixture));
-    arena_init(&fixture->arena);
+    fixture->arena = (struct arena){0};
     *state = fixture;
     return fixture == NULL ? -1 : 0;
 }

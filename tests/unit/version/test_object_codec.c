@@ -25,8 +25,7 @@ static bool accepted(struct view bytes, struct arena *arena) {
         return false;
     }
     assert_true(object_is_valid(&object));
-    struct buffer again;
-    buffer_init(&again);
+    struct buffer again = {0};
     object_encode(&again, &object);
     assert_true(view_equal(buffer_view(&again), bytes));
     buffer_release(&again);
@@ -34,8 +33,7 @@ static bool accepted(struct view bytes, struct arena *arena) {
 }
 
 static void assert_bytes(struct view bytes, bool valid) {
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     assert_int_equal(accepted(bytes, &arena), valid);
     arena_release(&arena);
 }
@@ -54,8 +52,7 @@ static void test_mutations(void **state) {
             history_step(&history);
         }
         struct copy copy = history_pick(&history);
-        struct buffer buffer;
-        buffer_init(&buffer);
+        struct buffer buffer = {0};
         object_encode(&buffer, &copy.object);
         struct view bytes = buffer_view(&buffer);
         assert_true(bytes.size + 1 <= sizeof(mutant));
@@ -105,8 +102,7 @@ struct spelling {
 };
 
 static void assert_spelling(const struct spelling *spelling, bool valid) {
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     write_u8(&buffer, spelling->format);
     write_varint(&buffer, spelling->mark);
     write_u64(&buffer, spelling->greatest);
@@ -240,16 +236,14 @@ static void test_absent_objects_have_one_spelling(void **state) {
 
 static void test_a_usual_object_is_compact(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
+    struct arena arena = {0};
     struct object nothing = object_empty();
     struct context past = context_empty();
     struct stamp stamp = {
         .dot = {UINT64_C(0xfedcba9876543210), 1}, .time = {UINT64_C(1700000000000) << 16}, .mark = 12};
     struct value value = {.format = VALUE_FORMAT, .hash = hash128(VIEW("value")), .bytes = VIEW("value")};
     struct object object = object_put(&nothing, &past, &stamp, &value, CONFLICT_SIBLINGS, &arena);
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     object_encode(&buffer, &object);
     assert_int_equal(buffer_size(&buffer), 44 + 5);
     buffer_release(&buffer);
@@ -273,16 +267,15 @@ static void test_a_split_object_says_so_beside_its_count_of_values(void **state)
     const struct stamp stamp = {.dot = {7, 1}, .time = {10}, .mark = 3};
     struct object nothing = object_empty();
     struct object alone;
-    struct arena arena;
+    struct arena arena = {0};
     struct buffer encoded;
     struct buffer expected;
-    arena_init(&arena);
     struct object object = elements_write(&nothing, &stamp, &write, (struct wall_time){1}, &arena, &alone);
     for (int round = 0; round < 2; round++) {
         struct object read = object_empty();
         object.is_split = round == 1;
-        buffer_init(&encoded);
-        buffer_init(&expected);
+        encoded = (struct buffer){0};
+        expected = (struct buffer){0};
         object_encode(&encoded, &object);
         write_bytes(&expected, view_of(head, sizeof(head)));
         write_bytes(&expected, object.is_split ? view_of(two_and_split, sizeof(two_and_split)) : view_of(two, 1));
@@ -304,10 +297,8 @@ static void test_a_floor_is_kept_and_lies_at_or_below_the_greatest_time(void **s
     struct object nothing = object_empty();
     struct object alone;
     struct object read;
-    struct arena arena;
-    struct buffer encoded;
-    arena_init(&arena);
-    buffer_init(&encoded);
+    struct arena arena = {0};
+    struct buffer encoded = {0};
     struct object object = elements_write(&nothing, &(struct stamp){.dot = {7, 1}, .time = {10}, .mark = 3}, &write,
                                           (struct wall_time){1}, &arena, &alone);
     object.floor.value = 9;
@@ -343,10 +334,8 @@ static void test_hashes(void **state) {
 static void test_records(void **state) {
     (void)state;
     static struct history history;
-    struct buffer buffer;
-    struct buffer plain;
-    buffer_init(&buffer);
-    buffer_init(&plain);
+    struct buffer buffer = {0};
+    struct buffer plain = {0};
     for (uint64_t i = 0; i < 100; i++) {
         history_init(&history, SEED + i, CONFLICT_SIBLINGS);
         for (int step = 0; step < 30; step++) {

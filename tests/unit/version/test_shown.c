@@ -22,7 +22,7 @@ struct fixture {
 static int setup(void **state) {
     static struct fixture fixture;
     fixture = (struct fixture){.now = {1000}, .nothing = context_empty(), .object = object_empty()};
-    arena_init(&fixture.arena);
+    fixture.arena = (struct arena){0};
     *state = &fixture;
     return 0;
 }

@@ -29,7 +29,7 @@ static int fixture_setup(void **state) {
         return -1;
     }
     *state = fixture;
-    arena_init(&fixture->arena);
+    fixture->arena = (struct arena){0};
     struct rng rng;
     rng_init(&rng, SEED);
     rng_fill(&rng, &fixture->secrets.cluster, sizeof(fixture->secrets.cluster));

@@ -19,8 +19,7 @@ static struct consensus_word example(int kind) {
 
 static void words_come_back(void **state) {
     (void)state;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     for (int kind = MESSAGE_CONSENSUS_ABSTAINS; kind <= MESSAGE_CONSENSUS_BEHIND; kind++) {
         struct consensus_word word = example(kind);
         struct consensus_word read;
@@ -43,12 +42,10 @@ static void words_come_back(void **state) {
 }
 
 static bool survives(const struct consensus_word *word) {
-    struct buffer frames;
-    struct frame_reader reader;
+    struct buffer frames = {0};
+    struct frame_reader reader = {0};
     struct frame frame;
     struct consensus_word read;
-    buffer_init(&frames);
-    frame_reader_init(&reader); /* the longest word lies there, in one piece */
     message_encode_consensus(&frames, word);
     struct view rest = buffer_view(&frames);
     assert_int_equal(frame_reader_next(&reader, &rest, &frame), FRAME_READY);
@@ -97,8 +94,7 @@ static void what_is_kept_comes_back(void **state) {
     (void)state;
     struct consensus_state kept = {12, ballot_of(7, 1, 99), ballot_of(6, 2, 77), VIEW("n4 joins")};
     struct consensus_state read;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     consensus_state_write(&bytes, &kept);
     struct view whole = buffer_view(&bytes);
     assert_true(consensus_state_read(whole, &read));

@@ -29,8 +29,7 @@ static struct view body_of(struct buffer *buffer, const struct message_probe *me
 
 static void test_there_and_back(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     struct message_probe message = example();
     struct message_probe decoded;
     assert_true(message_decode_probe(body_of(&buffer, &message), &decoded));
@@ -49,8 +48,7 @@ static void test_there_and_back(void **state) {
 
 static void test_malformed(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     struct message_probe message = example();
     struct message_probe decoded;
     struct view body = body_of(&buffer, &message);

@@ -20,8 +20,8 @@ struct editing {
 static void editing_init(struct editing *editing) {
     *editing = (struct editing){0};
     blobs_init(&editing->blobs);
-    buffer_init(&editing->edit);
-    buffer_init(&editing->told);
+    editing->edit = (struct buffer){0};
+    editing->told = (struct buffer){0};
 }
 
 static void editing_release(struct editing *editing) {

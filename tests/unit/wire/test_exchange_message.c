@@ -5,8 +5,7 @@
 
 static void roots_come_back(void **state) {
     (void)state;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     struct message_roots head = {.ring = {5, 6}, .losses = 7, .your_losses = 8};
     size_t begun = message_begin_roots(&frames, &head);
     message_add_root(&frames, &(struct exchange_root){.partition = {3}, .root = {1, 2}});
@@ -34,10 +33,9 @@ static void roots_come_back(void **state) {
 
 static void summaries_come_back(void **state) {
     (void)state;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_summary summary = {{1, 2}, {3, 4}, 5, 6, 7, 8, {.list = {0}}};
     struct message_summary read;
-    buffer_init(&frames);
     message_encode_summary(&frames, MESSAGE_ALL_SAME, &summary);
     struct view body = body_of(&frames, MESSAGE_ALL_SAME);
     assert_true(message_decode_summary(body, &read));

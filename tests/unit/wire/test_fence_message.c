@@ -5,9 +5,8 @@
 
 static void a_fence_comes_back(void **state) {
     (void)state;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_fence message;
-    buffer_init(&frames);
     struct message_fence sent = {7, 6, 5, 4, 8, {10}, 11, 9, floors_at(DATABASES_ALL, (struct hybrid_time){8})};
     sent.floors.of[3].value = 800;
     message_encode_fence(&frames, &sent);
@@ -36,10 +35,9 @@ static void a_fence_comes_back(void **state) {
 
 static void a_proof_comes_back(void **state) {
     (void)state;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_proof message;
     struct proof_key key;
-    buffer_init(&frames);
     struct message_proof head = {.partition = {900}, .aim = PROOF_PRUNES, .number = 3, .attempt = 4, .ground = 5};
     size_t begun = message_begin_proof(&frames, MESSAGE_PROVEN, &head);
     message_add_proof(&frames, &(struct proof_key){VIEW("k"), proof_of_entry((struct dot){77, 8})});

@@ -6,10 +6,9 @@
 
 static void a_fill_comes_back(void **state) {
     (void)state;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct message_fill fill = {{700}, 12, UINT64_MAX};
     struct message_fill read;
-    buffer_init(&frames);
     message_encode_fill(&frames, &fill);
     struct view body = body_of(&frames, MESSAGE_FILL);
     assert_true(message_decode_fill(body, &read));
@@ -27,10 +26,10 @@ struct parcels {
 
 static int set_up(void **state) {
     static struct parcels parcels;
-    compressor_init(&parcels.compressor);
-    buffer_init(&parcels.list);
-    buffer_init(&parcels.frames);
-    buffer_init(&parcels.room);
+    parcels.compressor = (struct compressor){0};
+    parcels.list = (struct buffer){0};
+    parcels.frames = (struct buffer){0};
+    parcels.room = (struct buffer){0};
     *state = &parcels;
     return 0;
 }

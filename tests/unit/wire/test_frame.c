@@ -20,8 +20,7 @@ static void append_message(struct buffer *buffer, uint8_t kind, struct view body
 /* The layout is a promise to other versions: these bytes never change. */
 static void test_layout(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_message(&buffer, 7, VIEW("abc"));
     struct view bytes = buffer_view(&buffer);
     assert_int_equal(bytes.size, FRAME_HEADER_BYTES + 3);
@@ -35,12 +34,10 @@ static void test_layout(void **state) {
 
 static void test_borrowed_when_whole(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_message(&buffer, 1, VIEW("first"));
     append_message(&buffer, 2, view_of(NULL, 0));
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     struct view input = buffer_view(&buffer);
     const uint8_t *start = input.data;
     struct frame frame;
@@ -60,9 +57,8 @@ static void test_borrowed_when_whole(void **state) {
 
 static void test_peek(void **state) {
     (void)state;
-    struct buffer buffer;
+    struct buffer buffer = {0};
     struct frame frame;
-    buffer_init(&buffer);
     append_message(&buffer, 1, VIEW("first"));
     append_message(&buffer, 2, VIEW("second"));
     struct view input = view_slice(buffer_view(&buffer), 0, buffer_size(&buffer) - 1);
@@ -79,8 +75,7 @@ static void test_peek(void **state) {
 /* Nothing is consumed in mid-message here, but a message may begin behind others in a buffer that moves as it grows. */
 static void test_begins_behind_consumed_bytes(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_message(&buffer, 1, VIEW("gone"));
     append_message(&buffer, 1, VIEW("kept"));
     buffer_consume(&buffer, FRAME_HEADER_BYTES + 4);
@@ -89,8 +84,7 @@ static void test_begins_behind_consumed_bytes(void **state) {
         buffer_append_view(&buffer, VIEW("0123456789"));
     }
     assert_true(frame_end(&buffer, position));
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     struct view input = buffer_view(&buffer);
     struct frame frame;
     assert_int_equal(frame_reader_next(&reader, &input, &frame), FRAME_READY);
@@ -115,17 +109,15 @@ static void test_any_pieces(void **state) {
     struct rng rng;
     rng_init(&rng, 5);
     struct buffer bodies[MESSAGES];
-    struct buffer stream;
-    buffer_init(&stream);
+    struct buffer stream = {0};
     for (size_t i = 0; i < MESSAGES; i++) {
-        buffer_init(&bodies[i]);
+        bodies[i] = (struct buffer){0};
         fill(&bodies[i], &rng, sizes[i]);
         append_message(&stream, (uint8_t)(i + 1), buffer_view(&bodies[i]));
     }
     static const size_t pieces[] = {BUDGET_STEP, 17, 5000, 65536, 10000000};
     for (size_t p = 0; p < sizeof(pieces) / sizeof(pieces[0]); p++) {
-        struct frame_reader reader;
-        frame_reader_init(&reader);
+        struct frame_reader reader = {0};
         struct view rest = buffer_view(&stream);
         size_t seen = 0;
         while (rest.size > 0) {
@@ -161,7 +153,7 @@ static void test_a_large_end_makes_the_same_frames(void **state) {
     struct buffer *all[] = {&head, &rest, &whole, &ended};
     rng_init(&rng, 6);
     for (size_t i = 0; i < 4; i++) {
-        buffer_init(all[i]);
+        *all[i] = (struct buffer){0};
     }
     for (size_t i = 0; i < sizeof(heads) / sizeof(heads[0]) * (sizeof(rests) / sizeof(rests[0])); i++) {
         fill(&head, &rng, heads[i / 5]);
@@ -183,8 +175,7 @@ static void test_a_large_end_makes_the_same_frames(void **state) {
 }
 
 static enum frame_status read_one(struct view bytes, size_t piece) {
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     struct frame frame;
     enum frame_status status = FRAME_MORE;
     while (bytes.size > 0 && status == FRAME_MORE) {
@@ -202,8 +193,7 @@ static enum frame_status read_one(struct view bytes, size_t piece) {
 
 static void test_every_flipped_bit_is_noticed(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_message(&buffer, 3, VIEW("some body or other"));
     for (size_t bit = 0; bit < buffer_size(&buffer) * 8; bit++) {
         buffer.data[bit / 8] ^= (uint8_t)(1U << bit % 8);
@@ -220,8 +210,7 @@ static void test_every_flipped_bit_is_noticed(void **state) {
 /* A stream must not wait for a megabyte because of a length that was damaged on its way. */
 static void test_a_damaged_length_is_noticed_at_once(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_message(&buffer, 3, VIEW("some body or other"));
     struct view header = view_slice(buffer_view(&buffer), 0, FRAME_HEADER_BYTES);
     for (size_t bit = 0; bit < 64; bit++) {
@@ -254,8 +243,7 @@ static void append_raw(struct buffer *buffer, uint8_t kind, uint8_t flags, struc
 
 static void test_valid_checksums_are_not_enough(void **state) {
     (void)state;
-    struct buffer buffer;
-    buffer_init(&buffer);
+    struct buffer buffer = {0};
     append_raw(&buffer, 1, FRAME_FLAG_MORE, VIEW("one "));
     append_raw(&buffer, 1, 0, VIEW("message"));
     assert_int_equal(read_one(buffer_view(&buffer), 5), FRAME_READY);
@@ -277,8 +265,7 @@ static void test_valid_checksums_are_not_enough(void **state) {
 
 static void test_memory_follows_what_arrived(void **state) {
     (void)state;
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     uint8_t header[16] = {0xf0, 0xff, 0x0f, 0, 1};
     header_check(header);
     struct view input = view_of(header, sizeof(header));
@@ -290,8 +277,7 @@ static void test_memory_follows_what_arrived(void **state) {
 
 static void test_message_limit(void **state) {
     (void)state;
-    struct buffer stream;
-    buffer_init(&stream);
+    struct buffer stream = {0};
     append_message(&stream, 9, VIEW("before"));
     size_t before = buffer_size(&stream);
     size_t position = frame_begin(&stream, 1);
@@ -304,8 +290,7 @@ static void test_message_limit(void **state) {
     position = frame_begin(&stream, 1);
     buffer_commit(&stream, bytes - 1);
     assert_true(frame_end(&stream, position));
-    struct frame_reader reader;
-    frame_reader_init(&reader);
+    struct frame_reader reader = {0};
     struct view input = buffer_view(&stream);
     struct frame frame;
     assert_int_equal(frame_reader_next(&reader, &input, &frame), FRAME_READY);

@@ -13,8 +13,7 @@ static struct gossip_record example(uint32_t index) {
 /* A word with so many in its list; the body of its frame. */
 static struct view body_with(struct buffer *frames, int kind, uint32_t count) {
     struct gossip_word word = {.kind = (enum gossip_kind)kind};
-    struct buffer list;
-    buffer_init(&list);
+    struct buffer list = {0};
     for (uint32_t index = 0; index < count; index++) {
         struct gossip_record record = example(index);
         gossip_list_add(&list, word.kind, &record);
@@ -33,8 +32,7 @@ static struct view body_with(struct buffer *frames, int kind, uint32_t count) {
 
 static void words_come_back(void **state) {
     (void)state;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     for (size_t at = 0; at < sizeof(kinds) / sizeof(kinds[0]); at++) {
         struct gossip_word word;
         struct gossip_record record;
@@ -62,8 +60,7 @@ static void words_come_back(void **state) {
 /* Cut anywhere but between two of a list, it is no word. */
 static void what_is_cut_is_refused(void **state) {
     (void)state;
-    struct buffer frames;
-    buffer_init(&frames);
+    struct buffer frames = {0};
     for (size_t at = 0; at < sizeof(kinds) / sizeof(kinds[0]); at++) {
         struct gossip_word word;
         uint32_t whole = 0;
@@ -77,9 +74,8 @@ static void what_is_cut_is_refused(void **state) {
 }
 
 static bool is_accepted(int kind, uint32_t count) {
-    struct buffer frames;
+    struct buffer frames = {0};
     struct gossip_word word;
-    buffer_init(&frames);
     bool is_read = message_decode_gossip((uint8_t)kind, body_with(&frames, kind, count), &word);
     buffer_release(&frames);
     return is_read;
@@ -98,9 +94,8 @@ static void lists_are_bounded(void **state) {
 }
 
 static bool is_record(const struct gossip_record *record) {
-    struct buffer list;
+    struct buffer list = {0};
     struct gossip_record read;
-    buffer_init(&list);
     gossip_list_add(&list, MESSAGE_GOSSIP_RECORDS, record);
     struct reader reader = reader_of(buffer_view(&list));
     bool is_read = gossip_list_next(&reader, MESSAGE_GOSSIP_RECORDS, &read);

@@ -17,8 +17,8 @@ struct fixture {
 
 static int setup(void **state) {
     static struct fixture fixture;
-    arena_init(&fixture.arena);
-    buffer_init(&fixture.bytes);
+    fixture.arena = (struct arena){0};
+    fixture.bytes = (struct buffer){0};
     *state = &fixture;
     return 0;
 }

@@ -32,8 +32,7 @@ static void a_record_comes_back(void **state) {
     (void)state;
     struct member_record record = example();
     struct member_record read;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     member_record_encode(&bytes, &record);
     assert_true(member_record_decode(buffer_view(&bytes), &read));
     assert_same(&record, &read);
@@ -54,8 +53,7 @@ static void a_health_report_comes_back_bounded_and_printable(void **state) {
     struct member_record record = example();
     struct member_record read;
     struct health_entry entry;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     health_report_add(&record.health, (struct health_entry){FINDING_KIND_COUNT, {{7}}, VIEW("a\n\xff")});
     for (int i = 0; i < HEALTH_ENTRIES_BYTES_MAX; i++) {
         health_report_add_if(&record.health, FINDING_NODE_SLOW, true);
@@ -78,12 +76,11 @@ static void the_largest_fits_into_gossip(void **state) {
         .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
         .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, {most, most}, true}};
     struct member_record read;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     record.health.entries_size = HEALTH_ENTRIES_BYTES_MAX;
     memset(record.addresses.client, 'a', MEMBER_ADDRESS_SIZE - 1);
     memcpy(record.addresses.client + MEMBER_ADDRESS_SIZE - 7, ":65535", 6);
     memcpy(record.addresses.peer, record.addresses.client, MEMBER_ADDRESS_SIZE);
-    buffer_init(&bytes);
     member_record_encode(&bytes, &record);
     assert_in_range(buffer_size(&bytes), 0, GOSSIP_PAYLOAD_BYTES_MOST);
     assert_true(member_record_decode(buffer_view(&bytes), &read));
@@ -92,8 +89,7 @@ static void the_largest_fits_into_gossip(void **state) {
 
 static void refuse(const struct member_record *record) {
     struct member_record read;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     member_record_encode(&bytes, record);
     assert_false(member_record_decode(buffer_view(&bytes), &read));
     buffer_release(&bytes);
@@ -123,8 +119,7 @@ static void cut_short_it_is_none(void **state) {
     (void)state;
     struct member_record record = example();
     struct member_record read;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     member_record_encode(&bytes, &record);
     const size_t without_condition = buffer_size(&bytes) - 1 - 2 * sizeof(uint64_t);
     for (size_t size = 0; size < buffer_size(&bytes); size++) {
@@ -142,8 +137,7 @@ static void a_list_of_addresses_comes_back(void **state) {
     struct member_record record = example();
     struct member_addresses read;
     struct node_id id;
-    struct buffer bytes;
-    buffer_init(&bytes);
+    struct buffer bytes = {0};
     for (uint8_t at = 1; at <= 3; at++) {
         addresses_list_add(&bytes, (struct node_id){{at}}, &record.addresses);
     }

@@ -32,13 +32,11 @@ static void note_command(struct outcome *outcome, struct resp_command command) {
  * their size that moves each time, so that a stale view or a read past the end shows. */
 static void feed(struct outcome *outcome, struct resp_parser *parser, struct view stream, size_t piece_most,
                  struct rng *rng) {
-    struct buffer kept;
-    buffer_init(&kept);
+    struct buffer kept = {0};
     while (stream.size > 0 && !outcome->failed) {
         size_t piece = rng == NULL ? piece_most : rng_between(rng, 1, piece_most);
         piece = piece < stream.size ? piece : stream.size;
-        struct buffer moved;
-        buffer_init(&moved);
+        struct buffer moved = {0};
         buffer_append_view(&moved, buffer_view(&kept));
         buffer_append_view(&moved, view_slice(stream, 0, piece));
         buffer_swap(&kept, &moved);
@@ -71,10 +69,9 @@ static void feed(struct outcome *outcome, struct resp_parser *parser, struct vie
 static void assert_parsed(struct view stream, const char *expected) {
     static const size_t pieces[] = {1000000, 1, 2, 3, 7};
     for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
-        struct resp_parser parser;
-        resp_parser_init(&parser);
+        struct resp_parser parser = {0};
         struct outcome outcome = {.failed = false};
-        buffer_init(&outcome.text);
+        outcome.text = (struct buffer){0};
         feed(&outcome, &parser, stream, pieces[i], NULL);
         buffer_append_byte(&outcome.text, '\0');
         assert_string_equal((const char *)buffer_view(&outcome.text).data, expected);
@@ -154,10 +151,9 @@ static void test_other_protocols(void **state) {
     assert_parsed(VIEW("*2\r\n$4\r\nPING\r\n$9\r\n HTTP/1.1\r\n"), "[PING][ HTTP/1.1]/");
     assert_parsed(VIEW("\x16\x03\x01\x02"), "!Protocol error: this port does not use TLS");
 
-    struct resp_parser parser;
+    struct resp_parser parser = {0};
     size_t consumed;
     struct resp_command command;
-    resp_parser_init(&parser);
     assert_int_equal(resp_parse(&parser, view_of_string(requests[0]), &consumed, &command), RESP_ERROR);
     assert_string_equal(resp_foreign_protocol(&parser), "HTTP");
     assert_int_equal(resp_parse(&parser, VIEW("PING\r\n"), &consumed, &command), RESP_ERROR);
@@ -180,18 +176,16 @@ static void test_inline_quotes(void **state) {
 }
 
 static void assert_long_line(const char *start, uint8_t filler, size_t bytes, const char *end, const char *expected) {
-    struct buffer stream;
-    buffer_init(&stream);
+    struct buffer stream = {0};
     buffer_append_view(&stream, view_of_string(start));
     memset(buffer_reserve(&stream, bytes), filler, bytes);
     buffer_commit(&stream, bytes);
     buffer_append_view(&stream, view_of_string(end));
     static const size_t pieces[] = {1000000, 4093};
     for (size_t i = 0; i < sizeof(pieces) / sizeof(pieces[0]); i++) {
-        struct resp_parser parser;
-        resp_parser_init(&parser);
+        struct resp_parser parser = {0};
         struct outcome outcome = {.failed = false};
-        buffer_init(&outcome.text);
+        outcome.text = (struct buffer){0};
         feed(&outcome, &parser, buffer_view(&stream), pieces[i], NULL);
         assert_true(view_equal(buffer_view(&outcome.text), view_of_string(expected)));
         buffer_release(&outcome.text);
@@ -215,18 +209,17 @@ static void test_long_lines(void **state) {
 
 static void test_strangers(void **state) {
     (void)state;
-    struct resp_parser parser;
+    struct resp_parser parser = {0};
     size_t consumed;
     struct resp_command command;
-    resp_parser_init(&parser);
     parser.is_stranger = true;
     assert_int_equal(resp_parse(&parser, VIEW("*10\r\n$16384\r\n"), &consumed, &command), RESP_MORE);
-    resp_parser_init(&parser);
+    parser = (struct resp_parser){0};
     parser.is_stranger = true;
     assert_int_equal(resp_parse(&parser, VIEW("*11\r\n"), &consumed, &command), RESP_ERROR);
     assert_true(view_equal(resp_problem(&parser), VIEW("Protocol error: unauthenticated multibulk length")));
     assert_int_equal(resp_parse(&parser, VIEW("PING\r\n"), &consumed, &command), RESP_ERROR);
-    resp_parser_init(&parser);
+    parser = (struct resp_parser){0};
     parser.is_stranger = true;
     assert_int_equal(resp_parse(&parser, VIEW("*1\r\n$16385\r\n"), &consumed, &command), RESP_ERROR);
     assert_true(view_equal(resp_problem(&parser), VIEW("Protocol error: unauthenticated bulk length")));
@@ -235,8 +228,7 @@ static void test_strangers(void **state) {
 
 static void test_arguments_are_borrowed(void **state) {
     (void)state;
-    struct resp_parser parser;
-    resp_parser_init(&parser);
+    struct resp_parser parser = {0};
     struct view input = VIEW("*0\r\n*2\r\n$3\r\nGET\r\n$3\r\nkey\r\nGET key\r\n");
     size_t consumed;
     struct resp_command command;
@@ -280,8 +272,7 @@ static void test_peek(void **state) {
 /* A value of 16 MiB and a command of a million arguments in pieces of 64 KiB; memory follows what came, and goes. */
 static void test_large_commands(void **state) {
     (void)state;
-    struct buffer stream;
-    buffer_init(&stream);
+    struct buffer stream = {0};
     buffer_append_view(&stream, VIEW("*1048576\r\n"));
     for (int i = 0; i < LIMIT_ARGUMENTS - 1; i++) {
         buffer_append_view(&stream, VIEW("$1\r\nx\r\n"));
@@ -291,8 +282,7 @@ static void test_large_commands(void **state) {
     buffer_commit(&stream, LIMIT_VALUE_BYTES);
     buffer_append_view(&stream, VIEW("\r\n"));
 
-    struct resp_parser parser;
-    resp_parser_init(&parser);
+    struct resp_parser parser = {0};
     struct view all = buffer_view(&stream);
     size_t consumed;
     struct resp_command command;
@@ -334,16 +324,14 @@ static void append_sizes(struct buffer *stream, const size_t *sizes, size_t coun
 /* The command is refused when its last byte is there, nothing of it is kept meanwhile, and the next one is as good as
  * any. */
 static void assert_refused(const size_t *sizes, size_t count, const char *refusal) {
-    struct buffer stream;
-    struct resp_parser parser;
+    struct buffer stream = {0};
+    struct resp_parser parser = {0};
     struct resp_command command;
     size_t refused = 0;
     size_t unconsumed = 0;
-    buffer_init(&stream);
     append_sizes(&stream, sizes, count);
     size_t end = buffer_size(&stream);
     buffer_append_view(&stream, VIEW("PING\r\n"));
-    resp_parser_init(&parser);
     for (size_t from = 0, to = 0; to < buffer_size(&stream);) {
         size_t consumed = 0;
         to = to + 65536 < buffer_size(&stream) ? to + 65536 : buffer_size(&stream);
@@ -418,20 +406,18 @@ static void test_pieces_do_not_matter(void **state) {
     struct rng rng;
     rng_init(&rng, 1871);
     for (int round = 0; round < 20000; round++) {
-        struct buffer stream;
-        buffer_init(&stream);
+        struct buffer stream = {0};
         for (uint64_t i = rng_below(&rng, 12); i > 0; i--) {
             append_random_request(&stream, &rng);
         }
         struct outcome whole = {.failed = false};
         struct outcome pieces = {.failed = false};
-        buffer_init(&whole.text);
-        buffer_init(&pieces.text);
-        struct resp_parser parser;
-        resp_parser_init(&parser);
+        whole.text = (struct buffer){0};
+        pieces.text = (struct buffer){0};
+        struct resp_parser parser = {0};
         feed(&whole, &parser, buffer_view(&stream), SIZE_MAX, NULL);
         resp_parser_release(&parser);
-        resp_parser_init(&parser);
+        parser = (struct resp_parser){0};
         feed(&pieces, &parser, buffer_view(&stream), 6, &rng);
         resp_parser_release(&parser);
         assert_true(view_equal(buffer_view(&whole.text), buffer_view(&pieces.text)));

@@ -28,10 +28,8 @@ static void describe(struct buffer *text, const struct resp_reply *reply) {
 
 /* All replies of a stream of which one more byte is seen each time. */
 static enum resp_reply_status read_all(struct view stream, struct buffer *text) {
-    struct arena arena;
-    arena_init(&arena);
-    struct resp_reader reader;
-    resp_reader_init(&reader);
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     enum resp_reply_status status = RESP_REPLY_MORE;
     size_t begin = 0;
     for (size_t end = 0; end <= stream.size && status != RESP_REPLY_CORRUPT; end++) {
@@ -49,16 +47,14 @@ static enum resp_reply_status read_all(struct view stream, struct buffer *text) 
 }
 
 static void assert_read(struct view stream, const char *expected) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     assert_int_equal(read_all(stream, &text), RESP_REPLY_READY);
     assert_true(view_equal(buffer_view(&text), view_of_string(expected)));
     buffer_release(&text);
 }
 
 static void assert_corrupt(struct view stream) {
-    struct buffer text;
-    buffer_init(&text);
+    struct buffer text = {0};
     assert_int_equal(read_all(stream, &text), RESP_REPLY_CORRUPT);
     buffer_release(&text);
 }
@@ -74,10 +70,8 @@ static void test_kinds(void **state) {
 
 static void test_integers(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
-    struct resp_reader reader;
-    resp_reader_init(&reader);
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     size_t consumed = 0;
     const struct resp_reply *reply = NULL;
     assert_int_equal(resp_read(&reader, VIEW(":-9223372036854775808\r\n:1"), &arena, &consumed, &reply),
@@ -110,8 +104,7 @@ static void test_corruption(void **state) {
 
 static void test_depth(void **state) {
     (void)state;
-    struct buffer stream;
-    buffer_init(&stream);
+    struct buffer stream = {0};
     for (int i = 0; i < RESP_REPLY_DEPTH_MOST; i++) {
         buffer_append_view(&stream, VIEW("*1\r\n"));
     }
@@ -129,10 +122,8 @@ static void test_depth(void **state) {
 
 static void test_announced_counts_take_no_memory(void **state) {
     (void)state;
-    struct arena arena;
-    arena_init(&arena);
-    struct resp_reader reader;
-    resp_reader_init(&reader);
+    struct arena arena = {0};
+    struct resp_reader reader = {0};
     size_t consumed = 0;
     const struct resp_reply *reply = NULL;
     assert_int_equal(resp_read(&reader, VIEW("*2147483647\r\n$5\r\nab"), &arena, &consumed, &reply), RESP_REPLY_MORE);

@@ -16,7 +16,7 @@ static struct buffer buffer;
 
 static int setup(void **state) {
     (void)state;
-    buffer_init(&buffer);
+    buffer = (struct buffer){0};
     return 0;
 }
 

@@ -38,8 +38,8 @@ static int setup(void **state) {
                 {.text = VIEW("x"), .protocol = 3, .rights = VIEW("on ~a resetchannels -@all +get")},
             },
     };
-    arena_init(&fixture.arena);
-    buffer_init(&fixture.bytes);
+    fixture.arena = (struct arena){0};
+    fixture.bytes = (struct buffer){0};
     *state = &fixture;
     return 0;
 }

@@ -11,7 +11,7 @@ static const uint8_t bits[] = {0x05, 0x80};
 
 static void a_question_comes_back(void **state) {
     (void)state;
-    struct buffer bytes;
+    struct buffer bytes = {0};
     struct share_ask back;
     struct share_ask ask = {.question = SHARE_KEYS,
                             .database = 3,
@@ -20,7 +20,6 @@ static void a_question_comes_back(void **state) {
                             .place = UINT64_MAX - 1,
                             .asked = view_of(bits, sizeof(bits)),
                             .text = VIEW("who")};
-    buffer_init(&bytes);
     share_ask_encode(&bytes, &ask);
     assert_true(share_ask_decode(buffer_view(&bytes), &back));
     assert_int_equal(back.question, SHARE_KEYS);
@@ -38,15 +37,12 @@ static void a_question_comes_back(void **state) {
 
 static void several_shares_make_an_answer(void **state) {
     (void)state;
-    struct buffer bytes;
-    struct buffer keys;
-    struct buffer counts;
+    struct buffer bytes = {0};
+    struct buffer keys = {0};
+    struct buffer counts = {0};
     struct share share;
     struct share_key key;
     struct share_count count;
-    buffer_init(&bytes);
-    buffer_init(&keys);
-    buffer_init(&counts);
     share_write_key(&keys, &(struct share_key){.time = 5, .is_shown = true, .kind = VALUE_FIELD, .key = VIEW("a")});
     share_write_key(&keys, &(struct share_key){.time = 6, .key = VIEW("")});
     share_write_key(&keys, &(struct share_key){.time = 7, .is_shown = true, .key = VIEW("b")});

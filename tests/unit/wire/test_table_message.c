@@ -15,12 +15,10 @@ static void encode(struct buffer *bytes, size_t voter_bytes) {
 
 static void a_table_comes_back_with_its_voters(void **state) {
     (void)state;
-    struct buffer bytes;
-    struct buffer frames;
+    struct buffer bytes = {0};
+    struct buffer frames = {0};
     struct table_record record = {0};
     struct message_table read;
-    buffer_init(&bytes);
-    buffer_init(&frames);
     encode(&bytes, sizeof(ids));
     message_encode_table(&frames, TABLE_USERS, &(struct message_table){300, buffer_view(&bytes)});
     struct view body = body_of(&frames, MESSAGE_TABLE);
@@ -40,8 +38,7 @@ static void a_table_that_nobody_could_follow_is_none(void **state) {
     static const size_t sizes[] = {0, 1, sizeof(ids) - 1};
     struct table_record record = {0};
     for (size_t index = 0; index < sizeof(sizes) / sizeof(sizes[0]); index++) {
-        struct buffer bytes;
-        buffer_init(&bytes);
+        struct buffer bytes = {0};
         encode(&bytes, sizes[index]);
         assert_false(table_record_decode(buffer_view(&bytes), &record));
         buffer_release(&bytes);
@@ -50,9 +47,8 @@ static void a_table_that_nobody_could_follow_is_none(void **state) {
 
 static void how_far_a_node_is_comes_back(void **state) {
     (void)state;
-    struct buffer frames;
+    struct buffer frames = {0};
     struct table_progress read;
-    buffer_init(&frames);
     message_encode_table_progress(&frames, TABLE_USERS, &(struct table_progress){300, 299, true});
     struct view body = body_of(&frames, MESSAGE_TABLE_PROGRESS);
     assert_true(message_decode_table_progress(body, &read));

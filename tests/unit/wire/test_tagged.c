@@ -30,9 +30,8 @@ static enum frame_status read_first(struct frame_reader *reader, const struct bu
 
 static void fields_can_cross_the_end_of_a_frame(void **state) {
     (void)state;
-    struct frame_reader reader;
+    struct frame_reader reader = {0};
     struct buffer frames = {0};
-    frame_reader_init(&reader);
     for (size_t size = FRAME_BODY_BYTES_MOST - 8; size <= FRAME_BODY_BYTES_MOST + 1; size++) {
         struct frame frame;
         buffer_clear(&frames);
@@ -52,9 +51,8 @@ static void fields_can_cross_the_end_of_a_frame(void **state) {
 
 static void fields_that_are_longer_than_their_message_are_corrupt(void **state) {
     (void)state;
-    struct frame_reader reader;
+    struct frame_reader reader = {0};
     struct buffer frames = {0};
-    frame_reader_init(&reader);
     assert_true(frame_end_tagged(&frames, frame_begin(&frames, MESSAGE_PUT), FRAME_HEADER_BYTES - 1));
     assert_int_equal(read_first(&reader, &frames, &(struct frame){0}), FRAME_CORRUPT);
     buffer_release(&frames);
@@ -67,11 +65,10 @@ static void a_ping_has_its_fields_only_if_the_peer_can_skip_them(void **state) {
         .wall = {1000}, .now = {2}, .echo = {3}, .knows_median = true, .correction_ms = -4};
     for (int version = PROTOCOL_VERSION_LEAST; version <= PROTOCOL_VERSION_NEXT; version++) {
         const bool has_fields = version >= PROTOCOL_WITH_TAGS;
-        struct frame_reader reader;
+        struct frame_reader reader = {0};
         struct buffer frames = {0};
         struct frame frame;
         struct message_ping ping;
-        frame_reader_init(&reader);
         message_encode_ping(&frames, MESSAGE_PONG, &sent, (uint16_t)version);
         assert_int_equal(read_first(&reader, &frames, &frame), FRAME_READY);
         assert_true(message_decode_ping(&frame, &ping));
