@@ -174,9 +174,6 @@ enum { ARENA_GROWTH_BYTES_MAX = 256 * 1024 * 1024 };
     "ERR the values together are larger than the 256 MiB that one command may read atomically; use fewer keys at a "   \
     "time"
 
-static inline bool outcome_is_good(enum outcome outcome) {
-    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
-}
 /* The error for any other outcome. */
 struct view outcome_text(enum outcome outcome, struct view detail);
 

@@ -28,8 +28,7 @@ enum leaf_status {
     LEAF_FAILED,  /* I/O error; sticky for writes */
 };
 
-/* One batch is a run of entries in one buffer, in order: see leaf_batch_put() and leaf_batch_delete(). Starts as zero.
- */
+/* A run of entries in one buffer, in order: see leaf_batch_put() and leaf_batch_delete(). Starts as zero. */
 struct leaf_batch {
     struct buffer entries;
     uint32_t count;

@@ -230,6 +230,10 @@ enum outcome {
     OUTCOME_REFUSED = 6     /* certainly not done, for the reason in `detail` (a whole error line, with its prefix) */
 };
 
+static inline bool outcome_is_good(enum outcome outcome) {
+    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
+}
+
 struct result {
     enum outcome outcome;
     enum reason reason; /* of the error in `detail`, or of the reply of a command on a collection */

@@ -37,8 +37,7 @@ void agreement_end_term(struct shard *shard, struct partition partition) {
     size_t count = 0;
     intents_end_term(shard, partition);
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        for (const struct list_node *node = list_first(lists[i]); node != NULL; node = list_next(lists[i], node)) {
-            const struct request *request = CONTAINER_OF(node, struct request, active);
+        LIST_FOR_EACH (const struct request, request, active, lists[i]) {
             if (ends_with_term(request, partition)) {
                 ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
                 ids[count++] = request->id;

@@ -314,8 +314,7 @@ void coordinator_peer_lost(struct shard *shard, struct member_index member) {
     struct list *active = &shard->coordinator->active;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, shard->coordinator->requests.size);
     size_t count = 0;
-    for (struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (struct request, request, active, active) {
         if (find_asked(request, member) != NULL && !peer_still_answers(shard, member, request->partition)) {
             ids[count++] = request->id;
         }
@@ -483,8 +482,7 @@ static struct oldest find_oldest(const struct shard *shard) {
     const struct list *lists[] = {&shard->coordinator->active, &shard->coordinator->locked};
     struct oldest oldest = {ring_version(shard->ring), UINT64_MAX};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        for (const struct list_node *node = list_first(lists[i]); node != NULL; node = list_next(lists[i], node)) {
-            const struct request *request = CONTAINER_OF(node, struct request, active);
+        LIST_FOR_EACH (const struct request, request, active, lists[i]) {
             /* A prepared transaction may keep its locks for long, and they send nothing. */
             uint64_t version = ring_version(request->state == REQUEST_AGREEING ? shard->ring : request->ring);
             oldest.ring_version = version < oldest.ring_version ? version : oldest.ring_version;
@@ -501,8 +499,7 @@ uint64_t coordinator_oldest_version(const struct shard *shard) {
 struct instant coordinator_oldest_proposal(struct shard *shard) {
     const struct list *active = &shard->coordinator->active;
     struct instant oldest = intents_oldest_unmerged(shard);
-    for (struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (const struct request, request, active, active) {
         if (request->state == REQUEST_PROPOSED && (oldest.ns == 0 || request->begun.ns < oldest.ns)) {
             oldest = request->begun;
         }

@@ -104,9 +104,7 @@ struct list *handover_queue(const struct shard *shard, const struct operation *o
 
 /* The state changes last, so that a write that arrives meanwhile does not overtake the queue. */
 static void end(struct shard *shard, struct handover *handover) {
-    struct list_node *node;
-    while ((node = list_take_first(&handover->queue)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, waiting);
+    LIST_DRAIN (struct request, request, waiting, &handover->queue) {
         request_queue_or_enter(shard, request, key_lock_blocking(shard, &request->operation));
     }
     handover->state = HANDOVER_NONE;
@@ -125,8 +123,7 @@ void handover_receive(struct shard *shard, const struct source *source, struct v
 }
 
 static void note_writes(struct shard *shard, const struct list *requests) {
-    for (const struct list_node *node = list_first(requests); node != NULL; node = list_next(requests, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (const struct request, request, active, requests) {
         shard->coordinator->handovers[request->partition.value].has_writes |= is_ordered(shard, &request->operation);
     }
 }

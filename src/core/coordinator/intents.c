@@ -25,7 +25,7 @@ static struct intent_key *keys_of(const struct intent *intent) {
 /* ---- the list ---- */
 
 void intents_init(struct shard *shard) {
-    shard->intents = memset(ARENA_ARRAY(&shard->permanent, struct intents, 1), 0, sizeof(struct intents));
+    shard->intents = ARENA_ZEROED(&shard->permanent, struct intents, 1);
     map_init(&shard->intents->by_id, 64);
     list_init(&shard->intents->all);
     pool_init(&shard->intents->pool, sizeof(struct intent), 64);
@@ -37,14 +37,13 @@ void intents_release(struct shard *shard) {
 }
 
 struct intent *intent_find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->intents->by_id, id);
-    return node != NULL ? CONTAINER_OF(node, struct intent, node) : NULL;
+    return ITEM_OF(map_first(&shard->intents->by_id, id), struct intent, node);
 }
 
 struct intent *intent_next(const struct leader *leader, const struct intent *previous) {
-    const struct list_node *node =
-        previous == NULL ? list_first(&leader->intents) : list_next(&leader->intents, &previous->listed.link);
-    return node != NULL ? CONTAINER_OF(node, struct intent, listed.link) : NULL;
+    return ITEM_OF(previous == NULL ? list_first(&leader->intents)
+                                    : list_next(&leader->intents, &previous->listed.link),
+                   struct intent, listed.link);
 }
 
 const char *intents_room_problem(const struct leader *leader, size_t bytes) {
@@ -113,9 +112,7 @@ static void remove_intent(struct shard *shard, struct intent *intent, enum holde
     struct blob keys = intent->keys;
     const uint32_t count = intent->unmerged > 0 ? intent->key_count : 0;
     leader_remove_intent(leader_find(shard, intent->partition), &intent->listed);
-    if (list_node_linked(&intent->waiter.link)) {
-        list_remove(&intent->waiter.link);
-    }
+    list_remove_if_linked(&intent->waiter.link);
     map_remove(&shard->intents->by_id, &intent->node);
     list_remove(&intent->all);
     blob_give(&shard->blobs, &intent->bytes);
@@ -269,8 +266,7 @@ void intents_tick(struct shard *shard) {
     const struct list *all = &shard->intents->all;
     uint64_t *ids = NULL;
     size_t count = 0;
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const struct intent *intent = CONTAINER_OF(node, struct intent, all);
+    LIST_FOR_EACH (const struct intent, intent, all, all) {
         if (intent->state != INTENT_COMMITTED || intent->merging > 0) {
             continue;
         }
@@ -300,8 +296,7 @@ struct instant intents_oldest_unmerged(struct shard *shard) {
         }
     }
     struct instant oldest = {0};
-    for (const struct list_node *node = list_first(all); node != NULL; node = list_next(all, node)) {
-        const struct intent *intent = CONTAINER_OF(node, struct intent, all);
+    LIST_FOR_EACH (const struct intent, intent, all, all) {
         if (intent->unmerged > 0 && (oldest.ns == 0 || intent->added.ns < oldest.ns)) {
             oldest = intent->added;
         }

@@ -7,8 +7,7 @@ struct key_lock *key_lock_find(const struct shard *shard, struct view key) {
     if (locks->size == 0) {
         return NULL;
     }
-    for (struct map_node *node = map_first(locks, hash64(key, 0)); node != NULL; node = map_next(node)) {
-        struct key_lock *lock = CONTAINER_OF(node, struct key_lock, node);
+    MAP_FOR_EACH_MATCH (struct key_lock, lock, node, locks, hash64(key, 0)) {
         if (view_equal(blob_view(&lock->key), key)) {
             return lock;
         }
@@ -117,8 +116,8 @@ bool key_lock_admits_transaction(const struct shard *shard, const struct key_loc
 }
 
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous) {
-    struct list_node *next = previous == NULL ? list_first(&lock->queue) : list_next(&lock->queue, &previous->waiting);
-    return next != NULL ? CONTAINER_OF(next, struct request, waiting) : NULL;
+    return ITEM_OF(previous == NULL ? list_first(&lock->queue) : list_next(&lock->queue, &previous->waiting),
+                   struct request, waiting);
 }
 
 void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,

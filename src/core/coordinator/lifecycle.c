@@ -264,10 +264,6 @@ void request_inspect(struct shard *shard, struct request *request) {
 
 /* ---- ending ---- */
 
-static bool is_success(enum outcome outcome) {
-    return outcome == OUTCOME_DONE || outcome == OUTCOME_UNCHANGED;
-}
-
 static struct result kept_reply(const struct request *request) {
     const struct request_reply *reply = &request->reply;
     return (struct result){.outcome = reply->outcome,
@@ -322,10 +318,10 @@ static void answer(struct shard *shard, const struct request *request, struct re
         shard->up.route_again(shard, &again, &request->origin, request->partition);
         return;
     }
-    if (request->agreement.phase == AGREEMENT_PROPOSED && is_success(result.outcome)) {
+    if (request->agreement.phase == AGREEMENT_PROPOSED && outcome_is_good(result.outcome)) {
         result.judged_at_ms = request->agreement.judged_at.ms;
     }
-    if (request->write.has_no_op && is_success(result.outcome)) {
+    if (request->write.has_no_op && outcome_is_good(result.outcome)) {
         result = result_of_no_op(shard, request, result);
     }
     coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && result.reason != REASON_NOT_LEADER ? 1 : 0;
@@ -335,7 +331,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (request->events.records.size > 0) {
         request_events_publish(shard, request, result.outcome);
     }
-    if (is_success(result.outcome)) {
+    if (outcome_is_good(result.outcome)) {
         result.detail = participants_describe_timing(shard, request);
         result.has_written = request_sole_client(request) != 0 && request->write.round > 0;
     }
@@ -345,7 +341,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (result.outcome == OUTCOME_NOREPLICAS && write_scope_is_unreachable(shard, &request->operation)) {
         result.detail = VIEW(WRITE_SCOPE_REFUSAL);
     }
-    if ((is_success(result.outcome) && request->write.receipts.put != 0) ||
+    if ((outcome_is_good(result.outcome) && request->write.receipts.put != 0) ||
         (!key_filter_is_empty(result.no_ops) && write_scope_is_all_regions(shard, &request->operation))) {
         write_scope_hold(shard, request, &result);
         return;
@@ -360,10 +356,8 @@ static void answer(struct shard *shard, const struct request *request, struct re
 }
 
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result) {
-    struct list_node *node;
-    while ((node = list_take_first(&leader->write.followers)) != NULL) {
-        struct request *follower = CONTAINER_OF(node, struct request, waiting);
-        const struct result own = is_success(result->outcome) ? kept_reply(follower) : *result;
+    LIST_DRAIN (struct request, follower, waiting, &leader->write.followers) {
+        const struct result own = outcome_is_good(result->outcome) ? kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
         follower->read.sole_holder = leader->read.sole_holder;
         follower->agreement.phase = leader->agreement.phase;
@@ -377,7 +371,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
 /* A lock is confirmed when its transaction commits, and a blocked client that is woken runs its command again. */
 static bool needs_confirming(const struct request *request, const struct result *result) {
     return request->agreement.phase == AGREEMENT_STARTED &&
-           (is_success(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
+           (outcome_is_good(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
            request->operation.kind != OPERATION_LOCK && !operation_is(&request->operation, TRAIT_SLEEPS) &&
            request->origin.kind != ORIGIN_NOBODY && !MUTANT(ANSWER_UNCONFIRMED);
 }
@@ -467,7 +461,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
 
     bool was_writing = request_is_writing(request);
     bool was_large = request->large_bytes > 0;
-    uint32_t arrivals = is_success(result->outcome) ? request->write.arrivals : 0;
+    uint32_t arrivals = outcome_is_good(result->outcome) ? request->write.arrivals : 0;
     /* Blocked clients go before the requests in the key's queue, which start when the lock is released. */
     const bool wakes_first = request->holds_key;
     if (arrivals > 0 && wakes_first) {

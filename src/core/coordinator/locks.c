@@ -25,8 +25,7 @@ enum { LINGER_MS = 300 };
 /* The second round of a plain SET would overwrite the transaction's write, although that has seen the first round. */
 static bool is_being_written(const struct shard *shard, struct view key) {
     const struct list *active = &shard->coordinator->active;
-    for (const struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (const struct request, request, active, active) {
         if (request_is_writing(request) && view_equal(request->operation.key, key)) {
             return true;
         }
@@ -260,8 +259,7 @@ void locks_give_up_dots(struct shard *shard, const struct request *request) {
 
 void locks_peer_lost(struct shard *shard, struct member_index member) {
     struct list *locked = &shard->coordinator->locked;
-    for (struct list_node *node = list_first(locked); node != NULL; node = list_next(locked, node)) {
-        struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (struct request, request, active, locked) {
         const struct lane *lane = request->origin.source.lane;
         if (lane != NULL && member_index_equal(lane->peer->member, member) &&
             !peer_still_answers(shard, member, request->partition)) {

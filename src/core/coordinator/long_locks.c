@@ -61,8 +61,7 @@ void long_locks_attend_queues(struct shard *shard) {
     if (shard->load.locks == 0) {
         return;
     }
-    for (const struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (const struct request, request, active, active) {
         if (waits_in_vain(shard, request)) {
             ids = arena_grow(&shard->scratch, ids, count, sizeof(*ids));
             ids[count++] = request->id;

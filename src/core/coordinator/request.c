@@ -110,12 +110,8 @@ void request_free(struct shard *shard, struct request *request) {
     }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
-    if (list_node_linked(&request->waiting)) {
-        list_remove(&request->waiting);
-    }
-    if (list_node_linked(&request->agreement.waiter.link)) {
-        list_remove(&request->agreement.waiter.link);
-    }
+    list_remove_if_linked(&request->waiting);
+    list_remove_if_linked(&request->agreement.waiter.link);
     if (request->agreement.result.size > 0) {
         blob_give(&shard->blobs, &request->agreement.result);
     }
@@ -148,8 +144,7 @@ void request_free(struct shard *shard, struct request *request) {
 }
 
 struct request *request_find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->coordinator->requests, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct request, node);
+    return ITEM_OF(map_first(&shard->coordinator->requests, id), struct request, node);
 }
 
 struct request *request_find_by_wire_id(const struct shard *shard, uint64_t wire_id) {

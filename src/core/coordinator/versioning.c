@@ -1,6 +1,7 @@
 #include "coordinator/versioning.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "consensus/expiry_time.h"
 #include "coordinator/key_lock.h"
 #include "links/lane.h"
@@ -136,10 +137,6 @@ static struct local_actor next_dot(struct shard *shard, const struct request *re
 
 /* ---- timestamps ---- */
 
-static uint64_t later(uint64_t a, uint64_t b) {
-    return a > b ? a : b;
-}
-
 /* The timestamp is later than everything in the copy and in the causal past. It is also later than the last flush,
  * which the clock alone does not ensure after the store was wiped. */
 static bool next_timestamp(struct shard *shard, const struct request *request, const struct copy *copy,
@@ -147,18 +144,18 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
     uint64_t flushed = floor_of_key(&shard->floor, request->operation.key).value;
     if (request_has(request, OPERATION_GIVES_WAY)) {
         /* This write must lose to any concurrent one, so it is only just later than what it deletes. */
-        ret_time->value = later(past.value, flushed) + 1;
+        ret_time->value = max_u64(past.value, flushed) + 1;
         return true;
     }
     if (MUTANT(STAMP_NOT_ABOVE)) {
         *ret_time = hybrid_time_of_wall(shard_wall(shard));
         return true;
     }
-    uint64_t latest = later(object_greatest_time(&copy->object).value, past.value);
-    latest = later(latest, copy->object.lifetime.after.value);
-    latest = later(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
+    uint64_t latest = max_u64(object_greatest_time(&copy->object).value, past.value);
+    latest = max_u64(latest, copy->object.lifetime.after.value);
+    latest = max_u64(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
     if (request_is_linearizable(request)) {
-        latest = later(latest, expiry_time_floor(&leader_find(shard, request->partition)->list).value);
+        latest = max_u64(latest, expiry_time_floor(&leader_find(shard, request->partition)->list).value);
     }
     const struct hybrid_time above = {latest + 1};
     if (clock_stamp(&shard->clock, shard_wall(shard), above, ret_time)) {
@@ -204,8 +201,7 @@ bool versioning_assign(struct shard *shard, struct request *request, const struc
  * (second_round.c). It must not count dots that replace no value. */
 static void count_additions(struct shard *shard, const struct request *addition, uint64_t actor, uint32_t dots) {
     struct list *active = &shard->coordinator->active;
-    for (struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (struct request, request, active, active) {
         if (request->write.round > 0 && request->write.dot.actor == actor &&
             view_equal(request->operation.key, addition->operation.key)) {
             request->write.later_additions += dots;

@@ -88,8 +88,7 @@ void write_leases_tick(struct shard *shard) {
     const struct list *active = &shard->coordinator->active;
     uint64_t *refused = NULL;
     size_t count = 0;
-    for (const struct list_node *node = list_first(active); node != NULL; node = list_next(active, node)) {
-        const struct request *request = CONTAINER_OF(node, struct request, active);
+    LIST_FOR_EACH (const struct request, request, active, active) {
         if (!is_renewable(request) || !is_older(shard, request, RENEW_AFTER_MS)) {
             continue;
         }

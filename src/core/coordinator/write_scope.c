@@ -160,9 +160,7 @@ void write_scope_on_receipt(struct shard *shard, uint64_t put, struct region reg
     if (request != NULL && request->write.receipts.put == put) {
         request->write.receipts.copies[region.value] = (uint8_t)copies;
     }
-    for (struct map_node *node = map_first(&shard->scoped_replies->by_put, put >> WIRE_ID_SHIFT); node != NULL;
-         node = map_next(node)) {
-        struct scoped_reply *held = CONTAINER_OF(node, struct scoped_reply, node);
+    MAP_FOR_EACH_MATCH (struct scoped_reply, held, node, &shard->scoped_replies->by_put, put >> WIRE_ID_SHIFT) {
         if (held->receipts.put == put) {
             held->receipts.copies[region.value] = (uint8_t)copies;
             answer_soon_if_decided(shard, held);

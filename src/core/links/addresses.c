@@ -61,8 +61,7 @@ static void read_list(struct shard *shard, struct view bytes, struct member_addr
 
 static struct member_addresses **places_new(struct shard *shard) {
     size_t capacity = shard_member_capacity(shard);
-    struct member_addresses **places = ARENA_ARRAY(&shard->permanent, struct member_addresses *, capacity);
-    memset(places, 0, sizeof(struct member_addresses *) * capacity);
+    struct member_addresses **places = ARENA_ZEROED(&shard->permanent, struct member_addresses *, capacity);
     return places;
 }
 

@@ -88,8 +88,7 @@ void detection_init(struct shard *shard) {
     size_t members = ring_member_count(shard->ring);
     size_t capacity = shard_member_capacity(shard);
     struct detection *detection = shard->detection;
-    detection->is_missed = ARENA_ARRAY(&shard->permanent, bool, capacity);
-    memset(detection->is_missed, 0, sizeof(bool) * capacity);
+    detection->is_missed = ARENA_ZEROED(&shard->permanent, bool, capacity);
     if (shard_is_first(shard)) {
         struct detector_port port = {.self = shard, .send = port_send, .changed = port_changed};
         struct detector_peer *peers = ARENA_ARRAY(&shard->permanent, struct detector_peer, capacity);
@@ -98,8 +97,7 @@ void detection_init(struct shard *shard) {
         detection_adopt(shard);
         return;
     }
-    detection->shown = ARENA_ARRAY(&shard->permanent, struct member_verdict, capacity);
-    memset(detection->shown, 0, sizeof(*detection->shown) * capacity);
+    detection->shown = ARENA_ZEROED(&shard->permanent, struct member_verdict, capacity);
 }
 
 void detection_adopt(struct shard *shard) {

@@ -10,10 +10,6 @@ enum {
     PINGS_AFTER_USE = 3,
 };
 
-static bool has_passed(const struct shard *shard, struct instant since, uint64_t ms) {
-    return shard_now(shard).ns >= instant_after_ms(since, ms).ns;
-}
-
 static bool is_local(const struct shard *shard, const struct link *link) {
     return ring_is_local(shard->ring, link->lane->peer->member);
 }
@@ -29,7 +25,7 @@ static bool is_first(const struct shard *shard, const struct link *link) {
 static bool is_watched(const struct shard *shard, const struct link *link) {
     const struct lane *lane = link->lane;
     if (is_first(shard, link) || link->silent || link->pinged_at.ns != 0 ||
-        !has_passed(shard, link->used_at, PINGS_AFTER_USE * ping_period_ms(shard, link))) {
+        !shard_has_elapsed(shard, link->used_at, PINGS_AFTER_USE * ping_period_ms(shard, link))) {
         return true;
     }
     const int64_t offset_ms = lane->peer->wall_offset_ms;
@@ -57,14 +53,14 @@ bool keepalive_needs_ping(const struct shard *shard, const struct link *link) {
         return true; /* its silence depends on the round trip */
     }
     if (!is_watched(shard, link)) {
-        return has_passed(shard, link->last_sent, KEEPALIVE_IDLE_MS + margin_ms);
+        return shard_has_elapsed(shard, link->last_sent, KEEPALIVE_IDLE_MS + margin_ms);
     }
     const uint64_t quiet_ms = ping_period_ms(shard, link) + (is_local(shard, link) ? 0 : margin_ms);
     const bool peer_will_ping = is_first(shard, link) && is_local(shard, link); /* it may not watch other links */
-    return has_passed(shard, link->last_sent, quiet_ms) ||
-           (!peer_will_ping && link->pinged_at.ns == 0 && has_passed(shard, link->last_heard, quiet_ms)) ||
+    return shard_has_elapsed(shard, link->last_sent, quiet_ms) ||
+           (!peer_will_ping && link->pinged_at.ns == 0 && shard_has_elapsed(shard, link->last_heard, quiet_ms)) ||
            ((link->pings_open == 0 || (!link->silent && link->version >= PROTOCOL_WITH_TAGS)) &&
-            has_passed(shard, link->probe_at, is_local(shard, link) ? 0 : REMOTE_PROBE_MS));
+            shard_has_elapsed(shard, link->probe_at, is_local(shard, link) ? 0 : REMOTE_PROBE_MS));
 }
 
 bool keepalive_misses(const struct shard *shard, struct member_index member) {
@@ -72,7 +68,7 @@ bool keepalive_misses(const struct shard *shard, struct member_index member) {
         return true;
     }
     const struct link *link = shard->peers[member.value].lanes[0][0]->link;
-    return is_local(shard, link) && has_passed(shard, link->last_heard, KEEPALIVE_MISSED_MS);
+    return is_local(shard, link) && shard_has_elapsed(shard, link->last_heard, KEEPALIVE_MISSED_MS);
 }
 
 void keepalive_on_missed(struct shard *shard, struct member_index member) {

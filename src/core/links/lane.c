@@ -435,8 +435,7 @@ void lanes_init(struct shard *shard) {
     pool_init(&shard->link_pool, sizeof(struct link), 16);
     list_init(&shard->lanes);
     list_init(&shard->links);
-    shard->peers = ARENA_ARRAY(&shard->permanent, struct peer, members);
-    memset(shard->peers, 0, sizeof(struct peer) * members);
+    shard->peers = ARENA_ZEROED(&shard->permanent, struct peer, members);
     for (uint16_t index = 0; index < members; index++) {
         shard->peers[index].member = (struct member_index){index};
     }
@@ -628,8 +627,7 @@ struct buffer *lane_output_later(struct shard *shard, struct member_index member
 
 static void on_later(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
-    for (struct list_node *node = list_first(&shard->links); node != NULL; node = list_next(&shard->links, node)) {
-        struct link *link = CONTAINER_OF(node, struct link, all);
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
         if (link->has_later) {
             link->has_later = false;
             link_wake(shard, link);
@@ -756,10 +754,7 @@ void lanes_heartbeat(struct shard *shard) {
     clocks_tick(shard);
     shard->last_heartbeat = shard_now(shard);
     shard->progress->back = was_paused ? shard_now(shard) : shard->progress->back;
-    struct list_node *next;
-    for (struct list_node *node = list_first(&shard->links); node != NULL; node = next) {
-        next = list_next(&shard->links, node);
-        struct link *link = CONTAINER_OF(node, struct link, all);
+    LIST_FOR_EACH_SAFE (struct link, link, all, &shard->links) {
         if (was_paused) {
             /* It was we who were away: what the peers sent in the meantime is still to be read. */
             link->last_heard = shard_now(shard);

@@ -27,8 +27,7 @@ void leaving_begin(struct shard *shard) {
         return;
     }
     shard->is_leaving = true;
-    for (struct list_node *node = list_first(&shard->links); node != NULL; node = list_next(&shard->links, node)) {
-        struct link *link = CONTAINER_OF(node, struct link, all);
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
         if (link->state == LINK_UP) {
             leaving_tell(shard, link);
         }
@@ -36,8 +35,8 @@ void leaving_begin(struct shard *shard) {
 }
 
 bool leaving_is_heard(const struct shard *shard) {
-    for (struct list_node *node = list_first(&shard->links); node != NULL; node = list_next(&shard->links, node)) {
-        if (is_needed(CONTAINER_OF(node, struct link, all))) {
+    LIST_FOR_EACH (struct link, link, all, &shard->links) {
+        if (is_needed(link)) {
             return false;
         }
     }

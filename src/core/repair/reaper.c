@@ -730,7 +730,7 @@ void reaper_beat(struct shard *shard) {
 
 /* ---- for those who look ---- */
 
-/* For those who look: how long ago the first of those under way began a step. */
+/* How long ago the first purge in progress began its current step. */
 static uint64_t reaper_under_way_ms(const struct shard *shard) {
     struct list_node *passed = list_first(&shard->reaper->passed);
     struct list_node *first = passed != NULL ? passed : list_first(&shard->reaper->waiting);

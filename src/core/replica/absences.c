@@ -16,8 +16,7 @@ struct absence {
 
 static struct absence *find(const struct shard *shard, struct view key) {
     const struct map *map = &shard->absences->by_key;
-    struct map_node *node = map->size > 0 ? map_first(map, hash64(key, shard->options.place_seed)) : NULL;
-    return node != NULL ? CONTAINER_OF(node, struct absence, node) : NULL;
+    return ITEM_OF(map->size > 0 ? map_first(map, hash64(key, shard->options.place_seed)) : NULL, struct absence, node);
 }
 
 static void drop(struct absences *absences, struct absence *absence) {
@@ -81,9 +80,7 @@ void absences_on_store(struct shard *shard, struct view key, const struct object
 
 void absences_forget(struct shard *shard, struct partition partition) {
     struct absences *absences = shard->absences;
-    for (struct list_node *node = list_first(&absences->by_use); node != NULL;) {
-        struct absence *absence = CONTAINER_OF(node, struct absence, use);
-        node = list_next(&absences->by_use, node);
+    LIST_FOR_EACH_SAFE (struct absence, absence, use, &absences->by_use) {
         if (absence->partition.value == partition.value) {
             drop(absences, absence);
         }

@@ -255,8 +255,7 @@ struct cache_entry *cache_index_find(const struct shard *shard, struct view key)
 /* ---- trees ---- */
 
 static struct cache_tree *find_tree(const struct cache_index *index, uint64_t generation) {
-    struct map_node *node = map_first(&index->trees, generation);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct cache_tree, node);
+    return ITEM_OF(map_first(&index->trees, generation), struct cache_tree, node);
 }
 
 static struct cache_tree *find_or_add_tree(struct cache_index *index, uint64_t generation) {
@@ -368,9 +367,7 @@ static struct cache_entry *add_entry(struct shard *shard, const struct key_budge
     struct cache_entry *entry = take(index, sizeof(*entry) + key.size);
     entry->keyspace = (uint8_t)(budget - index->budgets);
     entry->key_bytes = (uint32_t)key.size;
-    if (key.size > 0) {
-        memcpy(entry->key, key.data, key.size);
-    }
+    view_store(entry->key, key);
     map_insert(&index->entries, &entry->node, hash64(key, shard->options.place_seed));
     return entry;
 }

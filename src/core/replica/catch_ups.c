@@ -180,9 +180,7 @@ static void start(struct shard *shard, struct job *job) {
 }
 
 static void stop_expecting(struct job *job) {
-    if (list_node_linked(&job->expected)) {
-        list_remove(&job->expected);
-    }
+    list_remove_if_linked(&job->expected);
 }
 
 static void end(struct shard *shard, struct job *job) {
@@ -456,8 +454,7 @@ static void advance(struct shard *shard, struct job *job) {
 }
 
 static struct job *find(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->catch_ups->by_id, id);
-    return node == NULL ? NULL : CONTAINER_OF(node, struct job, by_id);
+    return ITEM_OF(map_first(&shard->catch_ups->by_id, id), struct job, by_id);
 }
 
 static void on_loaded(struct shard *shard, const struct parked *parked) {
@@ -484,9 +481,7 @@ static bool has_overtaken(const struct shard *shard, const struct job *answered,
 /* The member's answers that `answered` has overtaken, or with NULL all of them. Their jobs end at the next alarm. */
 static void note_lost_answers(struct shard *shard, struct member_index member, const struct job *answered) {
     struct list *expected = &shard->catch_ups->expected;
-    for (struct list_node *node = list_first(expected), *next; node != NULL; node = next) {
-        struct job *job = CONTAINER_OF(node, struct job, expected);
-        next = list_next(expected, node);
+    LIST_FOR_EACH_SAFE (struct job, job, expected, expected) {
         if (member_index_equal(job->from, member) && (answered == NULL || has_overtaken(shard, answered, job))) {
             stop_expecting(job);
         }

@@ -111,8 +111,7 @@ static void wake_all(struct shard *shard) {
     while ((link = list_take_first(&work->wakes)) != NULL) {
         list_push_back(&due, link);
     }
-    while ((link = list_take_first(&due)) != NULL) {
-        struct work_item *item = CONTAINER_OF(link, struct work_item, link);
+    LIST_DRAIN (struct work_item, item, link, &due) {
         struct view key = arena_copy(&shard->scratch, blob_view(&item->key));
         collection_work_end(shard, item);
         (void)replica_wake(shard, key);

@@ -9,8 +9,7 @@ enum { QUEUE_FULL = 4096, REST_US = 2000 };
 
 void collection_work_init(struct shard *shard) {
     struct collection_work *work = shard->collection_work;
-    work->is_unfinished = ARENA_ARRAY(&shard->permanent, bool, ring_partition_count(shard->ring));
-    memset(work->is_unfinished, 0, ring_partition_count(shard->ring) * sizeof(bool));
+    work->is_unfinished = ARENA_ZEROED(&shard->permanent, bool, ring_partition_count(shard->ring));
     map_init(&work->items, 0);
     list_init(&work->wakes);
     list_init(&work->queue);
@@ -25,9 +24,7 @@ void collection_work_release(struct shard *shard) {
 /* ---- the queue ---- */
 
 struct work_item *collection_work_find(const struct shard *shard, struct view key, enum work_kind kind) {
-    for (struct map_node *node = map_first(&shard->collection_work->items, hash64(key, 0)); node != NULL;
-         node = map_next(node)) {
-        struct work_item *item = CONTAINER_OF(node, struct work_item, node);
+    MAP_FOR_EACH_MATCH (struct work_item, item, node, &shard->collection_work->items, hash64(key, 0)) {
         if (item->kind == kind && view_equal(blob_view(&item->key), key)) {
             return item;
         }

@@ -267,8 +267,7 @@ static void load_partition(struct shard *shard, struct partition partition) {
 void due_init(struct shard *shard) {
     struct due *due = shard->due;
     uint32_t partitions = ring_partition_count(shard->ring);
-    due->partitions = ARENA_ARRAY(&shard->permanent, struct due_partition, partitions);
-    memset(due->partitions, 0, sizeof(*due->partitions) * partitions);
+    due->partitions = ARENA_ZEROED(&shard->permanent, struct due_partition, partitions);
     due->runs = ARENA_ARRAY(&shard->permanent, uint64_t, RUN_TAGS / 64);
     for (uint32_t index = 0; index < partitions; index++) {
         if (shard_of_partition(shard, (struct partition){(uint16_t)index}) == shard->options.shard_index) {

@@ -91,9 +91,7 @@ void heads_stored(struct shard *shard, struct view key, const struct local_actor
         .key_bytes = (uint32_t)key.size,
         .outline_bytes = (uint32_t)encoded.size,
     };
-    if (key.size > 0) {
-        memcpy(head->bytes, key.data, key.size);
-    }
+    view_store(head->bytes, key);
     memcpy(head->bytes + key.size, encoded.data, encoded.size);
     map_insert(&heads->map, &head->node, trees_place(shard, key));
     list_push_back(&heads->used, &head->link);

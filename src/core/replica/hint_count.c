@@ -18,8 +18,7 @@ static bool partition_is_ours(const struct shard *shard, struct partition partit
 void hint_count_init(struct shard *shard) {
     struct hint_count *hints = shard->hint_count;
     uint32_t partitions = ring_partition_count(shard->ring);
-    hints->partitions = ARENA_ARRAY(&shard->permanent, struct hint_partition, partitions);
-    memset(hints->partitions, 0, sizeof(*hints->partitions) * partitions);
+    hints->partitions = ARENA_ZEROED(&shard->permanent, struct hint_partition, partitions);
     hints->held_most = HINTS_HELD_MOST;
     hints->none_at = shard_now(shard);
     for (uint32_t index = 0; index < partitions; index++) {

@@ -15,8 +15,7 @@ static struct keyspace_horizons *horizons_of_key(const struct horizons *horizons
 
 static struct hybrid_time *segments_of(struct horizons *horizons, struct partition_horizons *own) {
     if (own->segments == NULL) {
-        own->segments = ARENA_ARRAY(&horizons->memory, struct hybrid_time, HASH_TREE_SEGMENTS);
-        memset(own->segments, 0, HASH_TREE_SEGMENTS * sizeof(*own->segments));
+        own->segments = ARENA_ZEROED(&horizons->memory, struct hybrid_time, HASH_TREE_SEGMENTS);
     }
     return own->segments;
 }
@@ -66,8 +65,7 @@ static void allocate(struct shard *shard) {
     horizons->table = shard->options.keyspaces;
     horizons->keyspaces = ARENA_ARRAY(&horizons->memory, struct keyspace_horizons, horizons->table->count);
     for (size_t i = 0; i < horizons->table->count; i++) {
-        horizons->keyspaces[i] =
-            (struct keyspace_horizons){.partitions = memset(arena_take(&horizons->memory, bytes), 0, bytes)};
+        horizons->keyspaces[i] = (struct keyspace_horizons){.partitions = arena_take_zeroed(&horizons->memory, bytes)};
     }
 }
 

@@ -7,12 +7,9 @@
 void informed_init(struct shard *shard) {
     struct informed *informed = shard->informed;
     uint32_t partitions = ring_partition_count(shard->ring);
-    informed->met = ARENA_ARRAY(&shard->permanent, struct instant, partitions);
-    memset(informed->met, 0, sizeof(*informed->met) * partitions);
-    informed->met_with = ARENA_ARRAY(&shard->permanent, uint8_t, partitions);
-    memset(informed->met_with, 0, partitions);
-    informed->is_withheld = ARENA_ARRAY(&shard->permanent, bool, partitions);
-    memset(informed->is_withheld, 0, partitions);
+    informed->met = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
+    informed->met_with = ARENA_ZEROED(&shard->permanent, uint8_t, partitions);
+    informed->is_withheld = ARENA_ZEROED(&shard->permanent, bool, partitions);
     const struct unsynced_keys *unsynced = shard->options.unsynced;
     unsynced_keys_init_none(&informed->unsynced);
     if (shard->options.may_lack_unsynced) {

@@ -19,8 +19,7 @@ enum {
 static alarm_handler on_alarm;
 
 static struct long_task *next_task(const struct list *tasks, const struct long_task *previous) {
-    struct list_node *node = previous == NULL ? list_first(tasks) : list_next(tasks, &previous->link);
-    return node != NULL ? CONTAINER_OF(node, struct long_task, link) : NULL;
+    return ITEM_OF(previous == NULL ? list_first(tasks) : list_next(tasks, &previous->link), struct long_task, link);
 }
 
 static uint64_t generation_of(const struct long_task *task) {
@@ -104,7 +103,6 @@ struct long_task *long_task_begin(struct shard *shard, struct partition partitio
     replica_freeze(shard, &task->frozen);
     progress_answer_owed(shard);
     list_push_back(&shard->long_tasks->unfinished, &task->link);
-    shard->long_tasks->begun++;
     schedule_next_turn(shard);
     return task;
 }

@@ -48,7 +48,6 @@ struct long_tasks {
     struct list unfinished; /* in order of their next turn */
     struct list finished;
     struct alarm alarm;
-    uint64_t begun;
 };
 
 void long_tasks_init(struct shard *shard);

@@ -93,10 +93,8 @@ static void unpark(struct shard *shard, struct view key, struct list *ret_ready)
 
 bool replica_wake(struct shard *shard, struct view key) {
     struct list ready;
-    struct list_node *node;
     unpark(shard, key, &ready);
-    while ((node = list_take_first(&ready)) != NULL) {
-        struct parked *parked = CONTAINER_OF(node, struct parked, ready);
+    LIST_DRAIN (struct parked, parked, ready, &ready) {
         parked->resume(shard, parked);
         blob_give(&shard->blobs, &parked->key);
         blob_give(&shard->blobs, &parked->body);

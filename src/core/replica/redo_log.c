@@ -27,9 +27,7 @@ static bool is_complete(const struct kept_redo *record) {
 }
 
 struct kept_redo *redo_log_find(const struct shard *shard, struct redo_id id) {
-    for (struct map_node *node = map_first(&shard->redo_log->by_id, redo_id_hash(id)); node != NULL;
-         node = map_next(node)) {
-        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, node);
+    MAP_FOR_EACH_MATCH (struct kept_redo, record, node, &shard->redo_log->by_id, redo_id_hash(id)) {
         if (redo_id_equal(record->id, id)) {
             return record;
         }
@@ -272,8 +270,7 @@ static void load_piece(struct shard *shard, struct partition found_in, struct vi
 
 void redo_log_peer_lost(struct shard *shard, struct member_index member) {
     struct list *records = &shard->redo_log->records;
-    for (struct list_node *node = list_first(records); node != NULL; node = list_next(records, node)) {
-        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
+    LIST_FOR_EACH (struct kept_redo, record, link, records) {
         if (member_index_equal(record->sender, member) && !peer_still_answers(shard, member, record->partition)) {
             record->due = shard_now(shard);
         }
@@ -283,11 +280,8 @@ void redo_log_peer_lost(struct shard *shard, struct member_index member) {
 const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count) {
     struct redo_log *log = shard->redo_log;
     struct redo_id *due = ARENA_ARRAY(&shard->scratch, struct redo_id, log->by_id.size);
-    struct list_node *next;
     *ret_count = 0;
-    for (struct list_node *node = list_first(&log->records); node != NULL; node = next) {
-        struct kept_redo *record = CONTAINER_OF(node, struct kept_redo, link);
-        next = list_next(&log->records, node);
+    LIST_FOR_EACH_SAFE (struct kept_redo, record, link, &log->records) {
         const bool is_awaited =
             record->due_if_awaited.ns <= shard_now(shard).ns && unsynced_batches_is_awaited(shard, record->batch);
         if (record->due.ns > shard_now(shard).ns && !is_awaited) {
@@ -313,8 +307,8 @@ struct redo_piece redo_log_piece(const struct kept_redo *record, uint32_t index)
 uint64_t redo_log_oldest_label(const struct shard *shard) {
     const struct list *records = &shard->redo_log->records;
     uint64_t oldest = UINT64_MAX;
-    for (const struct list_node *node = list_first(records); node != NULL; node = list_next(records, node)) {
-        uint64_t label = CONTAINER_OF(node, struct kept_redo, link)->label;
+    LIST_FOR_EACH (struct kept_redo, redo, link, records) {
+        uint64_t label = redo->label;
         oldest = label < oldest ? label : oldest;
     }
     return oldest;

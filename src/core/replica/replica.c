@@ -118,19 +118,13 @@ void replica_leave(struct shard *shard, struct partition partition) {
 void replica_init(struct shard *shard) {
     struct replica *replica = shard->replica;
     uint32_t partitions = ring_partition_count(shard->ring);
-    replica->is_lost = ARENA_ARRAY(&shard->permanent, bool, partitions);
-    memset(replica->is_lost, 0, sizeof(*replica->is_lost) * partitions);
-    replica->losses = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
-    memset(replica->losses, 0, sizeof(*replica->losses) * partitions);
-    replica->new_cache_keys = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
-    memset(replica->new_cache_keys, 0, sizeof(*replica->new_cache_keys) * partitions);
-    replica->lists_only_early_keys = ARENA_ARRAY(&shard->permanent, bool, partitions);
-    memset(replica->lists_only_early_keys, 0, sizeof(bool) * partitions);
-    replica->refreshed = ARENA_ARRAY(&shard->permanent, uint64_t, partitions);
-    memset(replica->refreshed, 0, sizeof(*replica->refreshed) * partitions);
+    replica->is_lost = ARENA_ZEROED(&shard->permanent, bool, partitions);
+    replica->losses = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
+    replica->new_cache_keys = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
+    replica->lists_only_early_keys = ARENA_ZEROED(&shard->permanent, bool, partitions);
+    replica->refreshed = ARENA_ZEROED(&shard->permanent, uint64_t, partitions);
     replica->roles = ARENA_ARRAY(&shard->permanent, enum replica_role, partitions);
-    replica->is_filling = ARENA_ARRAY(&shard->permanent, bool, partitions);
-    memset(replica->is_filling, 0, sizeof(*replica->is_filling) * partitions);
+    replica->is_filling = ARENA_ZEROED(&shard->permanent, bool, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         replica->roles[index] = role_at_start(shard, (struct partition){(uint16_t)index});
         replica->held += replica->roles[index] == ROLE_HOLDER ? 1 : 0;

@@ -28,8 +28,7 @@ struct staged_tree {
 /* A shard stages few trees at a time, so a list will do. */
 static struct staged_tree *next_tree(const struct shard *shard, const struct staged_tree *previous) {
     const struct list *trees = &shard->tree_nodes->staged;
-    struct list_node *node = previous == NULL ? list_first(trees) : list_next(trees, &previous->link);
-    return node != NULL ? CONTAINER_OF(node, struct staged_tree, link) : NULL;
+    return ITEM_OF(previous == NULL ? list_first(trees) : list_next(trees, &previous->link), struct staged_tree, link);
 }
 
 static struct staged_tree *find(const struct shard *shard, uint64_t id) {

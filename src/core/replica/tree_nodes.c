@@ -178,8 +178,7 @@ void tree_nodes_beat(struct shard *shard) {
 
 static struct pin_owner *find_owner(const struct shard *shard, uint64_t generation) {
     const struct map *owners = &shard->tree_nodes->owners;
-    struct map_node *found = owners->size == 0 ? NULL : map_first(owners, generation);
-    return found != NULL ? CONTAINER_OF(found, struct pin_owner, node) : NULL;
+    return ITEM_OF(owners->size == 0 ? NULL : map_first(owners, generation), struct pin_owner, node);
 }
 
 void tree_nodes_keep(struct shard *shard, uint64_t generation, bool keeps) {

@@ -84,12 +84,9 @@ void trees_init(struct shard *shard) {
     uint32_t partitions = ring_partition_count(shard->ring);
     trees->of = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     trees->states = ARENA_ARRAY(&shard->permanent, enum tree_state, partitions);
-    trees->changed = ARENA_ARRAY(&shard->permanent, struct instant, partitions);
-    memset(trees->changed, 0, sizeof(*trees->changed) * partitions);
-    trees->newest = ARENA_ARRAY(&shard->permanent, struct hybrid_time, partitions);
-    memset(trees->newest, 0, sizeof(*trees->newest) * partitions);
-    trees->suspensions = ARENA_ARRAY(&shard->permanent, uint32_t, partitions);
-    memset(trees->suspensions, 0, sizeof(*trees->suspensions) * partitions);
+    trees->changed = ARENA_ZEROED(&shard->permanent, struct instant, partitions);
+    trees->newest = ARENA_ZEROED(&shard->permanent, struct hybrid_time, partitions);
+    trees->suspensions = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
     trees->room = ARENA_ARRAY(&shard->permanent, struct hash_tree *, partitions);
     for (uint32_t index = 0; index < partitions; index++) {
         trees->of[index] = NULL;

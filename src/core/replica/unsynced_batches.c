@@ -37,8 +37,7 @@ struct held_output {
 };
 
 static struct unsynced_batch *find_by_id(const struct shard *shard, uint64_t id) {
-    struct map_node *node = map_first(&shard->unsynced_batches->by_id, id);
-    return node != NULL ? CONTAINER_OF(node, struct unsynced_batch, node) : NULL;
+    return ITEM_OF(map_first(&shard->unsynced_batches->by_id, id), struct unsynced_batch, node);
 }
 
 /* Returns the latest of the key's batches. */
@@ -117,9 +116,7 @@ static void send_held(struct shard *shard, const struct held_output *held) {
 }
 
 static void end_messages(struct shard *shard, struct unsynced_batch *batch, bool sends) {
-    struct list_node *node;
-    while ((node = list_take_first(&batch->messages)) != NULL) {
-        struct held_output *held = CONTAINER_OF(node, struct held_output, link);
+    LIST_DRAIN (struct held_output, held, link, &batch->messages) {
         struct blob memory = blob_lying_at(held, sizeof(*held));
         if (sends) {
             send_held(shard, held);
