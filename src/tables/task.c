@@ -1,7 +1,70 @@
 #include "tables/task.h"
 
 #include "base/fiber.h"
+#include "base/heap.h"
 #include "tables/task_memory.h"
+
+/* A stack and an arena serve one task after another, because new ones cost system calls and page faults. */
+struct task_fiber {
+    struct arena arena;
+    struct fiber *fiber;
+    void (*run)(void *argument); /* NULL once the task has returned */
+    void *argument;
+    struct task_fiber *next_idle;
+};
+
+enum { IDLE_FIBERS_MAX = 1024 };
+
+static void serve_tasks(void *argument) {
+    struct task_fiber *fiber = argument;
+    while (fiber->run != NULL) {
+        fiber->run(fiber->argument);
+        fiber->run = NULL;
+        fiber_yield(fiber->fiber);
+    }
+}
+
+static struct task_fiber *task_fiber_take(struct task_fibers *pool, void (*run)(void *argument), void *argument) {
+    struct task_fiber *fiber = pool->idle;
+    if (fiber != NULL) {
+        pool->idle = fiber->next_idle;
+        pool->idle_count--;
+    } else {
+        fiber = heap_take_zeroed(sizeof(*fiber));
+        fiber->fiber = fiber_new(serve_tasks, fiber);
+    }
+    fiber->run = run;
+    fiber->argument = argument;
+    return fiber;
+}
+
+static void task_fibers_shrink(struct task_fibers *pool, size_t count) {
+    while (pool->idle_count > count) {
+        struct task_fiber *fiber = task_fiber_take(pool, NULL, NULL);
+        (void)fiber_resume(fiber->fiber); /* without a task, serve_tasks() returns */
+        fiber_free(fiber->fiber);
+        arena_release(&fiber->arena);
+        heap_give(fiber);
+    }
+}
+
+static void task_fiber_give(struct task_fibers *pool, struct task_fiber *fiber) {
+    ENSURE(fiber->run == NULL);
+    if (arena_bytes(&fiber->arena) > MEMORY_LARGE_BYTES) {
+        arena_release(&fiber->arena); /* nothing counts what an idle arena keeps */
+    }
+    arena_reset(&fiber->arena);
+    fiber->next_idle = pool->idle;
+    pool->idle = fiber;
+    pool->idle_count++;
+    task_fibers_shrink(pool, IDLE_FIBERS_MAX);
+}
+
+/* How many tasks of one shard have room for their stacks. `budget` may be NULL. */
+static size_t task_fibers_max(const struct memory_budget *budget, size_t shard_count) {
+    const size_t count = budget != NULL ? budget->tight_bytes / shard_count / TASK_FIBER_BYTES : SIZE_MAX;
+    return count > TASK_FIBERS_MIN ? count : TASK_FIBERS_MIN;
+}
 
 /* In units of `deadline-ms`. A read that times out is repeated, but a write would be in doubt, so it waits longer. */
 enum { TASK_DEADLINES = 5, WRITE_DEADLINES = 4 };
@@ -114,7 +177,8 @@ static void finish(struct task *task) {
 
 static void resume(struct scheduler *scheduler, struct task *task) {
     struct task_fiber *fiber = task->fiber;
-    if (task_fiber_resume(fiber)) {
+    (void)fiber_resume(fiber->fiber);
+    if (fiber->run == NULL) {
         scheduler->request_count -= task->input_bytes > 0 ? 1 : 0;
         finish(task);
         task_fiber_give(&scheduler->fibers, fiber);
@@ -259,7 +323,9 @@ void scheduler_init(struct scheduler *scheduler, struct shard *core) {
 void scheduler_tick(struct scheduler *scheduler) {
     list_append(&scheduler->ready, &scheduler->sleeping);
     run_ready(scheduler);
-    task_fibers_tick(&scheduler->fibers);
+    /* Frees some of the fibers that a burst has left idle. */
+    const size_t idle = scheduler->fibers.idle_count;
+    task_fibers_shrink(&scheduler->fibers, idle - idle / (TASK_FIBERS_MIN + 1));
 }
 
 void scheduler_release(struct scheduler *scheduler) {
@@ -267,7 +333,7 @@ void scheduler_release(struct scheduler *scheduler) {
     list_init(&scheduler->blocked_tasks);
     list_append(&scheduler->ready, &scheduler->waiting);
     scheduler_tick(scheduler);
-    task_fibers_release(&scheduler->fibers);
+    task_fibers_shrink(&scheduler->fibers, 0);
 }
 
 void task_start(struct scheduler *scheduler, struct task *task) {

@@ -1,4 +1,5 @@
-/* Runs the tasks (base/task_fiber.h) of a shard's tables. The core is only ever called from the shard's own stack.
+/* Runs the tasks of a shard's tables. A *task* is a function that submits operations and waits for their results,
+ * written as straight-line code on a stack of its own. The core is only ever called from the shard's own stack.
  *
  *     task_admit() --> QUEUED --> finished, if it gets no memory in time
  *                        |
@@ -14,10 +15,19 @@
 #define GRAMME_TABLES_TASK_H
 
 #include "base/list.h"
-#include "base/task_fiber.h"
+#include "base/memory_budget.h"
 #include "core/api.h"
 
 struct task;
+
+/* The memory budget counts the used pages of a stack, and the first chunk of an arena. */
+enum { TASK_FIBER_BYTES = 96 * 1024, TASK_FIBERS_MIN = 16 };
+
+/* A zeroed pool is empty. */
+struct task_fibers {
+    struct task_fiber *idle;
+    size_t idle_count;
+};
 
 struct scheduler {
     struct shard *core;
