@@ -3,8 +3,6 @@
 #include "base/codec.h"
 #include "base/hash_wide.h"
 
-#include <endian.h>
-
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 

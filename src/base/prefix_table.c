@@ -2,8 +2,6 @@
 
 #include "base/hash.h"
 
-#include <string.h>
-
 void prefix_table_init(struct prefix_table *table) {
     *table = (struct prefix_table){0};
     map_init(&table->prefixes, 0);

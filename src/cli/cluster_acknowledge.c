@@ -3,7 +3,6 @@
 #include "cli/findings.h"
 
 #include <stdio.h>
-#include <string.h>
 
 /* Returns an exit code. Sets `*was_reported` if the node reported a loss. */
 static int acknowledge_at(struct cluster_state *state, bool *was_reported) {

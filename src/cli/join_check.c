@@ -5,7 +5,6 @@
 #include "cli/command.h"
 #include "ring/regions.h"
 
-#include <stdio.h>
 #include <strings.h>
 
 static int check_settings(struct new_nodes *nodes, struct config *member, const struct inquiry *inquiry) {

@@ -5,8 +5,6 @@
 
 #include "base/view.h"
 
-#include <stdbool.h>
-
 enum { TROUBLE_SENTENCE_SIZE = 640 };
 
 struct trouble_sentence {

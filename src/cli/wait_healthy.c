@@ -1,9 +1,6 @@
 #include "cli/wait_healthy.h"
 
-#include "cli/information.h"
 #include "cli/troubles.h"
-#include "cli/login.h"
-#include "server/client.h"
 #include "server/clock.h"
 
 #include <inttypes.h>

@@ -7,8 +7,6 @@
 #include "base/identity.h"
 #include "members/region_reports.h"
 
-struct shard;
-
 /* Parts of what was told; those from `verdicts` on of the first shard alone. */
 struct snapshot {
     struct view figures;    /* for figures_add() */

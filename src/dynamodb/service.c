@@ -2,7 +2,6 @@
 
 #include "base/heap.h"
 #include "dynamodb/operations/operations.h"
-#include "items/text.h"
 
 struct service {
     struct tables tables;

@@ -13,7 +13,6 @@
 
 #include "front/call.h"
 #include "front/transaction_plan.h"
-#include "wire/script_message.h"
 
 struct batch_plan {
     bool has_transaction;                /* otherwise the session runs the commands one by one */

@@ -1,6 +1,5 @@
 #include "front/clients.h"
 
-#include "wire/text.h"
 #include "front/tracking/cache_clients.h"
 #include "front/users.h"
 

@@ -6,7 +6,6 @@
 #include "base/name_index.h"
 #include "front/latency.h"
 #include "front/state.h"
-#include "ring/database.h"
 
 enum { FIGURES_COMMANDS_MOST = 512, FIGURES_ERRORS_MOST = 2 * ERROR_NAMES_MOST, FIGURES_OF_SHARD_MOST = 256 };
 

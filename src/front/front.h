@@ -15,7 +15,6 @@
 #include "core/api.h"
 #include "front/driver_requests.h"
 #include "front/explained.h"
-#include "ring/database.h"
 #include "version/token.h"
 #include "wire/operation.h"
 #include "wire/ordering.h"

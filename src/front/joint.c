@@ -4,7 +4,6 @@
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
 #include "front/scripted.h"
-#include "front/transaction_plan.h"
 #include "ring/database.h"
 #include "wire/script_message.h"
 

@@ -2,7 +2,6 @@
 
 #include "front/reports.h"
 #include "front/secrets.h"
-#include "wire/text.h"
 
 enum {
     /* The longest values of text are shown whole. What is cut could not be sent to a client that has not read all that

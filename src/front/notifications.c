@@ -5,8 +5,6 @@
 #include "front/shared_settings.h"
 #include "front/state.h"
 
-#include <string.h>
-
 /* ---- the setting ---- */
 
 uint32_t front_notify_setting(const struct front *front) {

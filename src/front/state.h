@@ -35,7 +35,6 @@ enum {
     KEY_LINE_BYTES_MOST = 32 * 1024,  /* of a session's operations that wait for others on their keys */
 };
 
-struct pending;
 struct rights;
 
 /* ---- the order of a session's operations on one key ---- */

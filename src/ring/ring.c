@@ -7,7 +7,6 @@
 #include "ring/walk.h"
 
 #include "base/codec.h"
-#include "base/limits.h"
 #include "ring/member_number.h"
 
 static bool options_are_legal(struct ring_options options) {

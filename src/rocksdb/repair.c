@@ -6,7 +6,6 @@
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/salvage.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>

@@ -2,7 +2,6 @@
 #include "script/libraries.h"
 
 #include <lauxlib.h>
-#include <limits.h>
 #include <stdint.h>
 #include <string.h>
 

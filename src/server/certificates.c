@@ -1,6 +1,5 @@
 #include "server/certificates.h"
 
-#include "base/ensure.h"
 #include "base/heap.h"
 #include "server/health/file_stamp.h"
 #include "server/log.h"

@@ -5,8 +5,6 @@
 
 #include "base/buffer.h"
 
-#include <stdbool.h>
-
 enum { CLIENT_TLS_PROBLEM_SIZE = 384 };
 
 /* Whom a client trusts, and its own certificate. For many connections. */

@@ -16,7 +16,6 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
 /* What the cluster has been born with can't be changed by a file. */
 static bool take_shape(struct parser *parser) {

@@ -1,7 +1,6 @@
 #include "server/joining.h"
 
 #include "admin/operator.h"
-#include "server/client.h"
 #include "server/clock.h"
 #include "server/config_users.h"
 #include "server/discovery/founding.h"

@@ -1,6 +1,5 @@
 #include "server/loading.h"
 
-#include "base/ensure.h"
 #include "base/heap.h"
 #include "base/redis_version.h"
 #include "server/certificates.h"

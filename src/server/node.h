@@ -5,10 +5,8 @@
 
 #include "base/identity.h"
 #include "base/memory_budget.h"
-#include "ring/ring.h"
 #include "server/config.h"
 #include "server/mail.h"
-#include "store/leaf.h"
 
 #include <stdatomic.h>
 

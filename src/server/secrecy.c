@@ -3,7 +3,6 @@
 #include "base/codec.h"
 #include "server/log.h"
 
-#include <grp.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -23,7 +23,6 @@
 #include "server/secrecy.h"
 #include "server/service_manager.h"
 #include "server/store_marker.h"
-#include "types/collection.h"
 #include "wire/message.h"
 
 #include <errno.h>

@@ -34,7 +34,6 @@
 
 #include "shared/storage.h"
 #include "store/seal.h"
-#include "version/clock.h"
 
 enum {
     METADATA_SHARD_KEY_BYTES = 7,

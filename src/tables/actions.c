@@ -11,7 +11,6 @@
 
 #include "base/mutant.h"
 #include "items/evaluate.h"
-#include "items/text.h"
 #include "tables/history.h"
 #include "version/object_codec.h"
 #include "version/shown.h"

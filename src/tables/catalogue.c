@@ -1,7 +1,6 @@
 #include "tables/catalogue.h"
 
 #include "base/heap.h"
-#include "items/text.h"
 #include "ring/regions.h"
 #include "tables/rebuild.h"
 

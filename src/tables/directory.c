@@ -1,7 +1,5 @@
 #include "tables/directory.h"
 
-#include "items/text.h"
-
 static struct view splits_of(const struct table *table, const struct table_index *index) {
     return index->kind == INDEX_LOCAL ? table_primary(table)->splits : index->splits;
 }

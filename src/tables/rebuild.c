@@ -1,7 +1,6 @@
 #include "tables/rebuild.h"
 
 #include "base/numbers.h"
-#include "items/text.h"
 #include "tables/directory.h"
 
 enum { PROTOCOL_WITH_REBUILDS = 12 };

@@ -1,7 +1,5 @@
 #include "tables/records.h"
 
-#include "items/text.h"
-
 struct view stream_record_encode(const struct stream_record *record, struct arena *arena) {
     struct buffer bytes = {0};
     write_u8(&bytes, (uint8_t)record->event);

@@ -1,7 +1,6 @@
 #include "tables/shards.h"
 
 #include "base/mutant.h"
-#include "items/text.h"
 #include "tables/records.h"
 
 enum { SHARD_OPEN_MS = 4 * 60 * 60 * 1000, SHARD_KEPT_MS = 2 * STREAM_KEEPS_MS };

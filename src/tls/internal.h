@@ -2,7 +2,6 @@
 #ifndef GRAMME_TLS_INTERNAL_H
 #define GRAMME_TLS_INTERNAL_H
 
-#include "base/view.h"
 #include "tls/tls.h"
 
 #include <openssl/ssl.h>

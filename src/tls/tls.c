@@ -7,7 +7,6 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum { RECORD_BYTES = 16 * 1024, TEXT_SIZE = 192, UNREAD_MOST = 64 * 1024 };
 

@@ -1,7 +1,6 @@
 #include "types/type_call.h"
 
 #include "base/codec.h"
-#include "base/float_text.h"
 #include "base/limits.h"
 #include "types/bounded_source.h"
 #include "types/element_cost.h"

@@ -3,6 +3,4 @@
 #ifndef GRAMME_TYPES_WHOLE_VALUE_H
 #define GRAMME_TYPES_WHOLE_VALUE_H
 
-#include "types/type_call.h"
-
 #endif

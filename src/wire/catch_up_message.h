@@ -3,7 +3,6 @@
 #define GRAMME_WIRE_CATCH_UP_MESSAGE_H
 
 #include "base/codec.h"
-#include "ring/slot.h"
 
 enum { MESSAGE_CATCH_UP = 110, MESSAGE_CATCH_UP_ANSWER = 111 };
 

@@ -3,8 +3,6 @@
 #include "base/codec.h"
 #include "base/hash.h"
 
-#include <endian.h>
-
 enum {
     KEPT_BYTES = 64 * 1024, /* of a reader between messages */
 };

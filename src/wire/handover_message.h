@@ -3,7 +3,6 @@
 #define GRAMME_WIRE_HANDOVER_MESSAGE_H
 
 #include "base/codec.h"
-#include "ring/ring.h"
 
 enum { MESSAGE_HANDED_OVER = 17 };
 

@@ -10,7 +10,6 @@
 #define GRAMME_WIRE_INTENT_LIST_H
 
 #include "base/codec.h"
-#include "ring/slot.h"
 #include "version/clock.h"
 
 /* All zeros is less than every term of a leader. */

@@ -4,8 +4,6 @@
 #ifndef GRAMME_WIRE_LIMIT_ERRORS_H
 #define GRAMME_WIRE_LIMIT_ERRORS_H
 
-#include "base/view.h"
-
 #define LIMIT_ERROR_REPLY                                                                                              \
     "ERR the reply would be longer than 64 MiB or a quarter of memory-limit; nothing was written. Request less data "  \
     "at a time"

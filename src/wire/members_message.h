@@ -5,7 +5,6 @@
 
 #include "base/codec.h"
 #include "ring/ring.h"
-#include "version/token.h"
 
 enum members_question {
     MEMBERS_STATUS = 1,

@@ -4,7 +4,6 @@
 #ifndef GRAMME_WIRE_MESSAGE_H
 #define GRAMME_WIRE_MESSAGE_H
 
-#include "base/codec.h"
 #include "base/hash.h"
 #include "ring/ring.h"
 #include "version/floors.h"

@@ -1,7 +1,5 @@
 #include "wire/redo_message.h"
 
-#include "base/limits.h"
-
 void redo_id_encode(struct buffer *buffer, struct redo_id id) {
     write_u64(buffer, id.run);
     write_u64(buffer, id.number);

@@ -4,7 +4,6 @@
 #ifndef GRAMME_WIRE_WITNESS_MESSAGE_H
 #define GRAMME_WIRE_WITNESS_MESSAGE_H
 
-#include "base/codec.h"
 #include "version/lineage.h"
 
 enum {

@@ -1,5 +1,6 @@
 /* Reading: R owners, this one first; others compare a digest and send their object only if it differs; what differs is
  * merged, answered, and repaired (Dynamo, sections 4.5 and 5). */
+#include "coordinator/coordinator_state.h"
 #include "core_harness.h"
 #include "coordinator/coordinator.h"
 #include "shared/shard_state.h"

@@ -2,6 +2,7 @@
  * questions never asked, objects that contradict each other, garbage in good frames. Each command has exactly one
  * reply, at the latest a little after its deadline, and in the end nothing is left behind. */
 #include "budget.h"
+#include "coordinator/coordinator_state.h"
 #include "core_harness.h"
 
 #include "base/mutant.h"

@@ -1,5 +1,6 @@
 /* Transactions: keys are held where they are served, read and written together, and let go
  * (transactions/transactions.h, coordinator/locks.h). */
+#include "coordinator/coordinator_state.h"
 #include "core_harness.h"
 
 #include "coordinator/coordinator.h"

@@ -10,7 +10,6 @@
 #include "server/backup.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <unistd.h>
 
 struct collector {

@@ -15,7 +15,6 @@
 #include "store/snapshot_page.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <sys/resource.h>
 
 enum { PATH_SIZE = 2048, RUN_RECORDS = 512, RUN_BYTES = 4 * 1024 * 1024 };

@@ -1,7 +1,6 @@
 #include "cli/dynamodb/aws_profile.h"
 
 #include "cli/remote/reply.h"
-#include "dynamodb/transport/head.h"
 
 static struct view profile_of_section(struct view line) {
     struct view name = view_trimmed(text_after(line, "[", ']'));

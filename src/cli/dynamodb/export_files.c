@@ -3,13 +3,11 @@
 #include "base/ascii.h"
 #include "base/base64url.h"
 #include "base/ensure.h"
-#include "dynamodb/request/item_json.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 /* A line has at most two images of an item, and JSON's escapes make each at most six times as long. */
 enum { READ_BYTES = 64 * 1024, LINE_BYTES_MAX = 16 * 1024 * 1024 };

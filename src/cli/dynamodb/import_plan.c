@@ -1,7 +1,6 @@
 #include "cli/dynamodb/import_plan.h"
 
 #include "cli/dynamodb/requests.h"
-#include "items/text.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,7 +1,6 @@
 #include "cli/dynamodb/item_writer.h"
 
 #include "dynamodb/request/item_json.h"
-#include "items/text.h"
 #include "tables/layout.h"
 
 #include <stdlib.h>

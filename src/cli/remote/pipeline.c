@@ -2,7 +2,6 @@
 
 #include "base/decimal.h"
 #include "cli/remote/reply.h"
-#include "rdb/packed.h"
 #include "types/stream_id.h"
 #include "wire/resp_writer.h"
 

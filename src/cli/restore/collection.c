@@ -5,7 +5,6 @@
 #include "orset/expired.h"
 #include "orset/merge.h"
 #include "orset/upkeep.h"
-#include "server/node.h"
 #include "types/orset_source.h"
 #include "types/stream_groups.h"
 

@@ -3,7 +3,6 @@
 #include "cli/backup/history.h"
 #include "cli/backup/repository.h"
 #include "cli/remote/key_scan.h"
-#include "cli/remote/remote.h"
 #include "cli/restore/barrier.h"
 #include "cli/restore/settings.h"
 #include "cli/restore/staging.h"

@@ -1,6 +1,5 @@
 #include "cli/restore/sender.h"
 
-#include "base/codec.h"
 #include "cli/information.h"
 #include "cli/login.h"
 #include "cli/remote/reply.h"

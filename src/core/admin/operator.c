@@ -1,7 +1,6 @@
 #include "admin/operator.h"
 
 #include "base/ascii.h"
-#include "base/mutant.h"
 #include "http/json.h"
 #include "links/addresses.h"
 #include "links/lane.h"

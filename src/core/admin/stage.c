@@ -6,7 +6,6 @@
 #include "members/roster.h"
 #include "members/rules.h"
 #include "shared/shard_state.h"
-#include "wire/stage_message.h"
 
 static bool id_is_zero(struct node_id id) {
     return node_id_equal(id, (struct node_id){{0}});

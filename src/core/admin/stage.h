@@ -12,13 +12,9 @@
 #define GRAMME_CORE_ADMIN_STAGE_H
 
 #include "admin/operator.h"
-#include "shared/member_set.h"
 #include "shared/origin.h"
 #include "version/clock.h"
 #include "wire/stage_message.h"
-
-struct shard;
-struct source;
 
 enum {
     STAGE_CHANGES_MOST = 64,

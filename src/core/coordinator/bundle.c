@@ -4,7 +4,6 @@
 #include "links/lane.h"
 #include "regions/shipping.h"
 #include "shared/shard_state.h"
-#include "wire/message.h"
 
 void bundle_release(struct shard *shard) {
     struct bundle *bundle = shard->bundle;

@@ -16,7 +16,6 @@
 #define GRAMME_CORE_COORDINATOR_COORDINATOR_H
 
 #include "base/figure.h"
-#include "coordinator/coordinator_state.h"
 #include "shared/origin.h"
 #include "wire/message.h"
 

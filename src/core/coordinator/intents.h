@@ -23,8 +23,6 @@
 #include "base/pool.h"
 #include "consensus/leader.h"
 
-struct request;
-
 /* A list is sent in one message, and is written again in each round. */
 enum { INTENT_BYTES_MAX = 32 * 1024 * 1024, INTENT_LIST_BYTES_MAX = 48 * 1024 * 1024 };
 

@@ -1,7 +1,6 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
-#include "consensus/leader.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/label.h"

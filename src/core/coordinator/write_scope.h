@@ -13,7 +13,6 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "ring/regions.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
 
 #define WRITE_SCOPE_REFUSAL                                                                                            \

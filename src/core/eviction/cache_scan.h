@@ -4,8 +4,6 @@
 #ifndef GRAMME_CORE_EVICTION_CACHE_SCAN_H
 #define GRAMME_CORE_EVICTION_CACHE_SCAN_H
 
-#include "shared/storage.h"
-
 struct shard;
 
 void cache_scan_continue(struct shard *shard);

@@ -18,7 +18,6 @@
 #include "eviction/victim_checks.h"
 #include "replica/cache_index.h"
 #include "shared/origin.h"
-#include "wire/operation.h"
 
 struct eviction {
     uint32_t pending; /* victims that wait for the disk or for their delete */

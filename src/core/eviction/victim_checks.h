@@ -11,7 +11,6 @@
 
 #include "base/blobs.h"
 #include "replica/cache_index.h"
-#include "wire/operation.h"
 
 enum { VICTIM_CHECKS_MAX = 1024 };
 

@@ -15,7 +15,6 @@
 
 #include "base/figure.h"
 #include "shared/origin.h"
-#include "shared/storage.h"
 
 /* Starts or stops, as `shard->notify_flags` require. While it is stopped, it has no memory and does no work. */
 void expiry_announcer_update(struct shard *shard);

@@ -10,8 +10,6 @@
 #include "replica/trees.h"
 #include "shared/shard_state.h"
 
-#include <string.h>
-
 enum {
     INDEX_BYTES_PER_ENTRY = 96,         /* its share of the map and of two heaps, which grow by doubling */
     OVERDUE_EXCESS_BYTES = 1024 * 1024, /* by which entries that cannot be pushed out may exceed the budget */

@@ -25,8 +25,6 @@
 #include "shared/storage.h"
 #include "version/object.h"
 
-struct shard;
-
 enum { EXPIRY_HASH_BITS = 20 };
 
 static inline uint64_t expiry_position_ms(uint64_t position) {

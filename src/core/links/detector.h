@@ -29,7 +29,6 @@
 
 #include "base/rng.h"
 #include "ring/ring.h"
-#include "version/clock.h"
 #include "wire/detector_message.h"
 
 enum {

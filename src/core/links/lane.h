@@ -53,8 +53,6 @@ enum {
     LATER_BYTES_MOST = 32 * 1024, /* or when there is so much of it */
 };
 
-struct lane;
-
 /* Measurements for links/link_health.h. */
 struct peer_health {
     uint64_t round_trips_ns; /* the total time of the pings that were timed since the last check */

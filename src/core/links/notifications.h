@@ -12,7 +12,6 @@
 
 #include "base/figure.h"
 #include "shared/origin.h"
-#include "wire/event_message.h"
 
 struct shard;
 

@@ -3,8 +3,6 @@
 #ifndef GRAMME_CORE_MEMBERS_CLOCK_BOUND_H
 #define GRAMME_CORE_MEMBERS_CLOCK_BOUND_H
 
-#include "version/clock.h"
-
 struct shard;
 
 /* Asks storage for a later one when the present one comes near. */

@@ -16,8 +16,6 @@
 #include "shared/driver.h"
 #include "shared/origin.h"
 
-struct shard;
-struct source;
 struct message_hello;
 
 /* Kept as the version of a promise: before everybody has greeted this node. */

@@ -17,9 +17,6 @@
 #include "version/clock.h"
 #include "wire/question_message.h"
 
-struct shard;
-struct source;
-
 /* A question that came, until all shards of this node have answered it. */
 struct everyone_part {
     bool is_used;

@@ -46,14 +46,10 @@
 #define GRAMME_CORE_MEMBERS_FLUSH_H
 
 #include "members/everyone.h"
-#include "shared/storage.h"
 #include "version/clock.h"
 #include "version/floors.h"
-#include "version/object.h"
 
-struct copy;
 struct shard;
-struct source;
 
 enum {
     FLUSH_ASKED_MS = 1000,

@@ -18,12 +18,9 @@
 
 #include "base/figure.h"
 #include "members/everyone.h"
-#include "ring/keyspace.h"
 #include "shared/origin.h"
 
-struct link;
 struct shard;
-struct source;
 
 struct keyspaces {
     uint64_t durable;

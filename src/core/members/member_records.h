@@ -21,7 +21,6 @@
 #define GRAMME_CORE_MEMBERS_MEMBER_RECORDS_H
 
 #include "base/figure.h"
-#include "base/pool.h"
 #include "members/gossip.h"
 #include "wire/member_record.h"
 

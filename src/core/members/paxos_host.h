@@ -21,7 +21,6 @@
 #include "shared/storage.h"
 
 struct paxos_host;
-struct shard;
 struct source;
 
 /* What differs between the things that the members agree on. */

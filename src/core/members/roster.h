@@ -16,7 +16,6 @@
 #include "base/figure.h"
 #include "base/limits.h"
 #include "ring/ring.h"
-#include "wire/membership_message.h"
 
 struct link;
 struct shard;

@@ -6,7 +6,6 @@
 #define GRAMME_CORE_MEMBERS_TROUBLES_H
 
 #include "ring/ring.h"
-#include "wire/member_record.h"
 #include "wire/troubles.h"
 
 struct shard;

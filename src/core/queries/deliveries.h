@@ -2,7 +2,6 @@
 #ifndef GRAMME_CORE_QUERIES_DELIVERIES_H
 #define GRAMME_CORE_QUERIES_DELIVERIES_H
 
-#include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"

@@ -11,8 +11,6 @@
 #include "shared/cleanup.h"
 #include "shared/shard_state.h"
 #include "version/shown.h"
-#include "wire/listing_message.h"
-#include "wire/share_message.h"
 #include "consensus/acceptor.h"
 #include "consensus/expiry_time.h"
 #include "replica/collection_parts.h"

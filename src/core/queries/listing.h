@@ -24,11 +24,8 @@
 #define GRAMME_CORE_QUERIES_LISTING_H
 
 #include "base/list.h"
-#include "base/map.h"
 #include "base/pool.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
-#include "shared/storage.h"
 #include "wire/listing_message.h"
 #include "wire/share_message.h"
 

@@ -13,7 +13,6 @@
 
 #include "base/map.h"
 #include "base/pool.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
 
 enum { HELD_REPLY_MS_MAX = 250 };

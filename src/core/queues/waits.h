@@ -12,7 +12,6 @@
 #include "base/pool.h"
 #include "base/view.h"
 #include "queues/held_replies.h"
-#include "ring/ring.h"
 
 struct operation;
 struct origin;

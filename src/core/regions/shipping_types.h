@@ -2,8 +2,6 @@
 #ifndef GRAMME_CORE_REGIONS_SHIPPING_TYPES_H
 #define GRAMME_CORE_REGIONS_SHIPPING_TYPES_H
 
-#include "base/map.h"
-#include "ring/regions.h"
 #include "shared/shard_state.h"
 #include "wire/region_message.h"
 

@@ -21,10 +21,8 @@
 #define GRAMME_CORE_REGIONS_SYNC_H
 
 #include "regions/refill_source.h"
-#include "regions/shipping_types.h"
 #include "regions/unshipped.h"
 
-struct destination;
 struct hash_tree;
 
 enum { SYNC_RETRY_MS = 500 };

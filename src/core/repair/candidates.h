@@ -8,7 +8,6 @@
 #define GRAMME_CORE_REPAIR_CANDIDATES_H
 
 #include "base/blobs.h"
-#include "base/limits.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "ring/regions.h"

@@ -1,7 +1,6 @@
 #include "repair/exchange.h"
 
 #include "repair/sync_requests.h"
-#include "repair/sync_source.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"

@@ -19,7 +19,6 @@
 #define GRAMME_CORE_REPAIR_EXCHANGE_H
 
 #include "base/figure.h"
-#include "links/lane.h"
 #include "repair/sync_source.h"
 #include "replica/trees.h"
 #include "wire/exchange_message.h"

@@ -17,9 +17,6 @@
 
 #include "base/figure.h"
 #include "repair/sync_source.h"
-#include "ring/ring.h"
-
-struct shard;
 
 enum {
     FAREWELL_PAUSE_MS = 300,    /* after any failure */

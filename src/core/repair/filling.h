@@ -18,10 +18,7 @@
 #include "replica/ingestion.h"
 #include "ring/ring.h"
 #include "shared/alarm.h"
-#include "shared/storage.h"
-#include "wire/filling_message.h"
 
-struct shard;
 struct source;
 
 enum {

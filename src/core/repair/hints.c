@@ -1,7 +1,6 @@
 #include "repair/hints.h"
 
 #include "base/mutant.h"
-#include "replica/hint_count.h"
 #include "replica/label.h"
 #include "replica/replica_answers.h"
 #include "replica/tree_nodes.h"

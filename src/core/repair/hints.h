@@ -20,7 +20,6 @@
 #include "base/figure.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "links/lane.h"
 #include "replica/hint_count.h"
 #include "replica/replica.h"
 

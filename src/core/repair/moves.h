@@ -26,13 +26,9 @@
 #define GRAMME_CORE_REPAIR_MOVES_H
 
 #include "base/figure.h"
-#include "base/limits.h"
 #include "ring/ring.h"
-#include "shared/member_set.h"
-#include "wire/membership_message.h"
 
 struct shard;
-struct source;
 
 struct moves {
     uint64_t barriers; /* that were asked for */

@@ -42,10 +42,7 @@
 #include "base/pool.h"
 #include "repair/candidates.h"
 #include "shared/alarm.h"
-#include "shared/storage.h"
-#include "version/object.h"
 
-struct shard;
 struct source;
 
 enum {

@@ -34,7 +34,6 @@
 #include "wire/recovery_message.h"
 
 struct link;
-struct shard;
 struct source;
 
 /* How long a node that has just started waits for members to connect before it assumes that they are down. */

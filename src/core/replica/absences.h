@@ -8,7 +8,6 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "ring/ring.h"
 #include "version/object.h"
 
 struct shard;

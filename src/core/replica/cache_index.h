@@ -12,8 +12,6 @@
 #include "tree/forest.h"
 #include "version/object.h"
 
-struct shard;
-
 /* What a record costs in the store's tables and in this index, besides its key and its bytes. */
 enum { CACHE_KEY_OVERHEAD_BYTES = 128, CACHE_NODE_OVERHEAD_BYTES = 96 };
 

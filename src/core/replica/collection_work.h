@@ -7,11 +7,8 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "ring/slot.h"
 #include "shared/alarm.h"
 #include "version/object.h"
-
-struct shard;
 
 enum work_kind {
     WORK_WAKE,    /* runs whatever is parked on the key, in the next turn */

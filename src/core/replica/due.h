@@ -10,7 +10,6 @@
 #define GRAMME_CORE_REPLICA_DUE_H
 
 #include "base/figure.h"
-#include "ring/ring.h"
 #include "shared/hash_tree.h"
 #include "version/fold.h"
 

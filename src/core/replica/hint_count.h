@@ -5,7 +5,6 @@
 
 #include "base/figure.h"
 #include "replica/hint_record.h"
-#include "ring/ring.h"
 
 struct shard;
 

@@ -12,7 +12,6 @@
 #ifndef GRAMME_CORE_REPLICA_HORIZONS_H
 #define GRAMME_CORE_REPLICA_HORIZONS_H
 
-#include "ring/ring.h"
 #include "version/object.h"
 #include "wire/eviction_message.h"
 

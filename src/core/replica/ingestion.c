@@ -3,7 +3,6 @@
 #include "base/mutant.h"
 #include "orset/upkeep.h"
 #include "replica/cache_index.h"
-#include "replica/collections.h"
 #include "replica/horizons.h"
 #include "replica/label.h"
 #include "replica/tree_nodes.h"

@@ -20,7 +20,6 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"
-#include "shared/storage.h"
 #include "wire/redo_message.h"
 
 /* The detail of the refusal of a record whose epoch has passed. Its transaction has therefore ended everywhere. */

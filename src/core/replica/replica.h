@@ -7,7 +7,6 @@
 
 #include "base/blobs.h"
 #include "base/figure.h"
-#include "base/map.h"
 #include "base/pool.h"
 #include "links/lane.h"
 #include "replica/heads.h"
@@ -16,7 +15,6 @@
 #include "version/object_codec.h"
 
 struct fold;
-struct request;
 
 /* What a partition is to this shard. */
 enum replica_role {

@@ -6,7 +6,6 @@
 #ifndef GRAMME_CORE_REPLICA_TREE_NODES_H
 #define GRAMME_CORE_REPLICA_TREE_NODES_H
 
-#include "base/blobs.h"
 #include "base/codec.h"
 #include "base/list.h"
 #include "base/map.h"

@@ -17,7 +17,6 @@
 
 #include "base/figure.h"
 #include "shared/hash_tree.h"
-#include "shared/storage.h"
 
 struct shard;
 

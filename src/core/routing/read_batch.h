@@ -14,7 +14,6 @@
 #ifndef GRAMME_CORE_ROUTING_READ_BATCH_H
 #define GRAMME_CORE_ROUTING_READ_BATCH_H
 
-#include "shared/alarm.h"
 #include "shared/origin.h"
 
 enum {

@@ -16,13 +16,11 @@
 #ifndef GRAMME_CORE_ROUTING_ROUTER_H
 #define GRAMME_CORE_ROUTING_ROUTER_H
 
-#include "base/blobs.h"
 #include "base/figure.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
 #include "routing/write_lines.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
 
 struct router {

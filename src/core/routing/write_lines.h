@@ -22,7 +22,6 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "shared/alarm.h"
 #include "shared/origin.h"
 
 struct waiting_write;

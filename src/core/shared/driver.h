@@ -17,7 +17,6 @@
 #include "wire/ordering.h"
 
 struct link;
-struct shard;
 
 /* Which of a node's shards a partition belongs to: the order of the partitions is scattered (Knuth's multiplicative
  * hash) and cut into pieces. The ring deals partitions out in turns, and taking the remainder would fall into step. */

@@ -29,8 +29,6 @@
 #include "shared/budget.h"
 #include "wire/operation.h"
 
-struct shard;
-
 #define STORE_FAILED_DETAIL "IOERR this node's storage has failed and accepts no writes; nothing was written"
 #define DISK_FULL_DETAIL    "IOERR the disk is full; nothing was written"
 

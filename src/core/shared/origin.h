@@ -5,7 +5,6 @@
 #include "core/api.h"
 
 struct lane;
-struct shard;
 
 /* Where a message came from, and so where its answer goes. */
 struct source {

@@ -9,7 +9,6 @@
 #ifndef GRAMME_CORE_SHARED_SUMMARY_H
 #define GRAMME_CORE_SHARED_SUMMARY_H
 
-#include "base/codec.h"
 #include "shared/hash_tree.h"
 
 /* The format changes with the entries below, and with the definition of a tree. */

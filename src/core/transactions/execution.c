@@ -4,7 +4,6 @@
 #include "coordinator/consistency.h"
 #include "coordinator/no_ops.h"
 #include "queues/woken_clients.h"
-#include "replica/collection_parts.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
 #include "transactions/recipes.h"

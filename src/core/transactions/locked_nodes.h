@@ -12,7 +12,6 @@
 
 #include "base/identity.h"
 #include "orset/part.h"
-#include "ring/slot.h"
 #include "wire/operation.h"
 
 struct shard;

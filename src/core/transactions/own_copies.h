@@ -3,7 +3,6 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_OWN_COPIES_H
 #define GRAMME_CORE_TRANSACTIONS_OWN_COPIES_H
 
-#include "ring/slot.h"
 #include "version/object.h"
 
 struct shard;

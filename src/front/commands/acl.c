@@ -5,7 +5,6 @@
 #include "front/passwords.h"
 #include "front/scripted.h"
 #include "front/table_change.h"
-#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 

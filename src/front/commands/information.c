@@ -4,7 +4,6 @@
 #include "front/commands/keyspaces.h"
 #include "front/latency.h"
 #include "front/notifications.h"
-#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 

@@ -4,7 +4,6 @@
 #include "base/mutant.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
-#include "wire/text.h"
 #include "front/threads.h"
 #include "front/users.h"
 #include "ring/database.h"

@@ -5,7 +5,6 @@
 #include "front/node_names.h"
 #include "front/table_parts.h"
 #include "front/threads.h"
-#include "wire/text.h"
 
 /* A client that looks for a new node must not wait long for the one that has failed. */
 enum { SHARE_NAME_MS = 100 };

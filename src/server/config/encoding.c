@@ -1,7 +1,5 @@
 #include "server/config/encoding.h"
 
-#include "base/utf8.h"
-
 static uint32_t unit_at(struct view bytes, size_t at, bool big_end_first) {
     uint32_t first = bytes.data[at];
     uint32_t second = bytes.data[at + 1];

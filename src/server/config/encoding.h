@@ -5,8 +5,6 @@
 #include "base/buffer.h"
 #include "base/utf8.h"
 
-#include <stdint.h>
-
 enum encoding { ENCODING_AS_IT_IS, ENCODING_UTF16, ENCODING_UNKNOWN };
 
 /* Appends the text without its mark (U+FEFF), and UTF-16 as UTF-8. What has no mark and no zero bytes is appended as it

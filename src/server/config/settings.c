@@ -2,7 +2,6 @@
 
 #include "base/ensure.h"
 #include "base/utf8.h"
-#include "dynamodb/transport/head.h"
 #include "front/sentinel.h"
 #include "server/config/environment.h"
 #include "server/config/quantities.h"

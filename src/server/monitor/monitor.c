@@ -2,7 +2,6 @@
 #include "server/host_names.h"
 #include "server/monitor/monitor.h"
 
-#include "base/ensure.h"
 #include "http/exposition.h"
 #include "http/fields.h"
 #include "server/acceptor.h"
