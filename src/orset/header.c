@@ -38,7 +38,7 @@ static uint8_t bits_of_views(const struct view *views, uint32_t count) {
     return bits;
 }
 
-static void write_views(struct buffer *buffer, const struct view *views, uint32_t count) {
+static inline void write_views(struct buffer *buffer, const struct view *views, uint32_t count) {
     for (uint32_t i = 0; i < count; i++) {
         if (views[i].size > 0) {
             write_sized(buffer, views[i]);

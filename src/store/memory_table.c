@@ -306,8 +306,8 @@ static void give_record(struct memory_table *table, struct memory_record *record
     heap_give(record);
 }
 
-static void copy_in(struct memory_record *record, const uint8_t *lengths, size_t length_bytes, struct view key,
-                    struct view value) {
+static inline void copy_in(struct memory_record *record, const uint8_t *lengths, size_t length_bytes, struct view key,
+                           struct view value) {
     memcpy(record->bytes, lengths, length_bytes);
     view_store(record->bytes + length_bytes, key);
     view_store(record->bytes + length_bytes + key.size, value);
