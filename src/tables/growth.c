@@ -10,7 +10,7 @@ enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 enum { LARGE_BYTES = 8 * 1024 * 1024, HUGE_BYTES = 1024 * 1024 * 1024, LARGE_PER_SHARD = 8 };
 /* A bucket that is costly to copy may stay twice as wide, or every join would make the table copy half of its items. */
 enum { COSTLY_BYTES = 64 * 1024 * 1024, COSTLY_PER_SHARD = 4 };
-enum { BUSY_RUNS = 500 * SWEEP_MS / 1000, BUSY_PER_SHARD = 16 };
+enum { BUSY_RUNS = 500 * SWEEP_MS / 1000, BUSY_SWEEPS = 4, BUSY_PER_SHARD = 16 };
 /* A node that leads too much of an index, as after a join, splits narrower ranges too, and so gives some away. */
 enum { OVERLOADED_PERCENT = 115, OVERLOADED_FACTOR = 4 };
 
@@ -161,6 +161,18 @@ static enum split_need need_of(const struct shard *core, const struct table *tab
 void growth_count_read(struct tables *tables, struct view key) {
     if (++tables->notes.runs[load_slot(key)] > BUSY_RUNS) {
         sweep_note_change(&tables->schedule, key);
+    }
+}
+
+void growth_ignore_bursts(struct program_notes *notes) {
+    for (size_t slot = 0; slot < LOAD_SLOTS; slot++) {
+        uint8_t *sweeps = &notes->busy_sweeps[slot];
+        if (notes->runs[slot] <= BUSY_RUNS) {
+            *sweeps = 0;
+        } else if (*sweeps + 1 < BUSY_SWEEPS) {
+            ++*sweeps;
+            notes->runs[slot] = 0;
+        }
     }
 }
 

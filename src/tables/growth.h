@@ -36,6 +36,9 @@ struct split_candidate {
 
 /* A read runs no program, so it counts at the shard that sends it. */
 void growth_count_read(struct tables *tables, struct view key);
+/* Call it before each sweep. It drops the load of buckets that have not been busy for long. Buckets never merge, and
+ * the writes of several are batched less well, so a burst is not worth a split. */
+void growth_ignore_bursts(struct program_notes *notes);
 /* Keeps the widest of the measured buckets with the greatest need. */
 void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
                      const uint32_t *runs, struct split_candidate *best);

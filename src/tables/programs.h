@@ -16,6 +16,7 @@ struct program_notes {
     struct delivered_marks marks;
     uint32_t
         runs[LOAD_SLOTS]; /* since the last sweep. A bucket that shares its slot may split earlier than it needs to */
+    uint8_t busy_sweeps[LOAD_SLOTS]; /* in a row */
 };
 
 static inline size_t load_slot(struct view bucket_key) {
@@ -85,7 +86,7 @@ enum upkeep_scope {
     UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
     UPKEEP_BUILDS,   /* it only records the progress of a backfill */
     UPKEEP_RAISES_TIME, /* it only raises the time of its history */
-    UPKEEP_NOTES, /* like UPKEEP_CONFIRMS, but returns no outbox. Release 0.4.0 takes it for UPKEEP_DELIVERS */
+    UPKEEP_NOTES,       /* like UPKEEP_CONFIRMS, but returns no outbox. Release 0.4.0 takes it for UPKEEP_DELIVERS */
 };
 
 struct upkeep_request {

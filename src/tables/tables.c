@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "items/text.h"
+#include "tables/growth.h"
 #include "tables/jobs.h"
 
 enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_UPKEEPS_MAX = 1, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
@@ -298,6 +299,7 @@ static void on_tick(void *self) {
         delivered_marks_prune(&tables->notes.marks, MARK_SWEEPS);
         catalogue_prune(&tables->catalogue, now);
         if (catalogue_exists(tables->scheduler.core)) {
+            growth_ignore_bursts(&tables->notes);
             (void)want_job(tables, (struct job_name){0, 0, JOB_SWEEP}, VIEW(""));
         }
     }
