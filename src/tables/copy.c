@@ -13,9 +13,9 @@ enum { TARGET_ROWS_MAX = 32 * 1024 };
 enum { PIECE_BYTES = 8 * 1024 };
 /* Pieces that compress well would otherwise make a step long. */
 enum { STEP_PIECES = 16 };
-/* The nodes of a bucket lie together in the store. If a merge fills only a few buckets at a time, each compaction
+/* The nodes of a bucket lie together in the store. If a merge fills only one bucket at a time, each compaction
  * rewrites little else. */
-enum { MERGED_BUCKETS = 3 };
+enum { MERGED_BUCKETS = 1 };
 
 struct wave {
     struct row_copy *copy;
