@@ -13,6 +13,9 @@ enum { YOUNG_TABLES_MAX = 16 };
 /* Fewer bytes are not worth a file, and go to the WAL. */
 enum { TABLE_BYTES_MIN = 32 * 1024 };
 
+/* Writes to its range wait for a table, so its pauses for other threads add up to no more than this. */
+enum { TABLE_REST_MS = 20 };
+
 /* Range deletions that follow each other within this time share a table, because a few tables start a compaction. */
 enum { DROP_GATHER_MS = 300 };
 
@@ -67,6 +70,7 @@ static char *ingest_table(struct rocksdb_leaf *leaf, const struct leaf_batch *re
     rocksdb_sstfilewriter_t *writer = rocksdb_sstfilewriter_create(environment, leaf->family_options[LEAF_OBJECTS]);
     char path[ROCKSDB_LEAF_PATH_BYTES + sizeof("/ingested")];
     struct leaf_entry entry;
+    struct pace pace = {.leisure_ns = TABLE_REST_MS * NS_PER_MS};
     char *error = NULL;
     (void)snprintf(path, sizeof(path), "%s/ingested", leaf->path);
     (void)unlink(path); /* after a crash it may be another name of a table that is in use */
@@ -74,6 +78,7 @@ static char *ingest_table(struct rocksdb_leaf *leaf, const struct leaf_batch *re
     for (size_t position = 0; error == NULL && leaf_batch_next(records, &position, &entry);) {
         rocksdb_sstfilewriter_put(writer, text_of(entry.key), entry.key.size, text_of(entry.value), entry.value.size,
                                   &error);
+        pace_step(&pace);
     }
     if (error == NULL) {
         rocksdb_sstfilewriter_finish(writer, &error);

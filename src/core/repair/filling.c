@@ -290,7 +290,9 @@ static void send_parcel(struct shard *shard, const struct fill_request *request,
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
     struct fill_request *request = (struct fill_request *)(uintptr_t)page->id;
     if (page->status == STORAGE_FOUND && may_serve(shard, request)) {
+        const struct instant begun = shard_clock(shard);
         send_parcel(shard, request, page);
+        shard->filling->batch_ns = (7 * shard->filling->batch_ns + shard_clock(shard).ns - begun.ns) / 8;
     }
     pool_give(&shard->filling->request_pool, request);
     shard->filling->request_count--;
@@ -311,6 +313,17 @@ static void serve(struct shard *shard, struct alarm *alarm) {
     }
 }
 
+/* A new replica coordinates no requests yet, so only its sources can see that clients are slowed down. However many
+ * batches are waiting, each must be sent before its target gives up. */
+static struct instant reserve_turn(struct shard *shard) {
+    struct filling *filling = shard->filling;
+    const struct instant turn = filling->serves_from.ns > shard_now(shard).ns ? filling->serves_from : shard_now(shard);
+    if (turn.ns < instant_after_ms(shard_now(shard), FILLING_PATIENCE_MS / 4).ns) {
+        filling->serves_from = instant_after_ns(turn, load_rest_ns(shard, LOAD_BOOTSTRAP_SOURCE, filling->batch_ns));
+    }
+    return turn;
+}
+
 void filling_on_fill(struct shard *shard, const struct source *source, struct view body) {
     struct filling *filling = shard->filling;
     struct message_fill fill;
@@ -318,8 +331,7 @@ void filling_on_fill(struct shard *shard, const struct source *source, struct vi
         struct fill_request *request = pool_take(&filling->request_pool);
         *request = (struct fill_request){.alarm.ring = serve, .peer = source->lane->peer->member, .fill = fill};
         filling->request_count++;
-        timers_schedule(&shard->timers, &request->alarm.timer,
-                        filling->serves_from.ns > shard_now(shard).ns ? filling->serves_from : shard_now(shard));
+        timers_schedule(&shard->timers, &request->alarm.timer, reserve_turn(shard));
     }
 }
 

@@ -5,7 +5,7 @@
  *                                                    <---  PARCEL: a batch of records, and where to continue
  *      adds them to a table (replica/ingestion.h)
  *      pauses, for clients and for the rate limit
- *      FILL: from there on                           --->
+ *      FILL: from there on                           --->  pauses for its own clients, and scans
  *
  * Bootstrap is only an optimisation. The syncs (repair/exchange.h) prove that a replica has all data, and send whatever
  * was left out here. They skip a partition until its bootstrap is over. */
@@ -25,7 +25,7 @@ enum {
     FILLING_PULLS = 4,          /* partitions that are filled at the same time */
     FILLING_PATIENCE_MS = 3000, /* for a batch */
     FILLING_ATTEMPTS_MAX = 3,   /* of pulls for a partition under one ring, and of timeouts in a pull */
-    FILLING_SCAN_BYTES = 128 * 1024,
+    FILLING_SCAN_BYTES = 64 * 1024,
     FILLING_REQUESTS_MOST = 256, /* that wait here to be served */
     FILLING_JUDGED_MS = 2000, /* after a start nobody is served: time for those who remember to say that this store was
                                  rolled back (members/witness.h). Found by a seed. */
@@ -68,6 +68,7 @@ struct filling {
     struct compressor compressor;
     /* For others */
     struct instant serves_from;
+    uint64_t batch_ns; /* the average time that this shard spends on sending a batch */
     uint32_t request_count;
     struct pool request_pool;
     uint64_t objects_sent, bytes_sent;

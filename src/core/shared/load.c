@@ -157,12 +157,13 @@ uint32_t load_share(const struct shard *shard, uint32_t budget) {
 uint64_t load_rest_ns(struct shard *shard, enum load_steps steps, uint64_t took_ns) {
     struct load *load = &shard->load;
     uint64_t most_ns = LOAD_REST_MOST_MS * NS_PER_MS;
-    uint64_t parts = steps == LOAD_FILLING && load->is_idle ? 1 : (uint64_t)steps;
+    uint64_t parts = steps != LOAD_REGION_SYNC && load->is_idle ? 1 : (uint64_t)steps;
     load->quiet = 0;
     if (took_ns > most_ns) {
         return most_ns;
     }
-    uint64_t share = load->share > LOAD_MOVING_SHARE_MIN ? load->share : LOAD_MOVING_SHARE_MIN;
+    uint64_t share =
+        load->share > LOAD_MOVING_SHARE_MIN || steps == LOAD_BOOTSTRAP_SOURCE ? load->share : LOAD_MOVING_SHARE_MIN;
     uint64_t rest_ns = took_ns * parts * LOAD_SHARE_WHOLE / share - took_ns;
     return rest_ns < most_ns ? rest_ns : most_ns;
 }

@@ -17,8 +17,8 @@
  * `background-latency-ms`, or half as long again as one in a hundred takes while nothing moves.
  *
  * What goes on by itself, step by step, has no budget but rests after each step, for some times as long as the step
- * took: longer when its share is less, at most twice, and filling not at all while no client asks this node for
- * anything. Source: Dynamo, section 6.5, "Balancing background vs. foreground tasks".
+ * took: longer when its share is less, and a bootstrap not at all while no client asks this node for anything. Source:
+ * Dynamo, section 6.5, "Balancing background vs. foreground tasks".
  */
 #ifndef GRAMME_CORE_SHARED_LOAD_H
 #define GRAMME_CORE_SHARED_LOAD_H
@@ -35,7 +35,7 @@
 enum {
     LOAD_BYTES_MOST = 128 * 1024 * 1024, /* of operations under way; one alone may have more */
     LOAD_SHARE_WHOLE = 16,
-    /* Moving data takes short steps, so longer rests would prolong a move without making any request faster. */
+    /* Only the source of a bootstrap goes below this. Its short steps cause much more work on other threads. */
     LOAD_MOVING_SHARE_MIN = 8,
     LOAD_REST_MOST_MS = 500, /* a step that took very long waited for a disk or a peer */
     LOAD_VERY_SLOW_MS = 250,
@@ -46,6 +46,7 @@ enum {
 /* A step takes one in so many parts of the time, its rest the others. */
 enum load_steps {
     LOAD_REGION_SYNC = 3,
+    LOAD_BOOTSTRAP_SOURCE = 16,
     LOAD_FILLING = 8, /* of each partition that is filled, so a half for all (repair/filling.h) */
 };
 
