@@ -126,12 +126,33 @@ static void an_owner_serves_what_it_has_but_not_just_after_its_start(void **stat
     rig_free(rig);
 }
 
+static void a_source_pauses_between_batches_while_its_clients_are_slow(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    peer_puts(rig, 'B', "k", "b1=v", PUT_REPAIR);
+    disk_done(rig);
+    pass_ms(rig, FILLING_JUDGED_MS + 100);
+    rig_forget(rig);
+    rig->shard->load.is_idle = false;
+    rig->shard->load.share = 1;
+    rig->shard->filling->batch_ns = NS_PER_MS; /* a step takes no virtual time */
+    fill_from(rig, 'B', "k");
+    fill_from(rig, 'C', "k");
+    pass_ms(rig, 200);
+    says(rig, "B bulk: parcel of 1, the last");
+    says_nothing(rig);
+    pass_ms(rig, 100);
+    says(rig, "C bulk: parcel of 1, the last");
+    rig_free(rig);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(who_lacks_much_asks_on_for_parcel_after_parcel),
         cmocka_unit_test(several_partitions_are_filled_at_the_same_time),
         cmocka_unit_test(a_parcel_that_does_not_come_leaves_the_rest_to_exchange),
         cmocka_unit_test(an_owner_serves_what_it_has_but_not_just_after_its_start),
+        cmocka_unit_test(a_source_pauses_between_batches_while_its_clients_are_slow),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
