@@ -174,6 +174,7 @@ static enum storage_status install_staged(struct collection_access *access, cons
 }
 
 struct part_merge {
+    bool is_long; /* it runs in a long task */
     struct object theirs;
     struct update update;
     struct merge_result result;
@@ -194,6 +195,12 @@ static void merge_parts(struct part_merge *merge, const struct object *copy, str
     }
     if (merge->theirs.collection == NULL) {
         update_claim_deletion(&merge->update, &merge->theirs, arena);
+    }
+    /* A sender repeats a delta that is not confirmed in time. A slow replica that merged each repetition in full would
+     * never confirm one in time again. */
+    if (merge->is_long && merge->update.applied.count > 0 && orset_has_applied(merge->set, &merge->update.state) &&
+        dot_set_covers(merge->set->header.state.context, merge->update.applied)) {
+        merge->update.piece_count = 0;
     }
     merge->result = orset_merge(merge->set, &merge->update, (struct view){0});
     if (part_is_complete(merge->set, env)) {
@@ -232,6 +239,7 @@ static const struct part_merge *merge_long_delta(struct collection_access *acces
     bool is_valid = object_decode(arena_copy(&task->inputs, buffer_view(&encoded)), &task->inputs, &merge->theirs);
     ENSURE(is_valid);
     buffer_release(&encoded);
+    merge->is_long = true;
     task->data = merge;
     return NULL;
 }
