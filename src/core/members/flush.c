@@ -83,6 +83,7 @@ void flush_hear(struct shard *shard, struct floors floors) {
     if (!MUTANT(FLUSH_UNHELD)) {
         clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
     }
+    shard->flush->words++;
     shard->floor.is_any = true;
     floor_sweep_again(&shard->floor);
     trace_risen(shard, risen);
