@@ -196,6 +196,14 @@ static void sweep_sizes(struct sweep *sweep, const struct table *table) {
     }
 }
 
+/* The parent's coordinator may be idle, and the step that should have woken it may have failed. */
+static bool reminds_of_split(const struct sweep *sweep) {
+    enum { SWEEPS_PER_REMINDER = 8 };
+    const uint64_t sweeps = task_moment(sweep->task).now.ns / NS_PER_MS / SWEEP_MS;
+    return sweeps % SWEEPS_PER_REMINDER == SWEEPS_PER_REMINDER - 1 &&
+           sweep_covers(sweep->task->scheduler->core, catalogue_key(sweep->task->arena));
+}
+
 static void sweep_table(struct sweep *sweep, const struct table *table) {
     const struct shard *core = sweep->task->scheduler->core;
     if (table->backup.expires_ms != 0) {
@@ -210,7 +218,7 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
     }
     if (table->plan.id != 0) {
         schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
-        if (sweep_covers(core, split_parent_key(table, sweep->task->arena))) {
+        if (sweep_covers(core, split_parent_key(table, sweep->task->arena)) || reminds_of_split(sweep)) {
             tables_start_change(sweep->tables, table->name);
         }
     }
