@@ -32,8 +32,8 @@ uint8_t *decimal_store_signed(uint8_t *to, int64_t number) {
 }
 
 struct view decimal_text(int64_t number, struct arena *arena) {
-    uint8_t *text = arena_take(arena, 1 + DECIMAL_BYTES_MOST);
-    return view_of(text, (size_t)(decimal_store_signed(text, number) - text));
+    uint8_t text[1 + DECIMAL_BYTES_MOST];
+    return arena_copy(arena, view_of(text, (size_t)(decimal_store_signed(text, number) - text)));
 }
 
 void text_append_number(struct buffer *text, uint64_t number) {

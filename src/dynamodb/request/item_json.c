@@ -6,8 +6,6 @@
 
 enum { NAME_BYTES_MAX = 65535, QUOTED_MEMBERS_MAX = 100 };
 
-/* ---- base64 ---- */
-
 /* ---- reading ---- */
 
 static struct attribute reject(struct item_reader *reader, struct view problem) {

@@ -16,7 +16,8 @@ void run_ping(struct call *call) {
         call_wrong_arity(call, call->command);
     } else if (listens && call_protocol(call) == 2) {
         resp_write_array(call->reply, 2); /* so that it looks like what comes by channels */
-        resp_write_text_field(call->reply, VIEW("pong"), call->count == 2 ? call->arguments[1] : (struct view){0});
+        resp_write_bulk(call->reply, VIEW("pong"));
+        resp_write_bulk(call->reply, call->count == 2 ? call->arguments[1] : (struct view){0});
     } else if (call->count == 2) {
         resp_write_bulk(call->reply, call->arguments[1]);
     } else {

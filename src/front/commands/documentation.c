@@ -62,7 +62,8 @@ static void write_pair(struct buffer *reply, struct view name, int64_t number) {
 
 static void write_range(struct buffer *reply, const struct command_keys *keys, int protocol) {
     bool is_of_streams = keys->counted_by == KEYS_BEHIND_STREAMS;
-    resp_write_text_field(reply, VIEW("range"), VIEW("spec"));
+    resp_write_bulk(reply, VIEW("range"));
+    resp_write_bulk(reply, VIEW("spec"));
     resp_write_map(reply, 3, protocol);
     write_pair(reply, VIEW("lastkey"), is_of_streams || keys->last < 0 ? keys->last : keys->last - keys->first);
     write_pair(reply, VIEW("keystep"), keys->step);
@@ -94,7 +95,8 @@ static void write_key_specification(struct buffer *reply, const struct command_k
         write_range(reply, keys, protocol);
         return;
     }
-    resp_write_text_field(reply, VIEW("keynum"), VIEW("spec"));
+    resp_write_bulk(reply, VIEW("keynum"));
+    resp_write_bulk(reply, VIEW("spec"));
     resp_write_map(reply, 3, protocol);
     write_pair(reply, VIEW("keynumidx"), 0);
     write_pair(reply, VIEW("firstkey"), 1);

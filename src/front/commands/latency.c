@@ -314,7 +314,8 @@ static void finish_latest(struct answer *answer) {
     if (events.count > 0) {
         const struct latency_sample *last = &events.samples[events.count - 1];
         resp_write_array(answer->reply, 4);
-        resp_write_count_field(answer->reply, VIEW("command"), last->second);
+        resp_write_bulk(answer->reply, VIEW("command"));
+        resp_write_integer(answer->reply, (int64_t)last->second);
         resp_write_integer(answer->reply, last->ms);
         resp_write_integer(answer->reply, events.longest_ms);
     }
