@@ -60,7 +60,8 @@ static void note_gap(struct bucket *bucket) {
 void history_open(struct bucket *bucket) {
     struct bucket_history *history = &bucket->state.history;
     const uint64_t epoch = bucket->table->history_epoch;
-    const struct wall_time clock = MUTANT(HISTORY_TRUSTS_CLOCK) ? bucket->call->machine_wall : bucket->call->plausible_wall;
+    const struct wall_time clock =
+        MUTANT(HISTORY_TRUSTS_CLOCK) ? bucket->call->machine_wall : bucket->call->plausible_wall;
     const uint64_t clock_us = (clock.ms + 1) * US_PER_MS - 1;
     if (history->epoch != epoch) {
         *history = (struct bucket_history){.epoch = epoch, .bytes = history->bytes};

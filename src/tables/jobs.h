@@ -8,7 +8,7 @@
 struct upkeep_progress {
     bool has_failed;
     bool needs_step;    /* to remove what was delivered, or because the schema has changed */
-    bool needs_note; /* the bucket's leader has not heard of the delivery */
+    bool needs_note;    /* the bucket's leader has not heard of the delivery */
     bool has_bulk_work; /* expired items or stream records to delete */
 };
 
