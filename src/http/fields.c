@@ -36,6 +36,10 @@ bool http_read_login(struct view authorization, struct buffer *user, struct buff
         !view_equal_ignoring_case(view_slice(authorization, 0, scheme_size), view_of(scheme, scheme_size))) {
         return false;
     }
+    /* A login may have any amount of padding, which base64_decode() would reject. */
+    while (authorization.data[authorization.size - 1] == '=') {
+        authorization.size--;
+    }
     struct arena arena = {0};
     struct view login;
     const bool is_read =

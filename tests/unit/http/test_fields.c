@@ -44,6 +44,8 @@ static void test_logins(void **state) {
         {"Basic YWxpY2U6c2VjcmV0", "alice", "secret"},
         {"basic YWxpY2U6", "alice", ""},
         {"Basic OmE6Yg==", "", "a:b"},
+        {"Basic OmE6Yg====", "", "a:b"},
+        {"Basic ===", NULL, NULL},
         {"Basic Pz8/Oj4+Pg==", "???", ">>>"}, /* the plain alphabet's last two letters */
         {"Basic YWxpY2U=", NULL, NULL},       /* no colon */
         {"Basic YWxp*", NULL, NULL},
