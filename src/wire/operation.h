@@ -251,7 +251,9 @@ struct result {
     struct view object;    /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                               object before. Empty: absent. EDIT: what it tells */
     struct view context;   /* PUT without PLAIN: the encoded context to give the client */
-    struct view detail; /* of a slow one that was DONE or UNCHANGED: where its time went (coordinator/participants.h) */
+    /* Of a granted LOCK: its holder's flush timestamps and nothing else, because the receiver applies them. Of any
+     * other slow operation that was DONE or UNCHANGED: where its time went (coordinator/participants.h). */
+    struct view detail;
 };
 
 static inline struct result result_refused(enum reason reason, struct view error) {

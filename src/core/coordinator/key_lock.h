@@ -35,7 +35,8 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
 bool key_lock_lets_reads_pass(const struct request *holder);
 /* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */
 bool key_lock_may_pass_transaction(const struct operation *operation);
-/* Moves the queued reads that can start under the holder to the list. */
+/* Moves the queued reads that can start under the holder to the list. With `only_overdue`, it leaves those whose wait
+ * for commits has not ended. */
 void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,
                                  struct list *ret_reads);
 /* Moves the queued transactions behind the other requests. */
