@@ -38,7 +38,7 @@ spec:
             matchLabels: {app: gramme}
       containers:
         - name: gramme
-          image: gramme:0.4.0
+          image: gramme:0.5.0
           command: [gramme, server]
           env:
             - name: NAMESPACE
