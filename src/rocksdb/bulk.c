@@ -16,6 +16,10 @@ enum { TABLE_BYTES_MIN = 32 * 1024 };
 /* Writes to its range wait for a table, so its pauses for other threads add up to no more than this. */
 enum { TABLE_REST_MS = 20 };
 
+/* A flush of the WAL scatters clients' writes over the ranges that are still to be copied. Every later table would then
+ * be ingested above those writes, and be rewritten on its way down. So flushes wait this long for the next table. */
+enum { FLUSH_HOLD_MS = 10000 };
+
 /* Range deletions that follow each other within this time share a table, because a few tables start a compaction. */
 enum { DROP_GATHER_MS = 300 };
 
@@ -122,6 +126,7 @@ static bool ingest(struct rocksdb_leaf *leaf, struct leaf_bulk *bulk) {
     for (size_t position = 0; !has_large && leaf_batch_next(records, &position, &entry);) {
         has_large = entry.value.size >= LARGE_VALUE_BYTES;
     }
+    journal_hold_flushes(&leaf->journal, instant_after_ms(instant_now(), FLUSH_HOLD_MS));
     return sync_log(leaf) &&
            succeeded(leaf, has_large ? ingest_with_large_values(leaf, records) : ingest_table(leaf, records));
 }

@@ -206,18 +206,31 @@ static bool is_open(const struct journal_volume *volume) {
     return volume != NULL && !atomic_load(&volume->is_ended);
 }
 
+static bool is_holding(const struct journal *journal) {
+    return journal->drains == 0 && instant_now().ns < journal->holds_until.ns;
+}
+
+void journal_hold_flushes(struct journal *journal, struct instant until) {
+    pthread_mutex_lock(&journal->mutex);
+    journal->holds_until = until;
+    pthread_mutex_unlock(&journal->mutex);
+}
+
 static void end_volume(struct journal *journal, struct journal_volume *volume) {
     volume->filled_ms = (instant_now().ns - volume->begun.ns) / NS_PER_MS + 1;
     atomic_store(&volume->is_ended, true);
     journal->waiting++;
+    journal->held += is_holding(journal) && journal->held < journal->options.held_max ? 1 : 0;
     pthread_cond_broadcast(&journal->changed);
 }
 
 static void end_newest(struct journal *journal) {
     struct journal_volume *newest = atomic_load(&journal->newest);
+    journal->holds_until = (struct instant){0};
     if (is_open(newest)) {
         end_volume(journal, newest);
     }
+    pthread_cond_broadcast(&journal->changed);
 }
 
 void journal_end_volume(struct journal *journal) {
@@ -245,7 +258,7 @@ static int make_room(struct journal *journal, size_t bytes, uint32_t records) {
         if (is_open(newest)) {
             end_volume(journal, newest);
         }
-        if (journal->waiting < journal->options.waiting_most) {
+        if (journal->waiting - journal->held < journal->options.waiting_most) {
             return begin_volume(journal, bytes, records);
         }
         if (atomic_load(&journal->gives_up)) {
@@ -518,23 +531,22 @@ struct journal_volume *journal_oldest_full(struct journal *journal) {
 
 struct journal_volume *journal_next_full(struct journal *journal) {
     pthread_mutex_lock(&journal->mutex);
-    struct journal_volume *volume = oldest(journal);
-    while ((volume == NULL || !atomic_load(&volume->is_ended)) && !journal->is_closing) {
-        bool has_to_free = journal->spare != NULL || journal->unwanted != NULL || journal->buried != NULL;
+    while (journal->waiting == (is_holding(journal) ? journal->held : 0) && !journal->is_closing) {
+        bool has_to_free =
+            journal->spare != NULL || journal->unwanted != NULL || journal->buried != NULL || journal->held > 0;
         struct instant idle = has_to_free ? instant_after_ms(instant_now(), SPARE_MS) : (struct instant){0};
         if (!condition_wait(&journal->changed, &journal->mutex, idle)) {
             sweep(journal);
             free_spares(journal);
         }
-        volume = oldest(journal);
     }
     pthread_mutex_unlock(&journal->mutex);
-    return volume != NULL && atomic_load(&volume->is_ended) ? volume : NULL;
+    return journal_oldest_full(journal);
 }
 
 /* The mutex is held. */
 static bool is_oldest_awaited(const struct journal *journal) {
-    return journal->waiting > 1 || journal->drains > 0;
+    return journal->waiting - journal->held > 1 || journal->drains > 0;
 }
 
 uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume) {
@@ -580,6 +592,7 @@ int journal_retire(struct journal *journal, struct journal_volume *volume, struc
     pthread_mutex_lock(&journal->mutex);
     pile_push(&journal->buried, volume);
     journal->waiting--;
+    journal->held = journal->held < journal->waiting ? journal->held : journal->waiting;
     sweep(journal);
     pthread_cond_broadcast(&journal->changed);
     pthread_mutex_unlock(&journal->mutex);

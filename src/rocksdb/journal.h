@@ -55,6 +55,7 @@ struct journal_reader {
 struct journal_options {
     size_t volume_bytes;
     uint32_t waiting_most; /* ended volumes: another is begun only when one of them is gone */
+    uint32_t held_max;     /* further ones that journal_hold_flushes() may keep */
     bool is_read_only;
     size_t first_spread; /* the first one has fewer bytes by up to so many, by chance */
     bool has_lost_power; /* since it was written: of what no sync has followed, any part may be gone without a trace */
@@ -68,8 +69,10 @@ struct journal {
     struct journal_volume *_Atomic newest;
     uint64_t last_number;
     uint32_t waiting; /* ended volumes */
-    size_t frame_at;  /* of the frame that is being made */
-    bool has_begun;   /* a volume, since it was opened */
+    uint32_t held;    /* how many of those do not count towards `waiting_most` */
+    struct instant holds_until;
+    size_t frame_at; /* of the frame that is being made */
+    bool has_begun;  /* a volume, since it was opened */
     bool is_closing;
     atomic_bool gives_up;
 
@@ -150,9 +153,11 @@ static inline struct journal_volume *journal_older(const struct journal_volume *
 bool journal_drain(struct journal *journal);
 /* Ends it, and doesn't wait. */
 void journal_end_volume(struct journal *journal);
-/* The oldest volume once that is ended; waits for it; NULL when the journal closes and there is none. */
+/* Keeps up to `held_max` full volumes unflushed until then, unless one of the two calls above asks for a flush. */
+void journal_hold_flushes(struct journal *journal, struct instant until);
+/* The oldest volume once its flush is due; waits for it; NULL when the journal closes and there is none. */
 struct journal_volume *journal_next_full(struct journal *journal);
-/* The same, at once. */
+/* The oldest volume if it has ended, and otherwise NULL. */
 struct journal_volume *journal_oldest_full(struct journal *journal);
 /* By how much its flush may take longer than it must: 0 when somebody waits for it, or volumes fill quickly. */
 uint64_t journal_leisure_ms(struct journal *journal, const struct journal_volume *volume);

@@ -198,6 +198,8 @@ static void take(struct journal *journal, struct found_file *file) {
     atomic_store(&volume->written, volume->generation.bytes);
     atomic_store(&volume->is_ended, true);
     journal->waiting++;
+    /* The last process may have held its flushes. New writes need not wait for all of those. */
+    journal->held += journal->waiting >= journal->options.waiting_most && journal->held < journal->options.held_max;
     journal_add_volume(journal, volume);
 }
 

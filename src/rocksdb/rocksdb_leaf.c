@@ -41,6 +41,7 @@ const char *const rocksdb_family_names[FAMILIES] = {"objects",    "hints",    "m
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){
         .write_buffer_bytes = (size_t)64 * MIB,
+        .held_segments = 16,
         .reader_threads = 2,
         .sync_interval_ms = 1000,
     };
@@ -348,6 +349,7 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
     struct journal_options options = {
         .volume_bytes = leaf->options.write_buffer_bytes / 2,
         .waiting_most = VOLUMES_WAITING_MOST,
+        .held_max = leaf->options.held_segments,
         .is_read_only = leaf->options.is_read_only,
         /* Owners are told to write the same. Were their volumes full at the same time, all of them would sort and merge
          * tables together, and none be quick to answer. */

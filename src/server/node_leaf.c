@@ -45,7 +45,8 @@ static void wake_port(void *self) {
     waker->wake(waker->self, waker->shard);
 }
 
-/* A write buffer is two WAL segments, and at most five segments are in memory. */
+/* A write buffer is two WAL segments, and at most five segments are in memory. Held segments come on top of those,
+ * and take at most a sixth of the limit. */
 static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     struct rocksdb_leaf_options options = rocksdb_leaf_defaults();
     options.writes_inline = true;
@@ -56,6 +57,8 @@ static struct rocksdb_leaf_options options_within(uint64_t memory_limit) {
     if (memory_limit / 16 < options.write_buffer_bytes) {
         options.write_buffer_bytes = memory_limit / 16;
     }
+    const uint64_t segments = memory_limit / 6 / (options.write_buffer_bytes / 2);
+    options.held_segments = segments < options.held_segments ? (uint32_t)segments : options.held_segments;
     return options;
 }
 

@@ -98,10 +98,79 @@ static void the_log_does_not_bring_back_a_dropped_key(void **state) {
     folder_remove(&rig.folder);
 }
 
+static void ingest_partition(struct rig *rig, char partition) {
+    static const char value[LARGE_VALUE_BYTES - 1];
+    const char key[LEAF_PLACE_BYTES] = {partition, 1};
+    const char last_key[LEAF_PLACE_BYTES] = {partition, 3};
+    struct leaf_bulk bulk = {.kind = LEAF_BULK_INGEST};
+    leaf_batch_put(&bulk.records, LEAF_OBJECTS, view_of(key, sizeof(key)), view_of(value, sizeof(value)));
+    leaf_batch_put(&bulk.records, LEAF_OBJECTS, view_of(last_key, sizeof(last_key)), VIEW("copied"));
+    rig->port->operations->submit_bulk(rig->port, &bulk, 1);
+    assert_int_equal(leaf_await(rig->port).status, LEAF_DONE);
+    leaf_batch_release(&bulk.records);
+}
+
+/* Writes between the two keys of that partition's table, until the WAL has begun that many new segments. */
+static void fill_segments(struct rig *rig, char partition, uint32_t count) {
+    static const char value[LARGE_VALUE_BYTES / 2];
+    char key[LEAF_PLACE_BYTES] = {partition, 2};
+    const uint64_t last = rig->leaf->journal.last_number + count;
+    for (uint32_t number = 0; rig->leaf->journal.last_number < last; number++) {
+        memcpy(key + 2, &number, sizeof(number));
+        leaf_put(rig->port, view_of(key, sizeof(key)), view_of(value, sizeof(value)), DURABILITY_NONE, 1);
+        assert_int_equal(leaf_await(rig->port).status, LEAF_DONE);
+    }
+}
+
+static int count_tables_from_level(struct rig *rig, int level) {
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(rig->leaf->database);
+    int count = 0;
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++) {
+        const bool has_objects = strcmp(rocksdb_livefiles_column_family_name(files, i), "objects") == 0;
+        count += has_objects && rocksdb_livefiles_level(files, i) >= level ? 1 : 0;
+    }
+    rocksdb_livefiles_destroy(files);
+    return count;
+}
+
+static void tables_reach_the_last_level_while_clients_write(void **state) {
+    (void)state;
+    enum { LAST_LEVEL = 6 };
+    struct rig rig;
+    folder_make_in_memory(&rig.folder);
+    open_rig(&rig);
+    ingest_partition(&rig, 'a');
+    fill_segments(&rig, 'b', rig.leaf->journal.options.waiting_most + 2);
+    ingest_partition(&rig, 'b');
+    assert_int_equal(count_tables_from_level(&rig, 0), 2);
+    assert_int_equal(count_tables_from_level(&rig, LAST_LEVEL), 2);
+    close_rig(&rig);
+    folder_remove(&rig.folder);
+}
+
+/* A writer or a drain that waited for the end of the hold would wait for ever. */
+static void held_flushes_take_bounded_memory_and_yield_to_a_drain(void **state) {
+    (void)state;
+    struct rig rig;
+    folder_make_in_memory(&rig.folder);
+    open_rig(&rig);
+    struct journal *journal = &rig.leaf->journal;
+    const uint32_t segments_max = journal->options.held_max + journal->options.waiting_most;
+    journal_hold_flushes(journal, (struct instant){UINT64_MAX});
+    fill_segments(&rig, 'b', segments_max + 4);
+    assert_true(atomic_load(&journal->memory_bytes) <= segments_max * journal->options.volume_bytes);
+    assert_true(journal_drain(journal));
+    assert_int_equal(atomic_load(&journal->memory_bytes), 0);
+    close_rig(&rig);
+    folder_remove(&rig.folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_ingestion_leaves_out_every_key_of_the_tables_and_the_log),
         cmocka_unit_test(the_log_does_not_bring_back_a_dropped_key),
+        cmocka_unit_test(tables_reach_the_last_level_while_clients_write),
+        cmocka_unit_test(held_flushes_take_bounded_memory_and_yield_to_a_drain),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
