@@ -18,6 +18,7 @@ struct joining {
     struct config *config;
     const sigset_t *signals;
     struct membership *log;
+    struct buffer *addresses;
     _Atomic uint64_t *fingerprint;
     int64_t said_ms;     /* when it last said what it waits for; 0: never */
     struct buffer users; /* of the configuration */
@@ -32,6 +33,11 @@ static const struct member *self_of(const struct joining *joining) {
 }
 
 /* ---- asking ---- */
+
+static bool rejects_arguments(const struct resp_reply *reply) {
+    return reply->kind == RESP_REPLY_ERROR && (view_starts_with(reply->text, VIEW("ERR wrong number of arguments")) ||
+                                               view_starts_with(reply->text, VIEW("ERR syntax error")));
+}
 
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
                   const struct buffer *users, const struct resp_reply **ret_reply) {
@@ -62,15 +68,17 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(self->client_address),
         view_of_string(self->peer_address),
         view_of_string(users_hash),
+        VIEW("ADDRESSES"),
     };
-    const size_t count = sizeof(request) / sizeof(request[0]);
-    if (!client_ask(client, request, users != NULL ? count : count - 1, TIMEOUT_MS, ret_reply)) {
-        return false;
+    /* Release 0.4.0 does not take the last argument, and earlier releases do not take the last two. */
+    const size_t required = sizeof(request) / sizeof(request[0]) - 2;
+    size_t count = users != NULL ? required + 2 : required;
+    for (; client_ask(client, request, count, TIMEOUT_MS, ret_reply); count--) {
+        if (count == required || !rejects_arguments(*ret_reply)) {
+            return true;
+        }
     }
-    /* Releases up to 0.3.0 do not take the last argument. */
-    const bool is_old = (*ret_reply)->kind == RESP_REPLY_ERROR &&
-                        view_starts_with((*ret_reply)->text, VIEW("ERR wrong number of arguments"));
-    return !is_old || client_ask(client, request, count - 1, TIMEOUT_MS, ret_reply);
+    return false;
 }
 
 /* ---- what was answered ---- */
@@ -134,6 +142,7 @@ static bool take(struct joining *joining, struct view answer, enum joining_end *
         *ret_end = JOINING_NEEDS_NEW_ID;
     } else if (ring_find_member(ring, self_of(joining)->id, &self) && ring_is_awaited(ring, self)) {
         compare_records(joining, ring_member(ring, self));
+        buffer_append_view(joining->addresses, found.addresses);
         *ret_end = take_settings(joining, &found);
     } else if (membership_find_join(joining->log, self_of(joining)->id) != NULL) {
         *ret_end = refuse(joining, "the node with this node-id was removed from the cluster",
@@ -284,8 +293,9 @@ static enum joining_end wait(struct joining *joining) {
 }
 
 enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
-                              struct membership *log) {
-    struct joining joining = {.config = config, .signals = signals, .log = log, .fingerprint = fingerprint};
+                              struct membership *log, struct buffer *addresses) {
+    struct joining joining = {
+        .config = config, .signals = signals, .log = log, .addresses = addresses, .fingerprint = fingerprint};
     if (config_has_discovery(config)) {
         atomic_store(fingerprint, founding_fingerprint(config, config->discovery.number));
     }

@@ -3,7 +3,7 @@
  *
  *      this node, its store empty                        a seed, any member
  *      GRAMME.MEMBERS SEEK: who I am, and a proof   --->
- *                                                   <--- shape, keyspaces, log
+ *                                                   <--- shape, keyspaces, log, addresses
  *      not in the log: logs what the operator is to do, asks again
  *      in the log: starts with it, as one that had it in its store */
 #ifndef GRAMME_SERVER_JOINING_H
@@ -27,8 +27,9 @@ enum joining_end {
 };
 
 /* Waits; `signals` are blocked, and one of them ends it. `fingerprint` is set for as long as the node would agree to
- * create a new cluster (discovery/founding.h), and is 0 otherwise. */
+ * create a new cluster (discovery/founding.h), and is 0 otherwise. `addresses` receives the members' present
+ * addresses, if the seed sends them. */
 enum joining_end joining_wait(struct config *config, const sigset_t *signals, _Atomic uint64_t *fingerprint,
-                              struct membership *log);
+                              struct membership *log, struct buffer *addresses);
 
 #endif

@@ -68,6 +68,7 @@ struct stage {
     struct membership log; /* the membership log that this start begins with, and its ring */
     struct roster_kept kept;
     struct buffer configured_addresses;
+    struct buffer addresses_from_seed;
     struct buffer users; /* of the configuration (users/table.h) */
     struct ring *ring;
     struct monitor *monitor;
@@ -254,8 +255,10 @@ static bool listen_for_all(struct stage *stage) {
 static int join(struct stage *stage, bool *ret_stopped) {
     listening_close(&stage->listening);
     arrivals_turn_away(&stage->early);
-    switch (joining_wait(stage->config, &stage->signals, &stage->node.founding_fingerprint, &stage->log)) {
+    switch (joining_wait(stage->config, &stage->signals, &stage->node.founding_fingerprint, &stage->log,
+                         &stage->addresses_from_seed)) {
     case JOINING_IS_MEMBER:
+        stage->kept.addresses = buffer_view(&stage->addresses_from_seed);
         return listen_for_all(stage) ? 0 : EXIT_CODE_FAILURE;
     case JOINING_NEEDS_NEW_ID:
         stage->change_identity = identity_adopt_generation;
@@ -769,6 +772,7 @@ int server_run(struct config *config) {
     password_thread_free(node->passwords);
     store_birth_release(&stage.birth);
     buffer_release(&stage.configured_addresses);
+    buffer_release(&stage.addresses_from_seed);
     buffer_release(&stage.users);
     listening_close(&stage.listening);
     arrivals_turn_away(&stage.early);

@@ -53,6 +53,7 @@ void members_write_found(struct buffer *buffer, const struct members_found *foun
     write_digest(buffer, found->keyspaces);
     write_u8(buffer, found->is_staged ? 1 : 0);
     write_sized(buffer, found->events);
+    write_bytes(buffer, found->addresses);
 }
 
 bool members_read_found(struct view bytes, struct members_found *ret_found) {
@@ -63,5 +64,6 @@ bool members_read_found(struct view bytes, struct members_found *ret_found) {
     ret_found->keyspaces = read_digest(&reader);
     ret_found->is_staged = read_u8(&reader) != 0;
     ret_found->events = read_sized(&reader);
+    ret_found->addresses = read_bytes(&reader, reader_left(&reader));
     return reader_finished(&reader);
 }

@@ -38,6 +38,8 @@ struct members_found {
     struct digest keyspaces;
     bool is_staged;     /* it may be a member any moment */
     struct view events; /* the whole log, as membership_encode() writes it; borrowed */
+    /* Where members are now, as addresses_list_add() writes it. Sent only on request: release 0.4.0 rejects it. */
+    struct view addresses;
 };
 void members_write_found(struct buffer *buffer, const struct members_found *found);
 bool members_read_found(struct view bytes, struct members_found *ret_found);

@@ -324,10 +324,21 @@ static const char *seeker_problem(const struct shard *shard, const struct member
     return lacks_users(shard, seeker, users_hash) ? MEMBERS_OTHER_USERS : NULL;
 }
 
+/* The log has only the addresses that members have joined with. A node that has lost its data and moved needs the
+ * present ones, because no member knows where to connect to it. */
+static struct view present_addresses(struct shard *shard) {
+    const struct member_addresses own = addresses_of(shard, shard->self);
+    struct buffer list = {0};
+    addresses_list_add(&list, ring_member(shard->ring, shard->self)->id, &own);
+    addresses_write(shard, &list);
+    return arena_adopt(&shard->scratch, &list);
+}
+
 static void seek(struct shard *shard, struct reader *reader, const struct origin *origin) {
     struct members_seeker seeker;
     struct buffer events = {0};
     struct buffer text = {0};
+    const bool wants_addresses = read_u8(reader) != 0;
     const struct view users_hash = read_sized(reader);
     const char *problem =
         members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash) : "ERR syntax error";
@@ -345,6 +356,7 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
         .keyspaces = keyspace_table_digest(shard->options.keyspaces),
         .is_staged = stage_has(shard, seeker.member.id),
         .events = buffer_view(&events),
+        .addresses = wants_addresses ? present_addresses(shard) : VIEW(""),
     };
     members_write_found(&text, &found);
     answer_text(shard, origin, &text);

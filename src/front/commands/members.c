@@ -265,7 +265,7 @@ void run_gramme_members_acknowledge_loss(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users] */
+/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users [ADDRESSES]] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
     struct membership log = {0};
@@ -282,6 +282,8 @@ void run_gramme_members_seek(struct call *call) {
     if (names_users) {
         read_hex16(&words, users_hash);
     }
+    const bool wants_addresses = words.next < call->count && view_equal(call->arguments[words.next], VIEW("ADDRESSES"));
+    words.next += wants_addresses ? 1 : 0;
     if (!words.failed && words.next < call->count) {
         fail(&words, VIEW("ERR syntax error"));
     }
@@ -291,6 +293,7 @@ void run_gramme_members_seek(struct call *call) {
         seeker.member = event.member;
         buffer_clear(value);
         write_u8(value, MEMBERS_SEEK);
+        write_u8(value, wants_addresses ? 1 : 0);
         write_sized(value, view_of(users_hash, names_users ? sizeof(users_hash) : 0));
         members_write_seeker(value, &seeker);
         submit(call, &text_kind, value);

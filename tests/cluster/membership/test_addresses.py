@@ -1,5 +1,6 @@
 """A node's addresses change, and its id stays: told in its own configuration only, all others find it again."""
 
+import shutil
 import sys
 
 from harness import PEER_PORT_OFFSET, Cluster, run_tests, wait_until
@@ -106,6 +107,20 @@ def test_the_whole_cluster_moves():
             check_all(cluster, f"{node.host}:{node.port - len(cluster.nodes)}@",
                       f"{node.host}:{node.port}@{node.peer_port}")
         use_all(cluster, "after")
+
+
+def test_an_empty_node_at_a_new_address_finds_a_seed_that_has_moved():
+    """Neither node is at its address in the membership log, so only the seed's reply can bring them together."""
+    with Cluster(2) as cluster:
+        seed, node = cluster.nodes
+        use_all(cluster, "before")
+        move(cluster, seed, 2, [seed])
+        old, new = move(cluster, node, 2, [])
+        shutil.rmtree(node.folder)
+        cluster.write_config(node, {}, [seed])
+        cluster.start()
+        check_all(cluster, old, new)
+        assert node.ask("GET", "key0") == b"before"
 
 
 if __name__ == "__main__":
