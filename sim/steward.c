@@ -1,5 +1,6 @@
 #include "sim/steward.h"
 
+#include "links/addresses.h"
 #include "members/advance.h"
 #include "members/roster.h"
 #include "repair/farewell.h"
@@ -187,19 +188,54 @@ static bool has_gone(const struct node *node) {
     return !ring_is_present(shard->ring, shard->self);
 }
 
+/* A member without data is stranded if it knows none of the other members, and none of them knows its address. No
+ * protocol can connect them then. */
+static bool is_stranded(const struct cluster *cluster, const struct node *node) {
+    const struct shard *own = node->shards[0].shard;
+    struct member_index member;
+    uint32_t others = 0;
+    if (node->standing != NODE_IN || !node->is_up || node->is_paused || roster_has_heard(own)) {
+        return false;
+    }
+    for (const struct node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
+        if (other == node || other->standing != NODE_IN) {
+            continue;
+        }
+        const struct shard *theirs = other->shards[0].shard;
+        if (!other->is_up || ring_find_member(own->ring, other->id, &member) ||
+            !ring_find_member(theirs->ring, node->id, &member) ||
+            strcmp(addresses_peer(theirs, member), node->addresses.peer) == 0) {
+            return false;
+        }
+        others++;
+    }
+    return others > 0;
+}
+
+static void start_with_seed(struct steward *steward, struct node *node, const struct membership *log) {
+    membership_release(&node->welcome);
+    node->welcome = (struct membership){0};
+    (void)membership_merge(&node->welcome, log);
+    node->standing = NODE_IN;
+    steward->changed++;
+    node_start(node);
+    steward->node_back(steward->self, node);
+}
+
 static void attend(struct steward *steward, struct node *node) {
     struct cluster *cluster = steward->cluster;
     struct member_index member;
     const struct membership *log = latest_log(cluster);
     bool is_member = ring_find_member(cluster->ring, node->id, &member);
     if (node->standing == NODE_SPARE && is_member && log != NULL) {
-        membership_release(&node->welcome);
-        node->welcome = (struct membership){0};
-        (void)membership_merge(&node->welcome, log);
-        node->standing = NODE_IN;
-        steward->changed++;
-        node_start(node);
-        steward->node_back(steward->self, node);
+        start_with_seed(steward, node, log);
+    } else if (is_member && log != NULL && is_stranded(cluster, node)) {
+        world_trace(steward->world, "the operator empties the folder of node %u, and gives it a seed", node->index);
+        node_crash(node, 0);
+        steward->node_gone(steward->self, node);
+        node->has_trees = false;
+        memory_leaf_wipe(node->leaf);
+        start_with_seed(steward, node, log);
     } else if (node->standing == NODE_IN && node->is_up && !node->is_paused && has_gone(node)) {
         world_trace(steward->world, "node %u has left", node->index);
         node->standing = NODE_OUT;
