@@ -156,7 +156,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_COMPARE] = {.of_one = coordinator_on_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
     [MESSAGE_OPERATION] = {.with_fields = router_on_operation},
-    [MESSAGE_RESULT] = {.of_one = router_on_result},
+    [MESSAGE_RESULT] = {.with_fields = router_on_result},
     [MESSAGE_STILL_WORKING] = {.of_one = router_on_still_working},
     [MESSAGE_SUMMARY] = {.of_several = exchange_on_message},
     [MESSAGE_SUMMARY_ANSWER] = {.of_several = exchange_on_message},

@@ -338,11 +338,30 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     return true;
 }
 
+enum result_tag { RESULT_TAG_FLOORS = 1 };
+
 void message_encode_result(struct buffer *buffer, const struct message_result *message) {
     size_t frame = frame_begin(buffer, MESSAGE_RESULT);
     write_varint(buffer, message->request);
     result_encode(buffer, &message->result);
-    frame_end(buffer, frame);
+    if (message->flushed == NULL) {
+        frame_end(buffer, frame);
+        return;
+    }
+    const size_t fields = buffer_size(buffer);
+    struct buffer floors = {0};
+    write_u64(&floors, floors_least(message->flushed).value);
+    floors_encode_rest(&floors, message->flushed);
+    tagged_write(buffer, RESULT_TAG_FLOORS, buffer_view(&floors));
+    buffer_release(&floors);
+    frame_end_tagged(buffer, frame, fields);
+}
+
+bool message_decode_result_floors(struct view tagged, struct floors *ret_floors) {
+    struct reader reader = reader_of(tagged_value(tagged, RESULT_TAG_FLOORS));
+    const struct hybrid_time least = {read_u64(&reader)};
+    *ret_floors = floors_decode_rest(&reader, least);
+    return reader_finished(&reader);
 }
 
 bool message_decode_result(struct view body, struct message_result *ret_message) {

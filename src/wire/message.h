@@ -178,6 +178,7 @@ struct message_operation {
 struct message_result {
     uint64_t request;
     struct result result;
+    const struct floors *flushed; /* a tagged field; NULL: none */
 };
 
 /* Each encodes one whole frame at the end of the buffer. */
@@ -206,6 +207,8 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
 bool message_decode_operation(struct view body, struct message_operation *ret_message);
 void message_decode_operation_fields(struct view tagged, struct message_operation *message);
 bool message_decode_result(struct view body, struct message_result *ret_message);
+/* Returns false if the field is missing or malformed. */
+bool message_decode_result_floors(struct view tagged, struct floors *ret_floors);
 bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
 
 enum hello_status { HELLO_MORE, HELLO_READY, HELLO_CORRUPT };

@@ -239,6 +239,9 @@ struct result {
     enum reason reason; /* of the error in `detail`, or of the reply of a command on a collection */
     uint8_t regions;  /* a bit for each region that has coordinated a part of it; 0: only that of the answering node */
     bool has_written; /* for an operation with a `client`: it has certainly changed its key */
+    /* Of a granted LOCK: each shard that sends it adds its flush timestamps. The transaction's node may have missed a
+     * flush, and would otherwise see some keys before it and others after it. */
+    bool carries_floors;
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
@@ -251,8 +254,7 @@ struct result {
     struct view object;    /* encoded. LIST: the answer. READ, EXPIRE: merged; PUT with a condition or RETURN_OLD: the
                               object before. Empty: absent. EDIT: what it tells */
     struct view context;   /* PUT without PLAIN: the encoded context to give the client */
-    /* Of a granted LOCK: its holder's flush timestamps and nothing else, because the receiver applies them. Of any
-     * other slow operation that was DONE or UNCHANGED: where its time went (coordinator/participants.h). */
+    /* An error. Of a slow operation that was DONE or UNCHANGED: where its time went (coordinator/participants.h). */
     struct view detail;
 };
 

@@ -18,9 +18,13 @@
 #include "wire/gossip_message.h"
 #include "wire/group_message.h"
 #include "wire/handover_message.h"
+#include "wire/impaired_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
+#include "wire/members_message.h"
+#include "wire/membership_message.h"
 #include "wire/message.h"
+#include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
@@ -371,6 +375,32 @@ static void check_operation(struct view body) {
     }
 }
 
+static void check_result_floors(struct view tagged) {
+    struct floors floors;
+    struct floors same;
+    if (!message_decode_result_floors(tagged, &floors)) {
+        return;
+    }
+    struct buffer again = {0};
+    struct frame_reader frames = {0};
+    struct frame frame;
+    message_encode_result(&again, &(struct message_result){.flushed = &floors});
+    struct view rest = buffer_view(&again);
+    ENSURE(frame_reader_next(&frames, &rest, &frame) == FRAME_READY);
+    ENSURE(message_decode_result_floors(frame.tagged, &same) && memcmp(&floors, &same, sizeof(same)) == 0);
+    frame_reader_release(&frames);
+    buffer_release(&again);
+}
+
+static void check_membership(struct view body) {
+    struct members_found found;
+    (void)message_decode_membership(body, &(struct message_membership){0});
+    (void)message_decode_report(body, &(struct message_report){0});
+    if (members_read_found(body, &found)) {
+        check_addresses(found.addresses);
+    }
+}
+
 static void check_request(uint8_t kind, struct view body) {
     struct message_hello hello;
     struct message_ping ping;
@@ -416,6 +446,16 @@ static void check_request(uint8_t kind, struct view body) {
             check_held(result.result.object);
         }
         check_shares(body);
+        check_result_floors(body);
+        break;
+    case MESSAGE_IMPAIRED:
+        (void)message_decode_impaired(body);
+        break;
+    case MESSAGE_MISSED:
+        (void)message_decode_missed(body, &(struct partition){0});
+        break;
+    case MESSAGE_MEMBERSHIP:
+        check_membership(body);
         break;
     case MESSAGE_GROUP:
         check_group(body);

@@ -105,19 +105,6 @@ static enum write_obstacle obstacle_of(const struct shard *shard, const struct r
     return shard->load.disk_is_full ? OBSTACLE_DISK : shard->load.memory_is_short ? OBSTACLE_MEMORY : OBSTACLE_NONE;
 }
 
-/* The transaction's node may have missed a flush, and would then see some keys before it and others after it. */
-static struct view encode_floors(struct shard *shard) {
-    if (!shard->floor.is_any) {
-        return VIEW("");
-    }
-    struct buffer floors = {0};
-    write_u64(&floors, floors_least(&shard->floor.of).value);
-    floors_encode_rest(&floors, &shard->floor.of);
-    const struct view encoded = arena_copy(&shard->scratch, buffer_view(&floors));
-    buffer_release(&floors);
-    return encoded;
-}
-
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy) {
     size_t bytes = copy->record.object_bytes.size + LOCK_OVERHEAD_BYTES;
     if (!source_is_heard(&request->origin.source)) {
@@ -154,7 +141,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
                             .absent_since = absences_since(shard, request->operation.key),
                             .judged_at_ms = request_is_linearizable(request) ? request_wall(shard, request).ms : 0,
                             .sole_holders = request->read.sole_holder,
-                            .detail = encode_floors(shard),
+                            .carries_floors = shard->floor.is_any,
                             .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
                             .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);

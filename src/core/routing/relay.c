@@ -8,6 +8,7 @@
 #include "coordinator/router_choice.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
+#include "members/flush.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "shared/kept_operation.h"
@@ -486,10 +487,15 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     }
 }
 
-void router_on_result(struct shard *shard, const struct source *source, struct view body) {
+void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_result message;
     if (!message_decode_result(body, &message)) {
         return;
+    }
+    struct floors flushed;
+    if (tagged.size > 0 && message_decode_result_floors(tagged, &flushed)) {
+        flush_hear(shard, flushed);
+        message.result.carries_floors = true;
     }
     if (source->lane == NULL) {
         large_reads_mail_received(shard, &message.result);

@@ -197,21 +197,9 @@ static bool sends_present_time(const struct shard *shard, struct node_id leader)
            (member_index_equal(member, shard->self) || shard->peers[member.value].version >= PROTOCOL_WITH_REWINDS);
 }
 
-static void hear_floors(struct shard *shard, struct view encoded) {
-    struct reader reader = reader_of(encoded);
-    const struct hybrid_time least = {read_u64(&reader)};
-    const struct floors floors = floors_decode_rest(&reader, least);
-    if (reader_finished(&reader)) {
-        flush_hear(shard, floors);
-    }
-}
-
 /* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
-void transaction_commit_note_lock(struct shard *shard, struct transaction_key *key, const struct held_message *held,
-                                  const struct result *result) {
-    if (result->detail.size > 0) {
-        hear_floors(shard, result->detail);
-    }
+void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
+                                  const struct held_message *held, const struct result *result) {
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
     key->commit = (struct key_commit){
         .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,

@@ -34,8 +34,8 @@
 #include "wire/group_message.h"
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
-void transaction_commit_note_lock(struct shard *shard, struct transaction_key *key, const struct held_message *held,
-                                  const struct result *result);
+void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
+                                  const struct held_message *held, const struct result *result);
 void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes);
 /* `before` is the object as it was read. Returns false if a tree node is not in memory, which is noted in the draft's
  * `trees` as for a command. The call can then be repeated. The run may be suspended while it loads nodes, so the

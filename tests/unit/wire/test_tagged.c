@@ -80,6 +80,34 @@ static void a_ping_has_its_fields_only_if_the_peer_can_skip_them(void **state) {
     }
 }
 
+static void flush_timestamps_leave_the_body_of_a_result_unchanged(void **state) {
+    (void)state;
+    struct floors sent = floors_at(DATABASES_ALL, (struct hybrid_time){5});
+    sent.of[DATABASE_COUNT - 1].value = 9;
+    for (int has_field = 0; has_field <= 1; has_field++) {
+        const struct message_result message = {
+            .request = 7,
+            .result = {.outcome = OUTCOME_DONE, .carries_floors = true, .detail = VIEW("t")},
+            .flushed = has_field ? &sent : NULL};
+        const uint8_t body[] = {7, OUTCOME_DONE, 0, 0, 1, 't'};
+        struct frame_reader reader = {0};
+        struct buffer frames = {0};
+        struct frame frame;
+        struct floors floors;
+        message_encode_result(&frames, &message);
+        assert_int_equal(read_first(&reader, &frames, &frame), FRAME_READY);
+        assert_true(view_equal(frame.body, view_of(body, sizeof(body))));
+        assert_int_equal(message_decode_result_floors(frame.tagged, &floors), has_field);
+        if (has_field) {
+            assert_memory_equal(&floors, &sent, sizeof(sent));
+        } else {
+            assert_int_equal(buffer_size(&frames), FRAME_HEADER_BYTES + sizeof(body));
+        }
+        buffer_release(&frames);
+        frame_reader_release(&reader);
+    }
+}
+
 static void a_member_record_skips_unknown_fields(void **state) {
     (void)state;
     const struct member_record sent = {.addresses = {"a:1", "a:2"},
@@ -100,6 +128,7 @@ int main(void) {
         cmocka_unit_test(fields_can_cross_the_end_of_a_frame),
         cmocka_unit_test(fields_that_are_longer_than_their_message_are_corrupt),
         cmocka_unit_test(a_ping_has_its_fields_only_if_the_peer_can_skip_them),
+        cmocka_unit_test(flush_timestamps_leave_the_body_of_a_result_unchanged),
         cmocka_unit_test(a_member_record_skips_unknown_fields),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
