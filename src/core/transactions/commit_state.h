@@ -36,6 +36,7 @@ struct transaction_commit {
     struct list_node *next; /* the first key whose batch has not been sent */
     uint64_t label;         /* the garbage-collection epoch before the first key was locked */
     struct instant locking_since;
+    uint64_t membership;                   /* the version of the membership log at that time */
     bool has_leaders_time;                 /* a leader has granted a lock, and its time has been taken */
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */

@@ -181,7 +181,8 @@ static void abandon_record(struct shard *shard, struct transaction_commit *commi
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction) {
     abandon_record(shard, &transaction->commit);
-    transaction->commit = (struct transaction_commit){.label = shard->label->now, .locking_since = shard_now(shard)};
+    transaction->commit = (struct transaction_commit){
+        .label = shard->label->now, .locking_since = shard_now(shard), .membership = ring_version(shard->ring)};
 }
 
 void transaction_commit_release(struct shard *shard, struct transaction *transaction) {
@@ -391,9 +392,10 @@ static struct origin await_record(const struct shard *shard, struct transaction 
 /* The new coordinator waits only briefly for the locks of the former one (coordinator/handover.h). */
 static bool has_handed_over(const struct shard *shard, const struct transaction_key *key, struct member_index holder) {
     const struct transaction *transaction = key->transaction;
+    const bool may_have_moved = shard->impairment->changed.ns > transaction->commit.locking_since.ns ||
+                                ring_version(shard->ring) != transaction->commit.membership;
     bool is_served;
-    return shard->impairment->changed.ns > transaction->commit.locking_since.ns && transaction->transfer == NULL &&
-           ring_is_local(shard->ring, holder) &&
+    return may_have_moved && transaction->transfer == NULL && ring_is_local(shard->ring, holder) &&
            !member_index_equal(holder, lanes_primary(shard, key->partition, &is_served));
 }
 
