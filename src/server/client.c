@@ -136,108 +136,59 @@ static int send_bytes(const struct client *client, struct view bytes, int64_t de
     return 0;
 }
 
-static bool receive_plain(struct client *client, struct buffer *to, int64_t deadline_ms) {
-    for (;;) {
-        ssize_t got = recv(client->descriptor, buffer_reserve(to, 65536), 65536, 0);
-        if (got > 0) {
-            buffer_commit(to, (size_t)got);
-            return true;
-        }
-        if (got == 0) {
-            return fail(client, "the connection was closed before the reply arrived");
-        }
+/* Appends what has arrived to the input, without waiting. Returns what recv() does, or 0 once TLS has ended. */
+static ssize_t receive_now(struct client *client) {
+    enum { READ_BYTES = 65536 };
+    if (client->tls != NULL && client_tls_state(client->tls) >= CLIENT_TLS_ENDED) {
+        return 0;
+    }
+    uint8_t *bytes = buffer_reserve(&client->input, READ_BYTES);
+    ssize_t got = recv(client->descriptor, bytes, READ_BYTES, MSG_DONTWAIT);
+    if (got > 0 && client->tls != NULL) {
+        client_tls_decrypt(client->tls, view_of(bytes, (size_t)got), &client->input);
+    } else if (got > 0) {
+        buffer_commit(&client->input, (size_t)got);
+    }
+    return got;
+}
+
+/* Also sends TLS' own messages. A failure of TLS is reported after its alert, so that the server can log the reason. */
+static bool send_all(struct client *client, struct view bytes, int64_t deadline_ms) {
+    int error = send_bytes(client, client->tls != NULL ? client_tls_encrypt(client->tls, bytes) : bytes, deadline_ms);
+    if (error != 0) {
+        /* A server that requires a certificate sends its alert and closes after the client has begun to send. */
+        (void)receive_now(client);
+    }
+    if (client->tls != NULL && client_tls_state(client->tls) == CLIENT_TLS_FAILED) {
+        return fail(client, "%s %s", client->name, client_tls_problem(client->tls));
+    }
+    return error == 0 || fail(client, "cannot send: %s", strerror(error));
+}
+
+static bool receive_some(struct client *client, int64_t deadline_ms) {
+    if (client->tls != NULL && !send_all(client, VIEW(""), deadline_ms)) {
+        return false;
+    }
+    ssize_t got;
+    while ((got = receive_now(client)) < 0) {
         if (errno != EINTR && (errno != EAGAIN || !wait_for(client->descriptor, POLLIN, deadline_ms))) {
             return fail(client, "no answer: %s", strerror(errno));
         }
     }
+    return got > 0 || fail(client, "the connection was closed before the reply arrived");
 }
 
-/* ---- TLS ---- */
-
-/* A server that wants a certificate says so after the client has begun to send, and closes: what it said is still
- * there to be read. */
-static bool take_last_words(struct client *client) {
-    uint8_t bytes[1024];
-    ssize_t got = recv(client->descriptor, bytes, sizeof(bytes), MSG_DONTWAIT);
-    if (got <= 0) {
-        return false;
-    }
-    client_tls_give_input(client->tls, view_of(bytes, (size_t)got));
-    return client_tls_read(client->tls, &client->input) == CLIENT_TLS_FAILED;
-}
-
-static bool flush_tls(struct client *client, int64_t deadline_ms) {
-    struct buffer output = {0};
-    client_tls_take_output(client->tls, &output);
-    int error = send_bytes(client, buffer_view(&output), deadline_ms);
-    buffer_release(&output);
-    if (error == 0) {
-        return true;
-    }
-    return take_last_words(client) ? fail(client, "%s %s", client->name, client_tls_problem(client->tls))
-                                   : fail(client, "cannot send: %s", strerror(error));
-}
-
-/* Sends what there is, and waits for more. */
-static bool exchange_more(struct client *client, int64_t deadline_ms) {
-    struct buffer input = {0};
-    bool has_more = flush_tls(client, deadline_ms) && receive_plain(client, &input, deadline_ms);
-    if (has_more) {
-        client_tls_give_input(client->tls, buffer_view(&input));
-    }
-    buffer_release(&input);
-    return has_more;
-}
-
-static bool fail_tls(struct client *client) {
-    struct buffer alert = {0};
-    client_tls_take_output(client->tls, &alert);
-    (void)send_bytes(client, buffer_view(&alert), clock_now_ms()); /* so that its log says why, too */
-    buffer_release(&alert);
-    return fail(client, "%s %s", client->name, client_tls_problem(client->tls));
-}
-
-static bool greet(struct client *client, const char *host, int64_t deadline_ms) {
-    enum client_tls_status status;
+static bool start_tls(struct client *client, const char *host, int64_t deadline_ms) {
     client->tls = client_tls_new(client->login->trust, host);
-    while ((status = client_tls_greet(client->tls)) == CLIENT_TLS_MORE) {
-        if (!exchange_more(client, deadline_ms)) {
+    while (client_tls_state(client->tls) == CLIENT_TLS_HANDSHAKE) {
+        if (!receive_some(client, deadline_ms)) {
             size_t size = strlen(client->error);
             (void)snprintf(client->error + size, sizeof(client->error) - size, "; check that %s has TLS enabled",
                            client->name);
             return false;
         }
     }
-    return status == CLIENT_TLS_DONE ? flush_tls(client, deadline_ms) : fail_tls(client);
-}
-
-static bool send_all(struct client *client, struct view bytes, int64_t deadline_ms) {
-    if (client->tls == NULL) {
-        int error = send_bytes(client, bytes, deadline_ms);
-        return error == 0 || fail(client, "cannot send: %s", strerror(error));
-    }
-    return client_tls_write(client->tls, bytes) == CLIENT_TLS_DONE ? flush_tls(client, deadline_ms) : fail_tls(client);
-}
-
-static bool receive_some(struct client *client, int64_t deadline_ms) {
-    if (client->tls == NULL) {
-        return receive_plain(client, &client->input, deadline_ms);
-    }
-    for (;;) {
-        switch (client_tls_read(client->tls, &client->input)) {
-        case CLIENT_TLS_DONE:
-            return true;
-        case CLIENT_TLS_ENDED:
-            return fail(client, "the connection was closed before the reply arrived");
-        case CLIENT_TLS_FAILED:
-            return fail_tls(client);
-        case CLIENT_TLS_MORE:
-            break;
-        }
-        if (!exchange_more(client, deadline_ms)) {
-            return false;
-        }
-    }
+    return send_all(client, VIEW(""), deadline_ms);
 }
 
 /* ---- requests ---- */
@@ -281,26 +232,11 @@ bool client_ask(struct client *client, const struct view *arguments, size_t coun
 }
 
 bool client_poll(struct client *client) {
-    uint8_t bytes[65536];
     buffer_consume(&client->input, client->consumed);
     client->consumed = 0;
-    ssize_t got = recv(client->descriptor, bytes, sizeof(bytes), MSG_DONTWAIT);
-    if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
-        return fail(client, "the connection was closed");
-    }
-    struct view received = view_of(bytes, got < 0 ? 0 : (size_t)got);
-    if (client->tls == NULL) {
-        buffer_append_view(&client->input, received);
-        return true;
-    }
-    if (received.size > 0) {
-        client_tls_give_input(client->tls, received);
-    }
-    enum client_tls_status status;
-    do {
-        status = client_tls_read(client->tls, &client->input);
-    } while (status == CLIENT_TLS_DONE);
-    return status == CLIENT_TLS_MORE || fail(client, "the connection was closed");
+    ssize_t got = receive_now(client);
+    bool is_open = got > 0 || (got < 0 && (errno == EAGAIN || errno == EINTR));
+    return is_open || fail(client, "the connection was closed");
 }
 
 /* ---- connecting ---- */
@@ -338,6 +274,6 @@ bool client_connect(struct client *client, const char *host, uint16_t port, int 
     }
     (void)snprintf(client->name, sizeof(client->name), "%s:%u", host, port);
     return connect_to_host(client, host, port, timeout_ms) &&
-           (login == NULL || login->trust == NULL || greet(client, host, deadline_ms)) &&
+           (login == NULL || login->trust == NULL || start_tls(client, host, deadline_ms)) &&
            (login == NULL || login->password == NULL || log_in(client, timeout_ms));
 }

@@ -4,7 +4,6 @@
 #include "base/heap.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -23,6 +22,8 @@ struct client_tls {
     SSL *ssl;
     BIO *input; /* owned by `ssl`, as is the output */
     BIO *output;
+    struct buffer encrypted; /* what client_tls_encrypt() returned last */
+    enum client_tls_state state;
     char problem[CLIENT_TLS_PROBLEM_SIZE];
 };
 
@@ -143,7 +144,7 @@ static const char *alert_problem(unsigned long error, bool is_source) {
     }
 }
 
-static enum client_tls_status fail(struct client_tls *tls) {
+static void fail(struct client_tls *tls) {
     unsigned long error = ERR_peek_last_error();
     const char *known = certificate_problem(SSL_get_verify_result(tls->ssl), tls->server != TLS_SERVER_NODE);
     known = known == NULL ? alert_problem(error, tls->server != TLS_SERVER_NODE) : known;
@@ -153,21 +154,23 @@ static enum client_tls_status fail(struct client_tls *tls) {
         (void)snprintf(tls->problem, sizeof(tls->problem), "closed the TLS connection: %s", reason());
     }
     ERR_clear_error();
-    return CLIENT_TLS_FAILED;
+    tls->state = CLIENT_TLS_FAILED;
 }
 
-static enum client_tls_status judge(struct client_tls *tls, int returned) {
-    if (returned > 0) {
-        return CLIENT_TLS_DONE;
+/* Updates the state from what SSL_connect() or SSL_read() returned. */
+static void note_result(struct client_tls *tls, int returned) {
+    const int error = SSL_get_error(tls->ssl, returned);
+    if (error == SSL_ERROR_NONE) {
+        tls->state = CLIENT_TLS_OPEN;
+    } else if (error == SSL_ERROR_ZERO_RETURN && tls->state == CLIENT_TLS_OPEN) {
+        tls->state = CLIENT_TLS_ENDED;
+    } else if (error != SSL_ERROR_WANT_READ) {
+        fail(tls);
     }
-    switch (SSL_get_error(tls->ssl, returned)) {
-    case SSL_ERROR_WANT_READ:
-        return CLIENT_TLS_MORE;
-    case SSL_ERROR_ZERO_RETURN:
-        return CLIENT_TLS_ENDED;
-    default:
-        return fail(tls);
-    }
+}
+
+enum client_tls_state client_tls_state(const struct client_tls *tls) {
+    return tls->state;
 }
 
 const char *client_tls_problem(const struct client_tls *tls) {
@@ -194,49 +197,43 @@ struct client_tls *client_tls_new(const struct client_trust *trust, const char *
         (void)X509_VERIFY_PARAM_set1_host(SSL_get0_param(tls->ssl), NULL, 0);
     }
     ERR_clear_error();
+    note_result(tls, SSL_connect(tls->ssl));
     return tls;
 }
 
 void client_tls_free(struct client_tls *tls) {
     if (tls != NULL) {
         SSL_free(tls->ssl);
+        buffer_release(&tls->encrypted);
         heap_give(tls);
     }
 }
 
-enum client_tls_status client_tls_greet(struct client_tls *tls) {
+struct view client_tls_encrypt(struct client_tls *tls, struct view bytes) {
+    size_t size;
     ERR_clear_error();
-    return judge(tls, SSL_connect(tls->ssl));
+    if (bytes.size > 0 && tls->state != CLIENT_TLS_FAILED &&
+        SSL_write_ex(tls->ssl, bytes.data, bytes.size, &size) != 1) {
+        fail(tls);
+    }
+    buffer_clear(&tls->encrypted);
+    while (BIO_read_ex(tls->output, buffer_reserve(&tls->encrypted, PIECE_BYTES), PIECE_BYTES, &size) == 1) {
+        buffer_commit(&tls->encrypted, size);
+    }
+    return buffer_view(&tls->encrypted);
 }
 
-enum client_tls_status client_tls_write(struct client_tls *tls, struct view bytes) {
-    size_t written;
-    ERR_clear_error();
-    return bytes.size == 0 || SSL_write_ex(tls->ssl, bytes.data, bytes.size, &written) == 1 ? CLIENT_TLS_DONE
-                                                                                            : fail(tls);
-}
-
-enum client_tls_status client_tls_read(struct client_tls *tls, struct buffer *to) {
-    size_t before = buffer_size(to);
-    int got;
-    do {
+void client_tls_decrypt(struct client_tls *tls, struct view bytes, struct buffer *to) {
+    int got = BIO_write(tls->input, bytes.data, (int)bytes.size);
+    ENSURE((size_t)got == bytes.size);
+    if (tls->state == CLIENT_TLS_HANDSHAKE) {
+        ERR_clear_error();
+        note_result(tls, SSL_connect(tls->ssl));
+    }
+    while (tls->state == CLIENT_TLS_OPEN && got > 0) {
         ERR_clear_error();
         got = SSL_read(tls->ssl, buffer_reserve(to, PIECE_BYTES), PIECE_BYTES);
         buffer_commit(to, got > 0 ? (size_t)got : 0);
-    } while (got > 0);
-    /* An end or a failure behind them is told again by the next call. */
-    return buffer_size(to) > before ? CLIENT_TLS_DONE : judge(tls, got);
-}
-
-void client_tls_take_output(struct client_tls *tls, struct buffer *to) {
-    int got;
-    while ((got = BIO_read(tls->output, buffer_reserve(to, PIECE_BYTES), PIECE_BYTES)) > 0) {
-        buffer_commit(to, (size_t)got);
+        note_result(tls, got);
     }
-}
-
-void client_tls_give_input(struct client_tls *tls, struct view bytes) {
-    int size = bytes.size < INT_MAX ? (int)bytes.size : INT_MAX;
-    int written = BIO_write(tls->input, bytes.data, size);
-    ENSURE(written == size && (size_t)size == bytes.size);
 }

@@ -28,23 +28,19 @@ struct client_tls;
 struct client_tls *client_tls_new(const struct client_trust *trust, const char *host);
 void client_tls_free(struct client_tls *tls);
 
-enum client_tls_status {
-    CLIENT_TLS_DONE,
-    CLIENT_TLS_MORE,   /* send what is to be sent, then give what is received */
+enum client_tls_state {
+    CLIENT_TLS_HANDSHAKE,
+    CLIENT_TLS_OPEN,
     CLIENT_TLS_ENDED,  /* the server has closed its end in good order */
     CLIENT_TLS_FAILED, /* client_tls_problem() */
 };
 
-/* Until DONE, before anything else. */
-enum client_tls_status client_tls_greet(struct client_tls *tls);
-/* Encrypts; DONE or FAILED. */
-enum client_tls_status client_tls_write(struct client_tls *tls, struct view bytes);
-/* Appends what was received so far; DONE: at least a byte. */
-enum client_tls_status client_tls_read(struct client_tls *tls, struct buffer *to);
+enum client_tls_state client_tls_state(const struct client_tls *tls);
 
-/* The wire. */
-void client_tls_take_output(struct client_tls *tls, struct buffer *to);
-void client_tls_give_input(struct client_tls *tls, struct view bytes);
+/* Returns all that must be sent, including handshake messages and alerts. The result lasts until the next call. */
+struct view client_tls_encrypt(struct client_tls *tls, struct view bytes);
+/* Takes received bytes, and appends their plaintext to `to`. The bytes may be in the reserved space of `to`. */
+void client_tls_decrypt(struct client_tls *tls, struct view bytes, struct buffer *to);
 
 /* What went wrong, and what to do, as a sentence that begins behind the server's address. */
 const char *client_tls_problem(const struct client_tls *tls);
