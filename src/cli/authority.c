@@ -6,9 +6,9 @@
 #include <openssl/pem.h>
 #include <stdio.h>
 #include <strings.h>
-#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <stdlib.h>
 
 static bool make_path(char path[CONFIG_PATH_SIZE], const char *folder, const char *name, const char *ending,
                       struct certificate_error *ret_error) {
@@ -31,15 +31,11 @@ bool authority_found(const char *folder, uint32_t days, struct certificate_error
     struct certificate_order order = {.kind = CERTIFICATE_OF_AUTHORITY, .days = days};
     struct certificate authority;
     struct issued paths;
-    uint32_t number;
     if (!make_folder(folder, ret_error)) {
         return false;
     }
-    if (getrandom(&number, sizeof(number), 0) != (ssize_t)sizeof(number)) {
-        return certificate_fail(ret_error, "cannot get random numbers: %s", strerror(errno));
-    }
     /* Who trusts an old authority and its successor finds the right one by its name. */
-    (void)snprintf(order.name, sizeof(order.name), "Gramme authority %08x", number);
+    (void)snprintf(order.name, sizeof(order.name), "Gramme authority %08x", arc4random());
     if (!find_authority(folder, &paths, ret_error) || !certificate_make(&order, NULL, &authority, ret_error)) {
         return false;
     }

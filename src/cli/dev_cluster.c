@@ -163,12 +163,13 @@ struct birth {
     char nodes[DEV_NODES_MOST][NODE_ID_TEXT_SIZE];
 };
 
-static bool draw_birth(struct birth *birth, uint32_t nodes) {
-    bool drawn = draw_id(birth->cluster) && draw_id(birth->secret) && draw_id(birth->dynamodb_secret);
-    for (uint32_t i = 0; drawn && i < nodes; i++) {
-        drawn = draw_id(birth->nodes[i]);
+static void draw_birth(struct birth *birth, uint32_t nodes) {
+    draw_id(birth->cluster);
+    draw_id(birth->secret);
+    draw_id(birth->dynamodb_secret);
+    for (uint32_t i = 0; i < nodes; i++) {
+        draw_id(birth->nodes[i]);
     }
-    return drawn;
 }
 
 static void write_regions(FILE *file, const struct dev_cluster *cluster, uint32_t replicas, uint32_t own) {
@@ -310,9 +311,7 @@ static bool make_cluster(struct dev_cluster *cluster, const char *marker, const 
         return fail(cluster, EXIT_CODE_USAGE, "--nodes counts for each region, which makes %u nodes; the limit is %d",
                     cluster->node_count, DEV_NODES_MOST / 2);
     }
-    if (!draw_birth(&birth, cluster->node_count)) {
-        return fail(cluster, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
-    }
+    draw_birth(&birth, cluster->node_count);
     name_nodes(cluster, shape->base_port != 0 ? shape->base_port : 7001);
     assign_regions(cluster);
     for (uint32_t i = 0; i < cluster->node_count; i++) {

@@ -215,9 +215,9 @@ static int write_founded(struct new_nodes *nodes, FILE *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
     char dynamodb_secret[NODE_ID_TEXT_SIZE];
-    if (!draw_id(cluster) || !draw_id(secret) || !draw_id(dynamodb_secret)) {
-        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
-    }
+    draw_id(cluster);
+    draw_id(secret);
+    draw_id(dynamodb_secret);
     (void)fprintf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
     (void)fprintf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
     (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\ndynamodb-tables-grow yes\n", DEV_MOVED_PORT_STEP);
@@ -507,17 +507,15 @@ static void choose_dynamodb_ports(struct new_nodes *nodes) {
 }
 
 /* Ids, a password, ports, and whether others than this machine will come. */
-static int begin(struct new_nodes *nodes) {
-    bool is_drawn = draw_id(nodes->password);
+static void begin(struct new_nodes *nodes) {
+    draw_id(nodes->password);
     choose_dynamodb_ports(nodes);
     for (size_t i = 0; i < nodes->count; i++) {
         bool is_far = !config_is_loopback(nodes->nodes[i].address);
         nodes->speaks_tls = nodes->speaks_tls || (is_far && !nodes->is_insecure);
-        is_drawn = is_drawn && draw_id(nodes->nodes[i].id);
+        draw_id(nodes->nodes[i].id);
         nodes->nodes[i].http_port = choose_http_port(nodes, &nodes->nodes[i]);
     }
-    return is_drawn ? EXIT_CODE_OK
-                    : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot get random numbers: %s", strerror(errno));
 }
 
 static int look_at_or_make(struct new_nodes *nodes, const struct new_node *node, const char *shared, bool is_made) {
@@ -552,7 +550,7 @@ static int look_at_service(struct new_nodes *nodes) {
 int new_nodes_make(struct new_nodes *nodes, const char *folder) {
     char *shared = NULL;
     int code = nodes->is_service ? look_at_service(nodes) : EXIT_CODE_OK;
-    code = code == EXIT_CODE_OK ? begin(nodes) : code;
+    begin(nodes);
     code = code == EXIT_CODE_OK ? name_folders(nodes, folder) : code;
     code = code == EXIT_CODE_OK ? write_shared(nodes, &shared) : code;
     for (size_t i = 0; code == EXIT_CODE_OK && i < nodes->count; i++) {

@@ -4,16 +4,12 @@
 
 #include "base/identity.h"
 
-#include <sys/random.h>
+#include <stdlib.h>
 
-/* False, with errno, when there is no randomness to be had. */
-static inline bool draw_id(char text[NODE_ID_TEXT_SIZE]) {
+static inline void draw_id(char text[NODE_ID_TEXT_SIZE]) {
     struct node_id id;
-    if (getrandom(id.bytes, sizeof(id.bytes), 0) != (ssize_t)sizeof(id.bytes)) {
-        return false;
-    }
+    arc4random_buf(id.bytes, sizeof(id.bytes));
     node_id_to_text(id, text);
-    return true;
 }
 
 #endif

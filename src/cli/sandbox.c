@@ -14,7 +14,8 @@ static void set_environment(uint32_t port, bool is_insecure) {
     enum { AS_DEFAULT, ALWAYS };
     char text[128];
     for (size_t i = 0; i < sizeof(drawn) / sizeof(drawn[0]); i++) {
-        (void)setenv(drawn[i], draw_id(text) ? text : "", ALWAYS); /* config_load() reports an empty id */
+        draw_id(text);
+        (void)setenv(drawn[i], text, ALWAYS);
     }
     (void)snprintf(text, sizeof(text), "${GRAMME_NODE_ID} local 1 127.0.0.1:%u 127.0.0.1:%u", port,
                    port + DEV_PEER_PORT_STEP);

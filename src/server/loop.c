@@ -20,11 +20,9 @@
 #include "server/password_thread.h"
 #include "server/slice.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 #include <unistd.h>
 
 enum {
@@ -142,12 +140,7 @@ static enum password_outcome driver_ask_password(void *self, struct view questio
 
 static void driver_draw(void *self, uint8_t *ret_bytes, size_t size) {
     (void)self;
-    while (size > 0) {
-        ssize_t drawn = getrandom(ret_bytes, size, 0);
-        ENSURE(drawn > 0 || errno == EINTR);
-        ret_bytes += drawn > 0 ? drawn : 0;
-        size -= drawn > 0 ? (size_t)drawn : 0;
-    }
+    arc4random_buf(ret_bytes, size);
 }
 
 static void log_damaged(const struct loop *loop, struct view key) {

@@ -8,7 +8,6 @@
 #include <openssl/crypto.h>
 
 #include <errno.h>
-#include <sys/random.h>
 
 enum {
     WAITING_MOST = 64, /* different questions: three seconds */
@@ -216,10 +215,7 @@ struct password_thread *password_thread_new(struct view cluster) {
     list_init(&passwords->answered);
     pthread_mutex_init(&passwords->mutex, NULL);
     pthread_cond_init(&passwords->has_work, NULL);
-    if (getrandom(&passwords->secret, sizeof(passwords->secret), 0) != (ssize_t)sizeof(passwords->secret)) {
-        free(passwords);
-        return NULL;
-    }
+    arc4random_buf(&passwords->secret, sizeof(passwords->secret));
     int status = pthread_create(&passwords->thread, NULL, run, passwords);
     if (status != 0) {
         free(passwords);
