@@ -5,6 +5,8 @@
 #include "cli/ports.h"
 #include "cli/random_id.h"
 #include "server/memory.h"
+#include "server/buffer_printf.h"
+#include "server/folder.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -172,83 +174,71 @@ static void draw_birth(struct birth *birth, uint32_t nodes) {
     }
 }
 
-static void write_regions(FILE *file, const struct dev_cluster *cluster, uint32_t replicas, uint32_t own) {
+static void write_regions(struct buffer *text, const struct dev_cluster *cluster, uint32_t replicas, uint32_t own) {
     if (cluster->region_count == 0) {
-        fprintf(file, "replicas %u\n", replicas);
+        buffer_printf(text, "replicas %u\n", replicas);
         return;
     }
     for (uint32_t i = 0; i < cluster->node_count; i += cluster->node_count / cluster->region_count) {
-        fprintf(file, "region %s %u\n", cluster->nodes[i].region, replicas);
+        buffer_printf(text, "region %s %u\n", cluster->nodes[i].region, replicas);
     }
-    fprintf(file, "listen-peers 127.0.0.1:%u\n", cluster->nodes[own].proxied_port);
+    buffer_printf(text, "listen-peers 127.0.0.1:%u\n", cluster->nodes[own].proxied_port);
     for (const struct dev_node *other = cluster->nodes; other < cluster->nodes + cluster->node_count; other++) {
         if (strcmp(other->region, cluster->nodes[own].region) == 0) {
-            fprintf(file, "peer-route 127.0.0.1:%u 127.0.0.1:%u\n", other->peer_port, other->proxied_port);
+            buffer_printf(text, "peer-route 127.0.0.1:%u 127.0.0.1:%u\n", other->peer_port, other->proxied_port);
         }
     }
 }
 
-static void write_config(FILE *file, const struct dev_cluster *cluster, const struct birth *birth,
+static void write_config(struct buffer *text, const struct dev_cluster *cluster, const struct birth *birth,
                          const struct dev_shape *shape, uint32_t own) {
-    fprintf(file, "# Created by 'gramme dev'. After editing, validate it with 'gramme check-config FILE'.\n");
-    fprintf(file, "cluster-id %s\ncluster-secret %s\nnode-id %s\n", birth->cluster, birth->secret, birth->nodes[own]);
-    fprintf(file, "data \"%s/data\"\n", cluster->nodes[own].folder);
-    fprintf(file, "storage %s\n", shape->storage != NULL ? shape->storage : "rocksdb");
-    fprintf(file, "durability %s\n", shape->durability != NULL ? shape->durability : "sync");
-    fprintf(file, "shards %u\n", shape->shards != 0 ? shape->shards : 1);
-    write_regions(file, cluster, shape->replicas != 0 ? shape->replicas : 3, own);
+    buffer_printf(text, "# Created by 'gramme dev'. After editing, validate it with 'gramme check-config FILE'.\n");
+    buffer_printf(text, "cluster-id %s\ncluster-secret %s\nnode-id %s\n", birth->cluster, birth->secret,
+                  birth->nodes[own]);
+    buffer_printf(text, "data \"%s/data\"\n", cluster->nodes[own].folder);
+    buffer_printf(text, "storage %s\n", shape->storage != NULL ? shape->storage : "rocksdb");
+    buffer_printf(text, "durability %s\n", shape->durability != NULL ? shape->durability : "sync");
+    buffer_printf(text, "shards %u\n", shape->shards != 0 ? shape->shards : 1);
+    write_regions(text, cluster, shape->replicas != 0 ? shape->replicas : 3, own);
     if (shape->consistency != NULL && strcmp(shape->consistency, consistency_names[CONSISTENCY_LINEARIZABLE]) == 0) {
-        fprintf(file, "consistency linearizable\n");
+        buffer_printf(text, "consistency linearizable\n");
         if (cluster->region_count > 0) {
-            fprintf(file, "home-region %s\n", cluster->nodes[0].region);
+            buffer_printf(text, "home-region %s\n", cluster->nodes[0].region);
         }
     }
     if (shape->read_quorum != 0) {
-        fprintf(file, "read-quorum %u\n", shape->read_quorum);
+        buffer_printf(text, "read-quorum %u\n", shape->read_quorum);
     }
     if (shape->write_quorum != 0) {
-        fprintf(file, "write-quorum %u\n", shape->write_quorum);
+        buffer_printf(text, "write-quorum %u\n", shape->write_quorum);
     }
     if (cluster->nodes[own].unix_socket[0] != '\0') {
-        fprintf(file, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
+        buffer_printf(text, "unix-socket \"%s\"\n", cluster->nodes[own].unix_socket);
     }
-    fprintf(file, "http-port %u\n", cluster->nodes[own].http_port);
-    (void)fprintf(file, "dynamodb-port %u\ndynamodb-secret %s\ndynamodb-tables-grow yes\n",
+    buffer_printf(text, "http-port %u\n", cluster->nodes[own].http_port);
+    buffer_printf(text, "dynamodb-port %u\ndynamodb-secret %s\ndynamodb-tables-grow yes\n",
                   cluster->nodes[own].dynamodb_port, birth->dynamodb_secret);
     /* The nodes share one machine or cgroup, and each would otherwise size its cache as if it were alone. */
-    fprintf(file, "object-buffer %llumb\n",
-            (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
-    fprintf(file, "empty-folder stop\n");
-    fprintf(file, "redis-mode %s\n", shape->redis_mode != NULL ? shape->redis_mode : "standalone");
-    fprintf(file, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
+    buffer_printf(text, "object-buffer %llumb\n",
+                  (unsigned long long)(memory_of_machine() / 3 / cluster->node_count >> 20) + 1);
+    buffer_printf(text, "empty-folder stop\n");
+    buffer_printf(text, "redis-mode %s\n", shape->redis_mode != NULL ? shape->redis_mode : "standalone");
+    buffer_printf(text, "answers-for cluster\nmoved-port-offset %u\n", (unsigned)DEV_MOVED_PORT_STEP);
     for (uint32_t i = 0; i < cluster->node_count; i++) {
-        fprintf(file, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i], cluster->nodes[i].region,
-                cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port, cluster->nodes[i].peer_port);
+        buffer_printf(text, "member %s %s%slocal 1 127.0.0.1:%u 127.0.0.1:%u\n", birth->nodes[i],
+                      cluster->nodes[i].region, cluster->region_count > 0 ? "/" : "", cluster->nodes[i].client_port,
+                      cluster->nodes[i].peer_port);
     }
-}
-
-/* The text of a node's gramme.conf, for the caller to free; NULL when there is no memory for it. */
-static char *config_text(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
-                         uint32_t own) {
-    char *text = NULL;
-    size_t size;
-    FILE *file = open_memstream(&text, &size);
-    if (file != NULL) {
-        write_config(file, cluster, birth, shape, own);
-    }
-    return (file != NULL && fclose(file) == 0) || fail(cluster, EXIT_CODE_FAILURE, "out of memory") ? text : NULL;
 }
 
 /* Nothing is made of options that contradict each other. */
 static bool check_shape(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape) {
     struct config config;
     struct config_error error;
-    char *text = config_text(cluster, birth, shape, 0);
-    if (text == NULL) {
-        return false;
-    }
-    bool legal = config_parse(view_of_string(text), "gramme.conf", &config, &error);
-    free(text);
+    struct buffer text = {0};
+    write_config(&text, cluster, birth, shape, 0);
+    bool legal = config_parse(buffer_view(&text), "gramme.conf", &config, &error);
+    buffer_release(&text);
     if (!legal) {
         const char *sentence = strstr(error.text, ": ");
         return fail(cluster, EXIT_CODE_USAGE, "these options conflict: %s",
@@ -259,15 +249,10 @@ static bool check_shape(struct dev_cluster *cluster, const struct birth *birth, 
 }
 
 /* Flushed to the disk: a power cut must not leave a node with data and without its identity. */
-static bool write_file(struct dev_cluster *cluster, const char *path, const char *text) {
-    int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    size_t size = strlen(text);
-    bool written = descriptor >= 0 && write(descriptor, text, size) == (ssize_t)size && fsync(descriptor) == 0;
-    int error = errno;
-    if (descriptor >= 0) {
-        close(descriptor);
-    }
-    return written || fail(cluster, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(error));
+static bool write_file(struct dev_cluster *cluster, const char *path, struct view text) {
+    (void)unlink(path); /* an interrupted attempt may have left it */
+    return folder_write_file(path, text) ||
+           fail(cluster, EXIT_CODE_FAILURE, "cannot write %s: %s", path, strerror(errno));
 }
 
 static bool make_node(struct dev_cluster *cluster, const struct birth *birth, const struct dev_shape *shape,
@@ -275,12 +260,13 @@ static bool make_node(struct dev_cluster *cluster, const struct birth *birth, co
     struct dev_node *node = &cluster->nodes[own];
     (void)node_id_from_text(birth->nodes[own], &node->id);
     char path[PATH_MAX];
-    char *text = config_text(cluster, birth, shape, own);
+    struct buffer text = {0};
+    write_config(&text, cluster, birth, shape, own);
     const bool is_written =
-        text != NULL && make_folder(cluster, node->folder) && write_file(cluster, node->config_path, text);
-    free(text);
+        make_folder(cluster, node->folder) && write_file(cluster, node->config_path, buffer_view(&text));
+    buffer_release(&text);
     return is_written && make_folder(cluster, join(path, node->folder, "data")) &&
-           write_file(cluster, join(path, node->folder, "data/" CONFIG_NEW_NODE_FILE), NEW_NODE_TEXT);
+           write_file(cluster, join(path, node->folder, "data/" CONFIG_NEW_NODE_FILE), VIEW(NEW_NODE_TEXT));
 }
 
 static bool is_there(const struct dev_node *node, const char *name) {
@@ -324,7 +310,7 @@ static bool make_cluster(struct dev_cluster *cluster, const char *marker, const 
     }
     char text[64];
     snprintf(text, sizeof(text), "nodes %u\nbase-port %u\n", cluster->node_count, cluster->nodes[0].client_port);
-    return is_made && write_file(cluster, marker, text);
+    return is_made && write_file(cluster, marker, view_of_string(text));
 }
 
 /* --- One that is there ------------------------------------------------------------------------------------------- */

@@ -2,21 +2,10 @@
 
 #include "base/limits.h"
 #include "cli/remote/reply.h"
+#include "server/buffer_printf.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
-
-__attribute__((format(printf, 2, 3))) static void add(struct buffer *text, const char *format, ...) {
-    char line[512];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    if (size > 0) {
-        buffer_append(text, line, (size_t)size < sizeof(line) ? (size_t)size : sizeof(line) - 1);
-    }
-}
 
 static bool is_list(const struct resp_reply *reply) {
     return reply->kind == RESP_REPLY_ARRAY || reply->kind == RESP_REPLY_MAP;
@@ -94,15 +83,15 @@ static const char *reach_of(const struct resp_reply *replica) {
 static void add_value(struct buffer *text, const struct resp_reply *value) {
     int64_t expires = 0;
     int64_t adds = 0;
-    add(text, "    value  %s, %s bytes, hash %s\n", show(value, "type").text, show(value, "bytes").text,
-        show(value, "hash").text);
-    add(text, "           dot %s, written %s + %s\n", show(value, "dot").text, show_time(value, "time-ms").text,
-        show(value, "logical").text);
+    buffer_printf(text, "    value  %s, %s bytes, hash %s\n", show(value, "type").text, show(value, "bytes").text,
+                  show(value, "hash").text);
+    buffer_printf(text, "           dot %s, written %s + %s\n", show(value, "dot").text,
+                  show_time(value, "time-ms").text, show(value, "logical").text);
     if (field_number(value, "adds", &adds)) {
-        add(text, "           adds %s\n", show(value, "adds").text);
+        buffer_printf(text, "           adds %s\n", show(value, "adds").text);
     }
     if (field_number(value, "expires-at-ms", &expires) && expires > 0) {
-        add(text, "           expires %s\n", show_time(value, "expires-at-ms").text);
+        buffer_printf(text, "           expires %s\n", show_time(value, "expires-at-ms").text);
     }
 }
 
@@ -133,10 +122,10 @@ static void add_counts(struct buffer *text, const struct resp_reply *replica) {
     }
     const struct resp_reply *values = reply_field(replica, "values");
     const struct resp_reply *first = reply_item(values, 0);
-    add(text, "    kind %s, elements %s, expires %s\n", show(replica, "kind").text, show(replica, "elements").text,
-        show_time(first, "expires-at-ms").text);
+    buffer_printf(text, "    kind %s, elements %s, expires %s\n", show(replica, "kind").text,
+                  show(replica, "elements").text, show_time(first, "expires-at-ms").text);
     if (field_number(replica, "element-values-differing", &differing) && differing > 0) {
-        add(text, "    values that some replicas lack: %s\n", show(replica, "element-values-differing").text);
+        buffer_printf(text, "    values that some replicas lack: %s\n", show(replica, "element-values-differing").text);
     }
 }
 
@@ -166,11 +155,11 @@ static void add_row(struct buffer *text, const struct resp_reply *replicas, cons
     char name[ELEMENT_NAME_SIZE];
     char content[ELEMENT_TEXT_SIZE];
     bool is_counter = reply_field(value, "adds") != &reply_null;
-    add(text, "%s%s  %-*s", differs ? "!" : " ", holders, ELEMENT_NAME_SIZE - 1,
-        shown(reply_field(value, "name"), name, sizeof(name)));
-    add(text, "  %s%-*s  %s  %s\n", is_counter ? "adds " : "", ELEMENT_TEXT_SIZE - (is_counter ? 6 : 1),
-        shown(reply_field(value, is_counter ? "adds" : "value"), content, sizeof(content)),
-        show_time(value, "time-ms").text, show(value, "dot").text);
+    buffer_printf(text, "%s%s  %-*s", differs ? "!" : " ", holders, ELEMENT_NAME_SIZE - 1,
+                  shown(reply_field(value, "name"), name, sizeof(name)));
+    buffer_printf(text, "  %s%-*s  %s  %s\n", is_counter ? "adds " : "", ELEMENT_TEXT_SIZE - (is_counter ? 6 : 1),
+                  shown(reply_field(value, is_counter ? "adds" : "value"), content, sizeof(content)),
+                  show_time(value, "time-ms").text, show(value, "dot").text);
 }
 
 /* Every element once, with the replicas that have it. */
@@ -193,7 +182,8 @@ static void add_elements(struct buffer *text, const struct resp_reply *replicas)
                 continue;
             }
             if (!has_any) {
-                add(text,
+                buffer_printf(
+                    text,
                     "\nelements (columns: replicas that have it, in the order above; name; value; write time; dot)\n");
             }
             has_any = true;
@@ -202,15 +192,15 @@ static void add_elements(struct buffer *text, const struct resp_reply *replicas)
         }
     }
     if (most > told) {
-        add(text, "  showing %lld of %lld values, starting with those that some replicas lack\n", (long long)told,
-            (long long)most);
+        buffer_printf(text, "  showing %lld of %lld values, starting with those that some replicas lack\n",
+                      (long long)told, (long long)most);
     }
 }
 
 static void add_replica(struct buffer *text, const struct resp_reply *replica) {
-    add(text, "\n%s  %s\n", show(replica, "address").text, show(replica, "node").text);
-    add(text, "    role %s, reachable %s, status %s\n", show(replica, "role").text, reach_of(replica),
-        show(replica, "status").text);
+    buffer_printf(text, "\n%s  %s\n", show(replica, "address").text, show(replica, "node").text);
+    buffer_printf(text, "    role %s, reachable %s, status %s\n", show(replica, "role").text, reach_of(replica),
+                  show(replica, "status").text);
     const struct resp_reply *values = reply_field(replica, "values");
     for (size_t i = 0; i < values->count; i++) {
         if (!is_element(&values->items[i])) {
@@ -219,8 +209,8 @@ static void add_replica(struct buffer *text, const struct resp_reply *replica) {
     }
     add_counts(text, replica);
     if (field_is(replica, "status", "ok")) {
-        add(text, "    context  %s, entries %s\n", show(replica, "context").text,
-            show(replica, "context-entries").text);
+        buffer_printf(text, "    context  %s, entries %s\n", show(replica, "context").text,
+                      show(replica, "context-entries").text);
     }
 }
 
@@ -247,41 +237,42 @@ static void add_verdict(struct buffer *text, const struct resp_reply *replicas, 
             first = first == NULL ? replica : first;
         }
     }
-    add(text, "\n%zu of %zu replicas answered", answered, owners);
+    buffer_printf(text, "\n%zu of %zu replicas answered", answered, owners);
     if (answered > 1) {
         const char *repair = is_linearizable ? "some are behind and will catch up. Only READONLY reads can see that"
                                              : "a read of the key, or anti-entropy, will repair them";
-        add(text, " and %s%s", agree ? "agree" : "differ: ", agree ? "" : repair);
+        buffer_printf(text, " and %s%s", agree ? "agree" : "differ: ", agree ? "" : repair);
     }
-    add(text, ".\n");
+    buffer_printf(text, ".\n");
 }
 
 static void add_leader(struct buffer *text, const struct resp_reply *reply) {
     if (reply_field(reply, "leader") == &reply_null) {
-        add(text, "leader     in the home region, %s; ask a node there\n", show(reply, "home-region").text);
+        buffer_printf(text, "leader     in the home region, %s; ask a node there\n", show(reply, "home-region").text);
         return;
     }
     if (field_is(reply, "leader", "")) {
-        add(text, "leader     none among the replicas that answered; a command on the key starts an election\n");
+        buffer_printf(text,
+                      "leader     none among the replicas that answered; a command on the key starts an election\n");
     } else {
-        add(text, "leader     %s, term %s\n", show(reply, "leader").text, show(reply, "term").text);
+        buffer_printf(text, "leader     %s, term %s\n", show(reply, "leader").text, show(reply, "term").text);
     }
     if (!field_is(reply, "intents", "0")) {
-        add(text, "intents    %s pending in this partition\n", show(reply, "intents").text);
+        buffer_printf(text, "intents    %s pending in this partition\n", show(reply, "intents").text);
     }
 }
 
 static void add_consistency(struct buffer *text, const struct resp_reply *reply, bool is_linearizable) {
     if (field_is(reply, "switching", "1")) {
-        add(text, "keyspace   switching; the key answers BUSY until GRAMME.KEYSPACE has finished\n");
+        buffer_printf(text, "keyspace   switching; the key answers BUSY until GRAMME.KEYSPACE has finished\n");
     } else if (is_linearizable) {
-        add(text, "keyspace   linearizable\n");
-        add(text, "quorum     a majority of the replicas%s\n",
-            field_is(reply, "home-region", "") ? "" : " in the home region");
+        buffer_printf(text, "keyspace   linearizable\n");
+        buffer_printf(text, "quorum     a majority of the replicas%s\n",
+                      field_is(reply, "home-region", "") ? "" : " in the home region");
         add_leader(text, reply);
     } else {
-        add(text, "quorums    R %s, W %s of N %s\n", show(reply, "read-quorum").text, show(reply, "write-quorum").text,
-            show(reply, "n").text);
+        buffer_printf(text, "quorums    R %s, W %s of N %s\n", show(reply, "read-quorum").text,
+                      show(reply, "write-quorum").text, show(reply, "n").text);
     }
 }
 
@@ -290,9 +281,9 @@ bool explain_render(const struct resp_reply *reply, struct buffer *text) {
     if (!is_list(replicas) || reply_field(reply, "partition") == &reply_null) {
         return false;
     }
-    add(text, "key        %s\n", show(reply, "key").text);
-    add(text, "slot       %s\n", show(reply, "slot").text);
-    add(text, "partition  %s, placement mark %s\n", show(reply, "partition").text, show(reply, "mark").text);
+    buffer_printf(text, "key        %s\n", show(reply, "key").text);
+    buffer_printf(text, "slot       %s\n", show(reply, "slot").text);
+    buffer_printf(text, "partition  %s, placement mark %s\n", show(reply, "partition").text, show(reply, "mark").text);
     const bool is_linearizable = field_is(reply, "consistency", "linearizable");
     add_consistency(text, reply, is_linearizable);
     for (size_t i = 0; i < replicas->count; i++) {

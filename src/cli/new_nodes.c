@@ -13,6 +13,7 @@
 #include "server/config/text_file.h"
 #include "server/config/words.h"
 #include "server/folder.h"
+#include "server/buffer_printf.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -122,35 +123,30 @@ static bool is_shared(const struct config *member, struct view line) {
     return false;
 }
 
-static void copy_shared(FILE *to, const struct config *member, struct view text) {
+static void copy_shared(struct buffer *to, const struct config *member, struct view text) {
     struct view line;
     while (line_take(&text, &line)) {
         if (is_shared(member, line)) {
-            (void)fprintf(to, "%.*s\n", (int)line.size, (const char *)line.data);
+            buffer_printf(to, "%.*s\n", (int)line.size, (const char *)line.data);
         }
     }
 }
 
-static bool copy_shared_variables(FILE *to, const struct config *member, struct config_error *ret_error) {
-    struct buffer lines = {0};
+static bool copy_shared_variables(struct buffer *to, const struct config *member, struct config_error *ret_error) {
     bool is_read = true;
     for (size_t i = 0; is_read && i < sizeof(shared_settings) / sizeof(shared_settings[0]); i++) {
         is_read = !config_setting_is_in_environment(member, shared_settings[i]) ||
-                  config_lines_of_variable(shared_settings[i], &lines, ret_error);
+                  config_lines_of_variable(shared_settings[i], to, ret_error);
     }
-    if (buffer_size(&lines) > 0) {
-        (void)fwrite(buffer_view(&lines).data, 1, buffer_size(&lines), to);
-    }
-    buffer_release(&lines);
     return is_read;
 }
 
-static void write_seeds(FILE *to, const struct config *member) {
+static void write_seeds(struct buffer *to, const struct config *member) {
     for (size_t i = 0; i < member->member_count; i++) {
-        (void)fprintf(to, "seed %s\n", member->members[i].client_address);
+        buffer_printf(to, "seed %s\n", member->members[i].client_address);
     }
     for (size_t i = 0; i < member->seed_count; i++) {
-        (void)fprintf(to, "seed %s\n", member->seeds[i]);
+        buffer_printf(to, "seed %s\n", member->seeds[i]);
     }
 }
 
@@ -167,7 +163,7 @@ static void inherit_dynamodb_port(struct new_node *node, const struct config *me
 }
 
 /* The cluster that a node joins: its lines are the same on each of the new nodes. */
-static int write_joined(struct new_nodes *nodes, FILE *to) {
+static int write_joined(struct new_nodes *nodes, struct buffer *to) {
     struct config member;
     struct config_error error;
     struct buffer bytes = {0};
@@ -179,7 +175,7 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     struct node_id id;
     memcpy(id.bytes, member.secrets.cluster.bytes, sizeof(id.bytes));
     node_id_to_text(id, cluster);
-    (void)fprintf(to, "cluster-id %s\n", cluster);
+    buffer_printf(to, "cluster-id %s\n", cluster);
     if (!copy_shared_variables(to, &member, &error)) {
         config_release(&member);
         return new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "%s", error.text);
@@ -199,42 +195,42 @@ static int write_joined(struct new_nodes *nodes, FILE *to) {
     return is_read ? EXIT_CODE_OK : new_nodes_fail(nodes, EXIT_CODE_CONFIGURATION, "cannot read %s", nodes->member);
 }
 
-static void write_regions(const struct new_nodes *nodes, FILE *to) {
+static void write_regions(const struct new_nodes *nodes, struct buffer *to) {
     for (const struct new_node *node = nodes->nodes; node < nodes->nodes + nodes->count; node++) {
         const struct new_node *first = nodes->nodes;
         while (strcmp(first->region, node->region) != 0) {
             first++;
         }
         if (first == node && node->region[0] != '\0') {
-            (void)fprintf(to, "region %s 3\n", node->region);
+            buffer_printf(to, "region %s 3\n", node->region);
         }
     }
 }
 
-static int write_founded(struct new_nodes *nodes, FILE *to) {
+static int write_founded(struct new_nodes *nodes, struct buffer *to) {
     char cluster[NODE_ID_TEXT_SIZE];
     char secret[NODE_ID_TEXT_SIZE];
     char dynamodb_secret[NODE_ID_TEXT_SIZE];
     draw_id(cluster);
     draw_id(secret);
     draw_id(dynamodb_secret);
-    (void)fprintf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
-    (void)fprintf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
-    (void)fprintf(to, "answers-for cluster\nmoved-port-offset %d\ndynamodb-tables-grow yes\n", DEV_MOVED_PORT_STEP);
+    buffer_printf(to, "cluster-id %s\ncluster-secret %s\ndynamodb-secret %s\n", cluster, secret, dynamodb_secret);
+    buffer_printf(to, "redis-mode %s\n", nodes->redis_mode != NULL ? nodes->redis_mode : "standalone");
+    buffer_printf(to, "answers-for cluster\nmoved-port-offset %d\ndynamodb-tables-grow yes\n", DEV_MOVED_PORT_STEP);
     if (nodes->speaks_tls) {
-        (void)fprintf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
+        buffer_printf(to, "tls-clients yes\ntls-auth-clients-user uri\ntls-peers require\nrequirepass %s\n",
                       nodes->password);
     }
     if (nodes->is_linearizable) {
-        (void)fprintf(to, "consistency linearizable\n");
+        buffer_printf(to, "consistency linearizable\n");
     }
     if (nodes->is_linearizable && nodes->nodes[0].region[0] != '\0') {
-        (void)fprintf(to, "home-region %s\n", nodes->nodes[0].region);
+        buffer_printf(to, "home-region %s\n", nodes->nodes[0].region);
     }
     write_regions(nodes, to);
     for (size_t i = 0; i < nodes->count; i++) {
         const struct new_node *node = &nodes->nodes[i];
-        (void)fprintf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
+        buffer_printf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
     }
     return EXIT_CODE_OK;
 }
@@ -246,58 +242,44 @@ static void name_data(const struct new_nodes *nodes, const struct new_node *node
     (void)snprintf(data, PATH_MAX, told != NULL ? "%s" : "%.4000s/data", told != NULL ? told : node->folder);
 }
 
-static void write_own(const struct new_nodes *nodes, const struct new_node *node, FILE *to) {
+static void write_own(const struct new_nodes *nodes, const struct new_node *node, struct buffer *to) {
     char data[PATH_MAX];
     name_data(nodes, node, data);
-    (void)fprintf(to,
+    buffer_printf(to,
                   "\n"
                   "# Settings for this node only.\n"
                   "node-id %s\n"
                   "data \"%s\"\n"
                   "empty-folder stop\n",
                   node->id, data);
-    (void)fprintf(to, "http-port %u\n", node->http_port);
+    buffer_printf(to, "http-port %u\n", node->http_port);
     if (node->dynamodb_port != 0) {
-        (void)fprintf(to, "dynamodb-port %u\n", node->dynamodb_port);
+        buffer_printf(to, "dynamodb-port %u\n", node->dynamodb_port);
     } else {
-        (void)fprintf(to, "# To serve the DynamoDB API, add a line such as: dynamodb-port 9001\n");
+        buffer_printf(to, "# To serve the DynamoDB API, add a line such as: dynamodb-port 9001\n");
     }
     if (nodes->is_service) {
-        (void)fprintf(to, "unix-socket \"" SERVICE_SOCKET "\"\n");
+        buffer_printf(to, "unix-socket \"" SERVICE_SOCKET "\"\n");
     } else if (strlen(node->folder) + sizeof("/" SOCKET_NAME) <= CONFIG_SOCKET_PATH_SIZE) {
-        (void)fprintf(to, "unix-socket \"%s/" SOCKET_NAME "\"\n", node->folder);
+        buffer_printf(to, "unix-socket \"%s/" SOCKET_NAME "\"\n", node->folder);
     }
     if (nodes->member != NULL) {
-        (void)fprintf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
+        buffer_printf(to, "member %s %s 1 %s %s\n", node->id, node->zone, node->address, node->peer_address);
     }
     if (nodes->speaks_tls) {
-        (void)fprintf(to,
+        buffer_printf(to,
                       "tls-cert-file \"%s/node.crt\"\ntls-key-file \"%s/node.key\"\ntls-ca-cert-file \"%s/ca.crt\"\n",
                       node->folder, node->folder, node->folder);
     }
     if (nodes->is_insecure) {
-        (void)fprintf(to, "insecure-bind yes-i-know\n");
+        buffer_printf(to, "insecure-bind yes-i-know\n");
     }
 }
 
-/* For the caller to free; NULL when there is no memory for it. */
-static char *config_text(const struct new_nodes *nodes, const struct new_node *node, const char *shared) {
-    char *text = NULL;
-    size_t size;
-    FILE *file = open_memstream(&text, &size);
-    if (file == NULL) {
-        return NULL;
-    }
-    (void)fprintf(file, "# Created by 'gramme init'. After editing, validate it with 'gramme check-config FILE'.\n\n");
-    (void)fprintf(file, "# Settings that all nodes share. Keep this file private: it contains secrets.\n%s", shared);
-    write_own(nodes, node, file);
-    return fclose(file) == 0 ? text : NULL;
-}
-
-static int check_text(struct new_nodes *nodes, const char *text) {
+static int check_text(struct new_nodes *nodes, struct view text) {
     struct config config;
     struct config_error error;
-    if (config_parse(view_of_string(text), "gramme.conf", &config, &error)) {
+    if (config_parse(text, "gramme.conf", &config, &error)) {
         config_release(&config);
         return EXIT_CODE_OK;
     }
@@ -352,7 +334,7 @@ static int name_folders(struct new_nodes *nodes, const char *folder) {
     return EXIT_CODE_OK;
 }
 
-static int certify(struct new_nodes *nodes, const struct new_node *node, const char *text) {
+static int certify(struct new_nodes *nodes, const struct new_node *node, struct view text) {
     struct config config;
     struct config_error config_error;
     struct certificate_order order;
@@ -360,7 +342,7 @@ static int certify(struct new_nodes *nodes, const struct new_node *node, const c
     struct issued issued;
     struct node_hosts hosts = {.count = 0};
     char folder[2 * PATH_MAX];
-    bool is_legal = config_parse(view_of_string(text), "gramme.conf", &config, &config_error);
+    bool is_legal = config_parse(text, "gramme.conf", &config, &config_error);
     (void)snprintf(folder, sizeof(folder), "%s%s", node->staged, node->folder);
     ENSURE(is_legal); /* check_text() has seen to it */
     authority_order_node(&config, &hosts, &order);
@@ -372,7 +354,7 @@ static int certify(struct new_nodes *nodes, const struct new_node *node, const c
                : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "%s", error.text);
 }
 
-static int look_at(struct new_nodes *nodes, const struct new_node *node, const char *text) {
+static int look_at(struct new_nodes *nodes, const struct new_node *node, struct view text) {
     char data[PATH_MAX];
     name_data(nodes, node, data);
     if (node->staged[0] == '\0' && folder_has_entries(data)) {
@@ -394,7 +376,7 @@ static int make_data(struct new_nodes *nodes, const struct new_node *node) {
                : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot create %.4000s: %s", data, strerror(errno));
 }
 
-static int make_folder(struct new_nodes *nodes, const struct new_node *node, const char *text) {
+static int make_folder(struct new_nodes *nodes, const struct new_node *node, struct view text) {
     char path[2 * PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s%s", node->staged, node->config_path);
     if (!folder_make_parent(path)) {
@@ -407,7 +389,7 @@ static int make_folder(struct new_nodes *nodes, const struct new_node *node, con
         return code;
     }
     /* Last: with it the node is complete. */
-    if (!folder_write_file(path, view_of_string(text)) || !folder_sync_parent(path)) {
+    if (!folder_write_file(path, text) || !folder_sync_parent(path)) {
         return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "cannot write %.4000s: %s", path, strerror(errno));
     }
     if (nodes->is_service && !service_take_folders(node->staged)) {
@@ -415,17 +397,6 @@ static int make_folder(struct new_nodes *nodes, const struct new_node *node, con
                               "cannot make %.4000s accessible to the user " SERVICE_USER ": %s", path, strerror(errno));
     }
     return EXIT_CODE_OK;
-}
-
-/* What all nodes say alike; for the caller to free. */
-static int write_shared(struct new_nodes *nodes, char **ret_text) {
-    size_t size;
-    FILE *file = open_memstream(ret_text, &size);
-    if (file == NULL) {
-        return new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory");
-    }
-    int code = nodes->member != NULL ? write_joined(nodes, file) : write_founded(nodes, file);
-    return fclose(file) == 0 ? code : new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory");
 }
 
 /* --- The authority ----------------------------------------------------------------------------------------------- */
@@ -518,12 +489,14 @@ static void begin(struct new_nodes *nodes) {
     }
 }
 
-static int look_at_or_make(struct new_nodes *nodes, const struct new_node *node, const char *shared, bool is_made) {
-    char *text = config_text(nodes, node, shared);
-    int code = text == NULL ? new_nodes_fail(nodes, EXIT_CODE_FAILURE, "out of memory")
-               : is_made    ? make_folder(nodes, node, text)
-                            : look_at(nodes, node, text);
-    free(text);
+static int look_at_or_make(struct new_nodes *nodes, const struct new_node *node, struct view shared, bool is_made) {
+    struct buffer text = {0};
+    buffer_printf(&text, "# Created by 'gramme init'. After editing, validate it with 'gramme check-config FILE'.\n\n");
+    buffer_printf(&text, "# Settings that all nodes share. Keep this file private: it contains secrets.\n");
+    buffer_append_view(&text, shared);
+    write_own(nodes, node, &text);
+    int code = is_made ? make_folder(nodes, node, buffer_view(&text)) : look_at(nodes, node, buffer_view(&text));
+    buffer_release(&text);
     return code;
 }
 
@@ -548,21 +521,23 @@ static int look_at_service(struct new_nodes *nodes) {
 }
 
 int new_nodes_make(struct new_nodes *nodes, const char *folder) {
-    char *shared = NULL;
+    struct buffer shared = {0};
     int code = nodes->is_service ? look_at_service(nodes) : EXIT_CODE_OK;
     begin(nodes);
     code = code == EXIT_CODE_OK ? name_folders(nodes, folder) : code;
-    code = code == EXIT_CODE_OK ? write_shared(nodes, &shared) : code;
+    if (code == EXIT_CODE_OK) {
+        code = nodes->member != NULL ? write_joined(nodes, &shared) : write_founded(nodes, &shared);
+    }
     for (size_t i = 0; code == EXIT_CODE_OK && i < nodes->count; i++) {
-        code = look_at_or_make(nodes, &nodes->nodes[i], shared, false);
+        code = look_at_or_make(nodes, &nodes->nodes[i], buffer_view(&shared), false);
     }
     if (code == EXIT_CODE_OK && nodes->speaks_tls) {
         code = nodes->member != NULL ? find_authority(nodes) : found_authority(nodes);
     }
     code = code == EXIT_CODE_OK && nodes->member != NULL ? join_check(nodes) : code;
     for (size_t i = 0; code == EXIT_CODE_OK && i < nodes->count; i++) {
-        code = look_at_or_make(nodes, &nodes->nodes[i], shared, true);
+        code = look_at_or_make(nodes, &nodes->nodes[i], buffer_view(&shared), true);
     }
-    free(shared);
+    buffer_release(&shared);
     return code;
 }

@@ -6,15 +6,15 @@
 #include "rocksdb/backup/staged_checkpoint.h"
 #include "server/folder.h"
 #include "server/node_leaf.h"
+#include "server/buffer_printf.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { PATH_SIZE = CONFIG_PATH_SIZE + 1024, LINE_SIZE = 256 + 2 * MEMBER_ADDRESS_SIZE };
+enum { PATH_SIZE = CONFIG_PATH_SIZE + 1024 };
 
 struct backup {
     uv_work_t work;
@@ -34,17 +34,6 @@ struct backup {
 
 /* ---- the manifest ---- */
 
-__attribute__((format(printf, 2, 3))) static void append_line(struct buffer *text, const char *format, ...) {
-    char line[LINE_SIZE];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    ENSURE(size > 0 && (size_t)size < sizeof(line));
-    buffer_append(text, line, (size_t)size);
-    buffer_append_byte(text, '\n');
-}
-
 static void describe(struct backup *backup, time_t began) {
     const struct node *node = backup->loop->node;
     const struct config *config = node->config;
@@ -58,26 +47,26 @@ static void describe(struct backup *backup, time_t began) {
     (void)gmtime_r(&began, &utc);
     (void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &utc);
     (void)node_leaf_usage(node->leaf, &usage);
-    append_line(text, BACKUP_FORMAT_PREFIX "%d", (int)node_leaf_format(node->leaf));
-    append_line(text, "gramme-version " GRAMME_VERSION);
+    buffer_printf(text, BACKUP_FORMAT_PREFIX "%d\n", (int)node_leaf_format(node->leaf));
+    buffer_printf(text, "gramme-version %s\n", GRAMME_VERSION);
     memcpy(cluster.bytes, config->secrets.cluster.bytes, sizeof(cluster.bytes));
     node_id_to_text(cluster, id);
-    append_line(text, "cluster-id %s", id);
+    buffer_printf(text, "cluster-id %s\n", id);
     node_id_to_text(config->node, id);
-    append_line(text, "node-id %s", id);
-    append_line(text, "store %016llx", (unsigned long long)node->store_id);
-    append_line(text, "time %s", when);
-    append_line(text, "ring %016llx%016llx", (unsigned long long)ring.high, (unsigned long long)ring.low);
-    append_line(text, "ring-version %llu", (unsigned long long)ring_version(backup->ring));
-    append_line(text, "members %zu", ring_present_count(backup->ring));
-    append_line(text, "partitions %u", ring_partition_count(backup->ring));
-    append_line(text, "replicas %u", ring_configured_replica_count(backup->ring));
-    append_line(text, "records-about %llu", (unsigned long long)usage.objects_about);
+    buffer_printf(text, "node-id %s\n", id);
+    buffer_printf(text, "store %016llx\n", (unsigned long long)node->store_id);
+    buffer_printf(text, "time %s\n", when);
+    buffer_printf(text, "ring %016llx%016llx\n", (unsigned long long)ring.high, (unsigned long long)ring.low);
+    buffer_printf(text, "ring-version %llu\n", (unsigned long long)ring_version(backup->ring));
+    buffer_printf(text, "members %zu\n", ring_present_count(backup->ring));
+    buffer_printf(text, "partitions %u\n", ring_partition_count(backup->ring));
+    buffer_printf(text, "replicas %u\n", ring_configured_replica_count(backup->ring));
+    buffer_printf(text, "records-about %llu\n", (unsigned long long)usage.objects_about);
     for (size_t i = 0; i < ring_present_count(backup->ring); i++) {
         const struct member *member = ring_member(backup->ring, ring_nth_by_id(backup->ring, i));
         node_id_to_text(member->id, id);
-        append_line(text, "member %s %s %u %s %s", id, member->zone, member->weight, member->client_address,
-                    member->peer_address);
+        buffer_printf(text, "member %s %s %u %s %s\n", id, member->zone, member->weight, member->client_address,
+                      member->peer_address);
     }
 }
 

@@ -9,27 +9,13 @@
 #include "server/node_leaf.h"
 #include "server/probe.h"
 #include "wire/troubles.h"
+#include "server/buffer_printf.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
-
-enum { LINE_BYTES_MOST = 256 };
-
-__attribute__((format(printf, 2, 3))) static void append_line(struct buffer *text, const char *format, ...) {
-    char line[LINE_BYTES_MOST];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(line, sizeof(line), format, arguments);
-    va_end(arguments);
-    if (size > 0 && (size_t)size < sizeof(line)) {
-        buffer_append(text, line, (size_t)size);
-        buffer_append(text, "\r\n", 2);
-    }
-}
 
 static uint16_t port_of(const char *address) {
     char host[MEMBER_ADDRESS_SIZE];
@@ -46,15 +32,16 @@ static void describe_server(const struct node *node, struct buffer *text) {
     struct timespec now;
     (void)clock_gettime(CLOCK_REALTIME, &now);
     if (uname(&machine) == 0) {
-        append_line(text, "os:%s %s %s", machine.sysname, machine.release, machine.machine);
+        buffer_printf(text, "os:%s %s %s\r\n", machine.sysname, machine.release, machine.machine);
     }
-    append_line(text, "process_id:%d", (int)getpid());
-    append_line(text, "run_id:%016llx%016llx00000000", (unsigned long long)node->run, (unsigned long long)node->run);
-    append_line(text, "tcp_port:%u", port_of(self->client_address));
-    append_line(text, "uptime_in_seconds:%llu", (unsigned long long)uptime_s);
-    append_line(text, "uptime_in_days:%llu", (unsigned long long)(uptime_s / 86400));
-    append_line(text, "server_time_usec:%lld", (long long)now.tv_sec * 1000000 + now.tv_nsec / 1000);
-    append_line(text, "multiplexing_api:epoll\r\nhz:10\r\nconfigured_hz:10");
+    buffer_printf(text, "process_id:%d\r\n", (int)getpid());
+    buffer_printf(text, "run_id:%016llx%016llx00000000\r\n", (unsigned long long)node->run,
+                  (unsigned long long)node->run);
+    buffer_printf(text, "tcp_port:%u\r\n", port_of(self->client_address));
+    buffer_printf(text, "uptime_in_seconds:%llu\r\n", (unsigned long long)uptime_s);
+    buffer_printf(text, "uptime_in_days:%llu\r\n", (unsigned long long)(uptime_s / 86400));
+    buffer_printf(text, "server_time_usec:%lld\r\n", (long long)now.tv_sec * 1000000 + now.tv_nsec / 1000);
+    buffer_printf(text, "multiplexing_api:epoll\r\nhz:10\r\nconfigured_hz:10\r\n");
 }
 
 static void list_memory(const struct node *node, uint64_t maxmemory, const struct figure_list *list) {
@@ -73,7 +60,7 @@ static void append_human_size(struct buffer *text, const char *name, uint64_t by
     for (; size >= 1024 && unit[1] != '\0'; unit++) {
         size /= 1024;
     }
-    append_line(text, "%s_human:%.*f%c", name, *unit == 'B' ? 0 : 2, size, *unit);
+    buffer_printf(text, "%s_human:%.*f%c\r\n", name, *unit == 'B' ? 0 : 2, size, *unit);
 }
 
 static void describe_memory(const struct node *node, const struct keyspace *keyspace, struct buffer *text) {
@@ -84,25 +71,25 @@ static void describe_memory(const struct node *node, const struct keyspace *keys
     list_memory(node, maxmemory, &lines);
     uint64_t peak = memory_peak_bytes();
     figure_level(&lines, VIEW("used_memory_peak"), peak);
-    append_line(text, "used_memory_peak_perc:%.2f%%", peak > 0 ? 100 * (double)allocated / (double)peak : 0);
+    buffer_printf(text, "used_memory_peak_perc:%.2f%%\r\n", peak > 0 ? 100 * (double)allocated / (double)peak : 0);
     append_human_size(text, "used_memory", allocated);
     append_human_size(text, "used_memory_rss", resident);
     append_human_size(text, "used_memory_peak", peak);
     append_human_size(text, "total_system_memory", memory_of_machine());
     append_human_size(text, "maxmemory", maxmemory);
-    append_line(text, "mem_fragmentation_bytes:%lld", (long long)resident - (long long)allocated);
+    buffer_printf(text, "mem_fragmentation_bytes:%lld\r\n", (long long)resident - (long long)allocated);
     figure_level(&lines, VIEW("gramme_memory_limit"), node->config->memory_limit_bytes);
-    append_line(text, "mem_fragmentation_ratio:%.2f", allocated > 0 ? (double)resident / (double)allocated : 0);
-    append_line(text, "maxmemory_policy:%s", policy_names[keyspace->policy]);
-    append_line(text, "mem_allocator:%s", memory_is_jemalloc() ? "jemalloc" : "libc");
+    buffer_printf(text, "mem_fragmentation_ratio:%.2f\r\n", allocated > 0 ? (double)resident / (double)allocated : 0);
+    buffer_printf(text, "maxmemory_policy:%s\r\n", policy_names[keyspace->policy]);
+    buffer_printf(text, "mem_allocator:%s\r\n", memory_is_jemalloc() ? "jemalloc" : "libc");
 }
 
 static void describe_cpu(struct buffer *text) {
     struct rusage usage;
     if (getrusage(RUSAGE_SELF, &usage) == 0) {
-        append_line(text, "used_cpu_sys:%ld.%06ld", (long)usage.ru_stime.tv_sec, (long)usage.ru_stime.tv_usec);
-        append_line(text, "used_cpu_user:%ld.%06ld", (long)usage.ru_utime.tv_sec, (long)usage.ru_utime.tv_usec);
-        append_line(text, "used_cpu_sys_children:0.000000\r\nused_cpu_user_children:0.000000");
+        buffer_printf(text, "used_cpu_sys:%ld.%06ld\r\n", (long)usage.ru_stime.tv_sec, (long)usage.ru_stime.tv_usec);
+        buffer_printf(text, "used_cpu_user:%ld.%06ld\r\n", (long)usage.ru_utime.tv_sec, (long)usage.ru_utime.tv_usec);
+        buffer_printf(text, "used_cpu_sys_children:0.000000\r\nused_cpu_user_children:0.000000\r\n");
     }
 }
 
@@ -157,12 +144,12 @@ static bool has_durable_writes(const struct config *config, const struct keyspac
 /* The write-ahead log stands for Redis' append-only file. A node never forks to save or rewrite anything. */
 static void describe_storage(const struct node *node, const struct keyspace *keyspace, struct buffer *text) {
     struct figure_list lines = text_figures(text);
-    append_line(text, "rdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok");
-    append_line(text, "aof_enabled:%d", has_durable_writes(node->config, keyspace) ? 1 : 0);
-    append_line(text, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok");
-    append_line(text, "aof_last_write_status:%s", node_leaf_state(node->leaf) == NODE_LEAF_OK ? "ok" : "err");
-    append_line(text, "gramme_storage:%s", node->config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb");
-    append_line(text, "gramme_store:%s", state_name(node_leaf_state(node->leaf)));
+    buffer_printf(text, "rdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0\r\nrdb_last_bgsave_status:ok\r\n");
+    buffer_printf(text, "aof_enabled:%d\r\n", has_durable_writes(node->config, keyspace) ? 1 : 0);
+    buffer_printf(text, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0\r\naof_last_bgrewrite_status:ok\r\n");
+    buffer_printf(text, "aof_last_write_status:%s\r\n", node_leaf_state(node->leaf) == NODE_LEAF_OK ? "ok" : "err");
+    buffer_printf(text, "gramme_storage:%s\r\n", node->config->storage == CONFIG_STORAGE_MEMORY ? "memory" : "rocksdb");
+    buffer_printf(text, "gramme_store:%s\r\n", state_name(node_leaf_state(node->leaf)));
     list_storage(node, &lines);
 }
 
@@ -175,7 +162,7 @@ static void describe_troubles(const struct node *node, struct buffer *text) {
         for (char *at = strchr(name, '-'); at != NULL; at = strchr(at, '-')) {
             *at = '_';
         }
-        append_line(text, "gramme_health_%s:%d", name, (int)(troubles >> nth & 1));
+        buffer_printf(text, "gramme_health_%s:%d\r\n", name, (int)(troubles >> nth & 1));
     }
 }
 
@@ -249,14 +236,14 @@ void information_describe(const struct node *node, const struct keyspace *defaul
     } else if (view_equal_ignoring_case(section, VIEW("persistence"))) {
         describe_storage(node, default_keyspace, text);
     } else if (view_equal_ignoring_case(section, VIEW("stats"))) {
-        append_line(text, "sync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0");
-        append_line(text, "latest_fork_usec:0\r\ntotal_forks:0");
+        buffer_printf(text, "sync_full:0\r\nsync_partial_ok:0\r\nsync_partial_err:0\r\n");
+        buffer_printf(text, "latest_fork_usec:0\r\ntotal_forks:0\r\n");
     } else if (view_equal_ignoring_case(section, VIEW("replication"))) {
-        append_line(text, "master_repl_offset:0\r\nrepl_backlog_active:0");
+        buffer_printf(text, "master_repl_offset:0\r\nrepl_backlog_active:0\r\n");
     } else if (view_equal_ignoring_case(section, VIEW("cpu"))) {
         describe_cpu(text);
     } else if (view_equal_ignoring_case(section, VIEW("cluster"))) {
-        append_line(text, "gramme_ready:%d", atomic_load(&node->ready_shards) == node->shard_count ? 1 : 0);
+        buffer_printf(text, "gramme_ready:%d\r\n", atomic_load(&node->ready_shards) == node->shard_count ? 1 : 0);
     } else if (view_equal_ignoring_case(section, VIEW("health"))) {
         describe_health(node, text);
     }

@@ -4,6 +4,7 @@
 #include "cli/remote/reply.h"
 #include "rocksdb/small_file.h"
 #include "server/folder.h"
+#include "server/buffer_printf.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,9 +34,7 @@ uint64_t manifest_number(struct view manifest, const char *name) {
 }
 
 void manifest_add_number(struct buffer *manifest, const char *name, uint64_t number) {
-    char value[32];
-    buffer_append_view(manifest, view_of_string(name));
-    buffer_append(manifest, value, (size_t)snprintf(value, sizeof(value), " %" PRIu64 "\n", number));
+    buffer_printf(manifest, "%s %" PRIu64 "\n", name, number);
 }
 
 bool attachment_write(const char *folder, struct buffer *manifest, const char *name, struct view contents) {

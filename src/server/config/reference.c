@@ -3,11 +3,11 @@
 #include "base/ensure.h"
 #include "server/config/settings.h"
 #include "wire/text.h"
+#include "server/buffer_printf.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
-enum { PAGE_COLUMNS = 120, FORMATTED_BYTES_MAX = 512 };
+enum { PAGE_COLUMNS = 120 };
 
 struct description {
     const char *name;
@@ -319,17 +319,6 @@ static const struct {
     {"Logging and diagnostics", NULL, diagnostics},
 };
 
-/* --- Markdown ---------------------------------------------------------------------------------------------------- */
-
-__attribute__((format(printf, 2, 3))) static void append_format(struct buffer *page, const char *format, ...) {
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf((char *)buffer_reserve(page, FORMATTED_BYTES_MAX), FORMATTED_BYTES_MAX, format, arguments);
-    va_end(arguments);
-    ENSURE(size >= 0 && size < FORMATTED_BYTES_MAX);
-    buffer_commit(page, (size_t)size);
-}
-
 /* --- The page ---------------------------------------------------------------------------------------------------- */
 
 static void append_keyspace_options(struct buffer *page) {
@@ -342,7 +331,7 @@ static void append_keyspace_options(struct buffer *page) {
     buffer_append_string(page, "\n| option | values |\n|---|---|\n");
     for (const char *const *name = keyspace_option_names; *name != NULL; name++) {
         struct setting_facts facts = settings_facts(*name);
-        append_format(page, "| `%s` | %s |\n", *name, facts.values);
+        buffer_printf(page, "| `%s` | %s |\n", *name, facts.values);
     }
 }
 
@@ -352,20 +341,20 @@ static void append_values(struct buffer *page, const char *values) {
     while (strlen("- Values: ") + first > PAGE_COLUMNS || (values[first] != '\0' && values[first] != ' ')) {
         first--;
     }
-    append_format(page, "- Values: %.*s%s%s\n", (int)first, values, values[first] != '\0' ? "\n " : "", values + first);
+    buffer_printf(page, "- Values: %.*s%s%s\n", (int)first, values, values[first] != '\0' ? "\n " : "", values + first);
 }
 
 static void append_setting(struct buffer *page, const struct description *setting) {
     struct setting_facts facts = settings_facts(setting->name);
-    append_format(page, "\n### `%s`\n\n", setting->name);
+    buffer_printf(page, "\n### `%s`\n\n", setting->name);
     if (setting->syntax != NULL) {
-        append_format(page, "- Syntax: `%s`\n", setting->syntax);
+        buffer_printf(page, "- Syntax: `%s`\n", setting->syntax);
     } else {
         const char *unset = facts.is_required           ? "none; this setting is required"
                             : facts.standard[0] == '\0' ? "not set"
                                                         : "";
         append_values(page, facts.values);
-        append_format(page, "- Default: %s%s\n", facts.standard,
+        buffer_printf(page, "- Default: %s%s\n", facts.standard,
                       setting->default_text != NULL ? setting->default_text : unset);
     }
     if (facts.is_live) {
@@ -446,18 +435,18 @@ static void append_syntax(struct buffer *page) {
         "cannot know\n"
         "  whether the quotes belong to the name. Use double quotes.\n");
     buffer_append_string(page, "\n| limit | maximum |\n|---|---|\n");
-    append_format(page, "| size of the file | %d bytes |\n", CONFIG_FILE_BYTES_MOST);
-    append_format(page, "| `member` lines | %d |\n| `seed` lines | %d |\n", LIMIT_MEMBERS, LIMIT_MEMBERS);
-    append_format(page, "| a member's zone | %d bytes of printable ASCII, without spaces |\n", MEMBER_ZONE_SIZE - 1);
-    append_format(page, "| a member's weight | %d |\n", MEMBER_WEIGHT_MAX);
-    append_format(page, "| `keyspace` lines | %d |\n", LIMIT_KEYSPACES - 1);
-    append_format(page, "| a keyspace's prefix | %d bytes |\n", KEYSPACE_PREFIX_SIZE);
+    buffer_printf(page, "| size of the file | %d bytes |\n", CONFIG_FILE_BYTES_MOST);
+    buffer_printf(page, "| `member` lines | %d |\n| `seed` lines | %d |\n", LIMIT_MEMBERS, LIMIT_MEMBERS);
+    buffer_printf(page, "| a member's zone | %d bytes of printable ASCII, without spaces |\n", MEMBER_ZONE_SIZE - 1);
+    buffer_printf(page, "| a member's weight | %d |\n", MEMBER_WEIGHT_MAX);
+    buffer_printf(page, "| `keyspace` lines | %d |\n", LIMIT_KEYSPACES - 1);
+    buffer_printf(page, "| a keyspace's prefix | %d bytes |\n", KEYSPACE_PREFIX_SIZE);
 }
 
 void config_reference_write(struct buffer *text) {
     append_introduction(text);
     for (size_t i = 0; i < sizeof(groups) / sizeof(groups[0]); i++) {
-        append_format(text, "\n## %s\n", groups[i].title);
+        buffer_printf(text, "\n## %s\n", groups[i].title);
         if (groups[i].introduction != NULL) {
             text_append_paragraphs(text, groups[i].introduction);
         }
