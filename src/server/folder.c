@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <ftw.h>
 
 enum { PATH_SIZE = CONFIG_PATH_SIZE + 512 };
 
@@ -64,8 +65,8 @@ bool folder_has_entries(const char *path) {
     return has_any;
 }
 
-static bool sync_one(const char *path, int flags) {
-    int descriptor = open(path, flags | O_RDONLY | O_CLOEXEC);
+static bool sync_one(int folder, const char *path, int flags) {
+    int descriptor = openat(folder, path, flags | O_RDONLY | O_CLOEXEC);
     if (descriptor < 0) {
         return false;
     }
@@ -76,38 +77,27 @@ static bool sync_one(const char *path, int flags) {
     return is_synced;
 }
 
-/* Calls `visit` with each name in the folder until it says false. */
-static bool each_name(const char *path, bool (*visit)(const char *path)) {
-    char name[PATH_SIZE];
-    DIR *folder = opendir(path);
-    bool goes_on = folder != NULL;
-    const struct dirent *entry;
-    while (goes_on && (entry = readdir(folder)) != NULL) {
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0) {
-            int size = snprintf(name, sizeof(name), "%s/%s", path, entry->d_name);
-            goes_on = size > 0 && (size_t)size < sizeof(name) && visit(name);
-        }
-    }
-    int error = errno;
-    if (folder != NULL) {
-        closedir(folder);
-    }
-    errno = error;
-    return goes_on;
-}
-
-static bool sync_file(const char *path) {
-    struct stat about;
-    return stat(path, &about) == 0 && (!S_ISREG(about.st_mode) || sync_one(path, 0));
-}
-
 bool folder_sync(const char *path) {
-    return each_name(path, sync_file) && sync_one(path, O_DIRECTORY);
+    DIR *folder = opendir(path);
+    if (folder == NULL) {
+        return false;
+    }
+    bool is_synced = true;
+    for (const struct dirent *entry; is_synced && (entry = readdir(folder)) != NULL;) {
+        struct stat about;
+        is_synced = fstatat(dirfd(folder), entry->d_name, &about, 0) == 0 &&
+                    (!S_ISREG(about.st_mode) || sync_one(dirfd(folder), entry->d_name, 0));
+    }
+    is_synced = is_synced && fsync(dirfd(folder)) == 0;
+    int error = errno;
+    closedir(folder);
+    errno = error;
+    return is_synced;
 }
 
 bool folder_sync_parent(const char *path) {
     char parent[PATH_SIZE];
-    return !parent_of(path, parent) || sync_one(parent, O_DIRECTORY);
+    return !parent_of(path, parent) || sync_one(AT_FDCWD, parent, O_DIRECTORY);
 }
 
 bool folder_write_file(const char *path, struct view bytes) {
@@ -128,22 +118,16 @@ bool folder_write_file(const char *path, struct view bytes) {
     return is_written;
 }
 
-static bool remove_file(const char *path) {
-    (void)unlink(path);
-    return true;
+static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *position) {
+    (void)status;
+    (void)kind;
+    (void)position;
+    return remove(path);
 }
 
-static bool remove_file_or_folder(const char *path) {
-    if (unlink(path) != 0) {
-        (void)each_name(path, remove_file);
-        (void)rmdir(path);
-    }
-    return true;
-}
-
-void folder_remove(const char *path) {
-    (void)each_name(path, remove_file_or_folder);
-    (void)rmdir(path);
+bool folder_remove(const char *path) {
+    enum { OPEN_FOLDERS_MAX = 8 };
+    return nftw(path, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS) == 0;
 }
 
 /* Not every file system knows how not to replace (rename(2): EINVAL; NFS, for one). But a folder takes the place of an

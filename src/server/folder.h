@@ -17,8 +17,8 @@ bool folder_sync(const char *path);
 bool folder_sync_parent(const char *path);
 /* A new file with these bytes, fsynced. */
 bool folder_write_file(const char *path, struct view bytes);
-/* With what lies in it, and in folders in it, not deeper. */
-void folder_remove(const char *path);
+/* Removes the folder with all its contents, and follows no symbolic link. */
+bool folder_remove(const char *path);
 /* Of a folder. Fails with EEXIST when there is something by that name. */
 bool folder_rename(const char *from, const char *to);
 

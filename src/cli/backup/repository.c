@@ -6,7 +6,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
@@ -151,20 +150,11 @@ bool repository_set_state(struct repository *repository, struct stored_backup *b
     return true;
 }
 
-static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *position) {
-    (void)status;
-    (void)kind;
-    (void)position;
-    return remove(path);
-}
-
 bool repository_remove(struct repository *repository, struct stored_backup *backup, struct job *job) {
-    enum { OPEN_FOLDERS_MAX = 8 };
     if (backup->state != BACKUP_PARTIAL && !repository_set_state(repository, backup, BACKUP_PARTIAL, job)) {
         return false;
     }
-    return nftw(backup->path, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS) == 0 ||
-           job_fail(job, "cannot remove %s: %s", backup->path, strerrordesc_np(errno));
+    return folder_remove(backup->path) || job_fail(job, "cannot remove %s: %s", backup->path, strerrordesc_np(errno));
 }
 
 /* ---- finding the folders of nodes ---- */
