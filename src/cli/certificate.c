@@ -66,45 +66,28 @@ static bool is_host_name(const char *host) {
     return host[0] != '\0';
 }
 
-/* Takes the value, also when it is NULL or there is no memory for the name. */
-static bool add_name(GENERAL_NAMES *names, int type, ASN1_STRING *value) {
-    GENERAL_NAME *name = value == NULL ? NULL : GENERAL_NAME_new();
-    if (name == NULL) {
-        ASN1_STRING_free(value);
-        return false;
-    }
-    GENERAL_NAME_set0_value(name, type, value);
-    if (sk_GENERAL_NAME_push(names, name) > 0) {
+/* Clients compare an address that they connect to with addresses only, never with names. */
+static int type_of_host(const char *host) {
+    ASN1_OCTET_STRING *address = a2i_IPADDRESS(host);
+    const int type = address != NULL ? GEN_IPADD : GEN_DNS;
+    ASN1_OCTET_STRING_free(address);
+    return type;
+}
+
+static bool add_name(GENERAL_NAMES *names, int type, const char *text) {
+    GENERAL_NAME *name = a2i_GENERAL_NAME(NULL, NULL, NULL, type, text, 0);
+    if (name != NULL && sk_GENERAL_NAME_push(names, name) > 0) {
         return true;
     }
     GENERAL_NAME_free(name);
     return false;
 }
 
-static bool add_text(GENERAL_NAMES *names, int type, const char *text) {
-    ASN1_IA5STRING *value = ASN1_IA5STRING_new();
-    if (value != NULL && ASN1_STRING_set(value, text, (int)strlen(text)) != 1) {
-        ASN1_STRING_free(value);
-        value = NULL;
-    }
-    return add_name(names, type, value);
-}
-
-/* Clients compare an address that they connect to with addresses only, never with names. */
-static bool add_host(GENERAL_NAMES *names, const char *host) {
-    ASN1_OCTET_STRING *address = a2i_IPADDRESS(host);
-    if (address != NULL) {
-        return add_name(names, GEN_IPADD, address);
-    }
-    ERR_clear_error();
-    return add_text(names, GEN_DNS, host);
-}
-
 static bool add_names(X509 *x509, const struct certificate_order *order) {
     GENERAL_NAMES *names = GENERAL_NAMES_new();
-    bool is_done = names != NULL && (order->uri[0] == '\0' || add_text(names, GEN_URI, order->uri));
+    bool is_done = names != NULL && (order->uri[0] == '\0' || add_name(names, GEN_URI, order->uri));
     for (size_t i = 0; is_done && i < order->host_count; i++) {
-        is_done = add_host(names, order->hosts[i]);
+        is_done = add_name(names, type_of_host(order->hosts[i]), order->hosts[i]);
     }
     is_done = is_done && (sk_GENERAL_NAME_num(names) == 0 ||
                           X509_add1_ext_i2d(x509, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1);
@@ -188,10 +171,7 @@ static bool fill(X509 *x509, EVP_PKEY *key, const struct certificate_order *orde
 bool certificate_make(const struct certificate_order *order, const struct certificate *authority,
                       struct certificate *ret, struct certificate_error *ret_error) {
     for (size_t i = 0; i < order->host_count; i++) {
-        ASN1_OCTET_STRING *address = a2i_IPADDRESS(order->hosts[i]);
-        bool is_address = address != NULL;
-        ASN1_OCTET_STRING_free(address);
-        if (!is_address && !is_host_name(order->hosts[i])) {
+        if (type_of_host(order->hosts[i]) == GEN_DNS && !is_host_name(order->hosts[i])) {
             return certificate_fail(ret_error, "'%s' is neither a host name nor an IP address", order->hosts[i]);
         }
     }
