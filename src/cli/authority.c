@@ -39,7 +39,7 @@ bool authority_found(const char *folder, uint32_t days, struct certificate_error
     if (!find_authority(folder, &paths, ret_error) || !certificate_make(&order, NULL, &authority, ret_error)) {
         return false;
     }
-    bool is_written = certificate_write(&authority, paths.certificate, paths.key, ret_error);
+    bool is_written = certificate_write(&authority, NULL, paths.certificate, paths.key, ret_error);
     certificate_release(&authority);
     return is_written;
 }
@@ -63,19 +63,6 @@ static bool copy_unless_there(const char *from, const char *to, struct certifica
         is_written = false;
     }
     return is_written || certificate_fail(ret_error, "cannot write %s: %s", to, strerror(errno));
-}
-
-/* Those who trust only the root need an intermediate authority's certificate to verify what it signed. */
-static bool append_if_intermediate(X509 *authority, const char *path, struct certificate_error *ret_error) {
-    if (X509_self_signed(authority, 0) == 1) {
-        return true;
-    }
-    FILE *file = fopen(path, "ae");
-    bool is_written = file != NULL && PEM_write_X509(file, authority) == 1;
-    if (file != NULL && fclose(file) != 0) {
-        is_written = false;
-    }
-    return is_written || certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
 }
 
 static bool read_authority(const char *folder, struct issued *paths, struct certificate *ret_authority,
@@ -102,9 +89,10 @@ bool authority_issue(const char *folder, const struct certificate_order *order, 
         !read_authority(folder, &paths, &authority, ret_error)) {
         return false;
     }
+    /* Those who trust only the root need an intermediate authority's certificate to verify what it signed. */
+    const X509 *intermediate = X509_self_signed(authority.x509, 0) == 1 ? NULL : authority.x509;
     bool is_written = certificate_make(order, &authority, &made, ret_error) && make_folder(to, ret_error) &&
-                      certificate_write(&made, ret->certificate, ret->key, ret_error) &&
-                      append_if_intermediate(authority.x509, ret->certificate, ret_error) &&
+                      certificate_write(&made, intermediate, ret->certificate, ret->key, ret_error) &&
                       copy_unless_there(paths.certificate, ret->authority, ret_error);
     certificate_release(&authority);
     certificate_release(&made);

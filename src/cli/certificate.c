@@ -188,52 +188,37 @@ bool certificate_make(const struct certificate_order *order, const struct certif
 
 /* --- Files ------------------------------------------------------------------------------------------------------- */
 
-/* A new file; NULL when there is one, or none can be made. */
-static FILE *create(const char *path, mode_t mode, struct certificate_error *ret_error) {
+bool certificate_write_file(const char *path, mode_t mode, const EVP_PKEY *key, const X509 *first, const X509 *second,
+                            struct certificate_error *ret_error) {
     int descriptor = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
-    FILE *file = descriptor < 0 ? NULL : fdopen(descriptor, "w");
-    if (descriptor >= 0 && file == NULL) {
-        (void)close(descriptor);
+    if (descriptor < 0) {
+        return errno == EEXIST ? certificate_fail(ret_error, "%s already exists and will not be overwritten", path)
+                               : certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
     }
-    if (file == NULL && errno == EEXIST) {
-        certificate_fail(ret_error, "%s already exists and will not be overwritten", path);
-    } else if (file == NULL) {
+    FILE *file = fdopen(descriptor, "w");
+    ENSURE(file != NULL);
+    (void)setvbuf(file, NULL, _IONBF, 0); /* leaves no copy of the key in freed memory */
+    bool is_written = (key == NULL || PEM_write_PrivateKey(file, key, NULL, NULL, 0, NULL, NULL) == 1) &&
+                      (first == NULL || PEM_write_X509(file, first) == 1) &&
+                      (second == NULL || PEM_write_X509(file, second) == 1) && fsync(descriptor) == 0;
+    if (!is_written) {
         certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
+        (void)unlink(path);
     }
-    return file;
+    (void)fclose(file);
+    return is_written;
 }
 
-/* What was begun and not ended is no certificate. */
-static bool finish(FILE *file, const char *path, bool is_written, struct certificate_error *ret_error) {
-    is_written = is_written && fflush(file) == 0 && fsync(fileno(file)) == 0;
-    int error = errno;
-    if (fclose(file) == 0 && is_written) {
-        return true;
-    }
-    (void)unlink(path);
-    return certificate_fail(ret_error, "cannot write %s: %s", path, strerror(error));
-}
-
-bool certificate_write(const struct certificate *certificate, const char *path, const char *key_path,
-                       struct certificate_error *ret_error) {
-    FILE *key = create(key_path, 0600, ret_error);
-    if (key == NULL) {
+bool certificate_write(const struct certificate *certificate, const X509 *intermediate, const char *path,
+                       const char *key_path, struct certificate_error *ret_error) {
+    if (!certificate_write_file(key_path, 0600, certificate->key, NULL, NULL, ret_error)) {
         return false;
     }
-    FILE *file = create(path, 0644, ret_error);
-    if (file == NULL) {
-        (void)fclose(key);
+    bool is_written = certificate_write_file(path, 0644, NULL, certificate->x509, intermediate, ret_error);
+    if (!is_written) {
         (void)unlink(key_path);
-        return false;
     }
-    bool is_key_written = PEM_write_PrivateKey(key, certificate->key, NULL, NULL, 0, NULL, NULL) == 1;
-    bool is_written = PEM_write_X509(file, certificate->x509) == 1;
-    is_key_written = finish(key, key_path, is_key_written, ret_error);
-    is_written = finish(file, path, is_written, ret_error);
-    if (is_key_written != is_written) {
-        (void)unlink(is_written ? path : key_path);
-    }
-    return is_key_written && is_written;
+    return is_written;
 }
 
 /* Nobody is asked for a password. */

@@ -9,6 +9,7 @@
 #include "server/config.h"
 
 #include <openssl/types.h>
+#include <sys/types.h>
 
 enum { CERTIFICATE_NAME_MOST = 64, CERTIFICATE_URI_SIZE = 128, CERTIFICATE_ERROR_SIZE = 2 * CONFIG_PATH_SIZE };
 
@@ -46,9 +47,12 @@ bool certificate_make(const struct certificate_order *order, const struct certif
                       struct certificate *ret, struct certificate_error *ret_error);
 void certificate_release(struct certificate *certificate);
 
-/* PEM files. Neither may be there: nothing is overwritten. The key's mode is 0600. */
-bool certificate_write(const struct certificate *certificate, const char *path, const char *key_path,
-                       struct certificate_error *ret_error);
+/* Creates a PEM file with the parts that are not NULL. Overwrites nothing, and leaves no file after a failure. */
+bool certificate_write_file(const char *path, mode_t mode, const EVP_PKEY *key, const X509 *first, const X509 *second,
+                            struct certificate_error *ret_error);
+/* Creates both files or neither. The key's mode is 0600. `intermediate` may be NULL. */
+bool certificate_write(const struct certificate *certificate, const X509 *intermediate, const char *path,
+                       const char *key_path, struct certificate_error *ret_error);
 /* An authority that can sign: its certificate is valid today, and the key belongs to it. */
 bool certificate_read_authority(const char *path, const char *key_path, struct certificate *ret,
                                 struct certificate_error *ret_error);

@@ -92,17 +92,9 @@ static void release_chain(struct chain *chain) {
 /* Any of the three parts may be NULL. */
 static bool replace_file(const char *path, const EVP_PKEY *key, const X509 *first, const X509 *second,
                          struct certificate_error *ret_error) {
-    BIO *pem = BIO_new(BIO_s_secmem());
-    char *text = NULL;
-    bool is_done = pem != NULL && (key == NULL || PEM_write_bio_PrivateKey(pem, key, NULL, NULL, 0, NULL, NULL) == 1) &&
-                   (first == NULL || PEM_write_bio_X509(pem, first) == 1) &&
-                   (second == NULL || PEM_write_bio_X509(pem, second) == 1);
-    size_t size = is_done ? (size_t)BIO_get_mem_data(pem, &text) : 0;
     (void)unlink(path); /* frees the space first, so that a node with a full disk can start */
-    is_done = (is_done && folder_make_parent(path) && folder_write_file(path, view_of(text, size))) ||
-              certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
-    BIO_free(pem);
-    return is_done;
+    return folder_make_parent(path) ? certificate_write_file(path, 0600, key, first, second, ret_error)
+                                    : certificate_fail(ret_error, "cannot write %s: %s", path, strerror(errno));
 }
 
 static bool write_chain(const struct config_tls *tls, const struct chain *chain, struct certificate_error *ret_error) {
