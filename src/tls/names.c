@@ -1,5 +1,7 @@
 #include "tls/names.h"
 
+#include "base/ascii.h"
+
 #include <stdio.h>
 
 static const struct view node_scheme = {(const uint8_t *)"gramme:", 7};
@@ -8,24 +10,18 @@ static const struct view shard_protocol = {(const uint8_t *)"gramme/", 7};
 
 enum { DIGITS = NODE_ID_TEXT_SIZE - 1 };
 
-static bool read_id(const uint8_t text[DIGITS], struct node_id *ret_id) {
-    char digits[NODE_ID_TEXT_SIZE];
-    memcpy(digits, text, DIGITS);
-    digits[DIGITS] = '\0';
-    return node_id_from_text(digits, ret_id);
-}
-
 bool tls_read_node(struct view uri, struct cluster_id *ret_cluster, struct node_id *ret_node) {
-    struct node_id cluster;
+    struct cluster_id cluster;
     struct node_id node;
     if (uri.size != node_scheme.size + DIGITS + 1 + DIGITS || !view_starts_with(uri, node_scheme)) {
         return false;
     }
     const uint8_t *ids = uri.data + node_scheme.size;
-    if (!read_id(ids, &cluster) || ids[DIGITS] != '/' || !read_id(ids + DIGITS + 1, &node)) {
+    if (!hex_decode(view_of(ids, DIGITS), cluster.bytes, sizeof(cluster.bytes)) || ids[DIGITS] != '/' ||
+        !hex_decode(view_of(ids + DIGITS + 1, DIGITS), node.bytes, sizeof(node.bytes))) {
         return false;
     }
-    memcpy(ret_cluster->bytes, cluster.bytes, sizeof(cluster.bytes));
+    *ret_cluster = cluster;
     *ret_node = node;
     return true;
 }

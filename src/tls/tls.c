@@ -62,8 +62,8 @@ BIO_METHOD *tls_make_bytes(void) {
 
 /* ---- certificates ---- */
 
-/* The nth URI among a certificate's alternative names, lent for the call of `use`. False: there are no more. */
-static bool with_uri(const X509 *certificate, size_t nth, void (*use)(void *context, struct view uri), void *context) {
+/* Copies the nth URI among a certificate's alternative names. Returns false if there are no more. */
+static bool nth_uri(const X509 *certificate, size_t nth, struct buffer *ret_uri) {
     GENERAL_NAMES *names = X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
     size_t seen = 0;
     bool is_found = false;
@@ -72,32 +72,22 @@ static bool with_uri(const X509 *certificate, size_t nth, void (*use)(void *cont
         if (name->type == GEN_URI && seen++ == nth) {
             const ASN1_STRING *uri = name->d.uniformResourceIdentifier;
             is_found = true;
-            use(context, view_of(ASN1_STRING_get0_data(uri), (size_t)ASN1_STRING_length(uri)));
+            buffer_set(ret_uri, view_of(ASN1_STRING_get0_data(uri), (size_t)ASN1_STRING_length(uri)));
         }
     }
     GENERAL_NAMES_free(names);
     return is_found;
 }
 
-struct sought {
-    struct cluster_id cluster;
-    struct node_id node;
-    bool is_found;
-};
-
-static void look_for_node(void *context, struct view uri) {
-    struct sought *sought = context;
-    struct cluster_id cluster;
-    sought->is_found =
-        tls_read_node(uri, &cluster, &sought->node) && memcmp(&cluster, &sought->cluster, sizeof(cluster)) == 0;
-}
-
 bool tls_find_node(const X509 *certificate, struct cluster_id cluster, struct node_id *ret_node) {
-    struct sought sought = {.cluster = cluster};
-    for (size_t nth = 0; !sought.is_found && with_uri(certificate, nth, look_for_node, &sought); nth++) {
+    struct buffer uri = {0};
+    bool is_found = false;
+    for (size_t nth = 0; !is_found && nth_uri(certificate, nth, &uri); nth++) {
+        struct cluster_id named;
+        is_found = tls_read_node(buffer_view(&uri), &named, ret_node) && memcmp(&named, &cluster, sizeof(cluster)) == 0;
     }
-    *ret_node = sought.node;
-    return sought.is_found;
+    buffer_release(&uri);
+    return is_found;
 }
 
 int tls_judge_peer(int is_good, X509_STORE_CTX *store) {
@@ -282,12 +272,7 @@ struct node_id tls_peer(const struct tls *tls) {
     return tls->peer;
 }
 
-static void copy_uri(void *context, struct view uri) {
-    struct buffer *to = context;
-    buffer_set(to, uri);
-}
-
 bool tls_uri(const struct tls *tls, size_t nth, struct buffer *ret_uri) {
     const X509 *certificate = SSL_get0_peer_certificate(tls->ssl);
-    return certificate != NULL && with_uri(certificate, nth, copy_uri, ret_uri);
+    return certificate != NULL && nth_uri(certificate, nth, ret_uri);
 }
