@@ -39,14 +39,14 @@ static void describe(struct backup *backup, time_t began) {
     const struct config *config = node->config;
     struct buffer *text = &backup->reply;
     struct digest ring = ring_digest(backup->ring);
-    struct node_leaf_usage usage = {0};
+    struct rocksdb_leaf_statistics usage;
     struct node_id cluster;
     char id[NODE_ID_TEXT_SIZE];
     char when[32];
     struct tm utc;
     (void)gmtime_r(&began, &utc);
     (void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &utc);
-    (void)node_leaf_usage(node->leaf, &usage);
+    rocksdb_leaf_statistics(node_leaf_engine(node->leaf), &usage);
     buffer_printf(text, BACKUP_FORMAT_PREFIX "%d\n", (int)node_leaf_format(node->leaf));
     buffer_printf(text, "gramme-version %s\n", GRAMME_VERSION);
     memcpy(cluster.bytes, config->secrets.cluster.bytes, sizeof(cluster.bytes));
@@ -83,7 +83,7 @@ static bool fill(struct backup *backup) {
     (void)snprintf(inside, sizeof(inside), "%s/db", backup->partial);
     struct node_leaf *leaf = backup->loop->node->leaf;
     if (backup->checkpoint != 0 ? !staged_checkpoint_move(node_leaf_engine(leaf), backup->checkpoint, inside, text)
-                                : !node_leaf_copy(leaf, inside, text)) {
+                                : !rocksdb_leaf_checkpoint(node_leaf_engine(leaf), inside, text)) {
         fail(backup, "cannot copy the database", text);
         return false;
     }

@@ -10,6 +10,7 @@
 #include "server/probe.h"
 #include "wire/troubles.h"
 #include "server/buffer_printf.h"
+#include "rocksdb/rocksdb_leaf.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
@@ -112,7 +113,6 @@ static const char *state_name(enum node_leaf_state state) {
 }
 
 static void list_storage(const struct node *node, const struct figure_list *list) {
-    struct node_leaf_usage usage;
     figure_level(list, VIEW("gramme_storage_failed"), atomic_load(&node->failed) ? 1 : 0);
     figure_count(list, VIEW("gramme_storage_hits"), FIGURE(node, hits));
     figure_count(list, VIEW("gramme_storage_misses"), FIGURE(node, misses));
@@ -125,8 +125,10 @@ static void list_storage(const struct node *node, const struct figure_list *list
     figure_level(list, VIEW("gramme_storage_buffer_records"), FIGURE(node, buffer_records));
     figure_level(list, VIEW("gramme_storage_dirty_records"), FIGURE(node, dirty_records));
     self_check_list(node->self_check, list);
-    if (node_leaf_usage(node->leaf, &usage)) {
-        figure_level(list, VIEW("gramme_storage_memory_bytes"), usage.memory_bytes);
+    if (node_leaf_engine(node->leaf) != NULL) {
+        struct rocksdb_leaf_statistics usage;
+        rocksdb_leaf_statistics(node_leaf_engine(node->leaf), &usage);
+        figure_level(list, VIEW("gramme_storage_memory_bytes"), usage.memtable_bytes + usage.table_reader_bytes);
         figure_level(list, VIEW("gramme_storage_file_bytes"), usage.file_bytes);
         figure_count(list, VIEW("gramme_storage_groups"), usage.groups);
         figure_count(list, VIEW("gramme_storage_syncs"), usage.syncs);

@@ -167,25 +167,6 @@ struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard) {
     return leaf->ports[shard];
 }
 
-bool node_leaf_usage(struct node_leaf *leaf, struct node_leaf_usage *ret_usage) {
-    if (leaf->rocksdb == NULL) {
-        return false;
-    }
-    struct rocksdb_leaf_statistics statistics;
-    rocksdb_leaf_statistics(leaf->rocksdb, &statistics);
-    *ret_usage = (struct node_leaf_usage){
-        .memory_bytes = statistics.memtable_bytes + statistics.table_reader_bytes,
-        .file_bytes = statistics.file_bytes,
-        .objects_about = statistics.objects_about,
-        .groups = statistics.groups,
-        .syncs = statistics.syncs,
-        .memory_reads = statistics.memory_reads,
-        .disk_reads = statistics.disk_reads,
-        .is_stalled = statistics.is_stalled,
-    };
-    return true;
-}
-
 uint64_t node_leaf_sync_delay_ns(const struct node_leaf *leaf) {
     return leaf->rocksdb == NULL ? 0 : rocksdb_leaf_sync_delay_ns(leaf->rocksdb);
 }
@@ -196,11 +177,6 @@ struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf) {
 
 enum data_format node_leaf_format(struct node_leaf *leaf) {
     return leaf->rocksdb != NULL ? rocksdb_leaf_format(leaf->rocksdb) : DATA_FORMAT_FIRST;
-}
-
-bool node_leaf_copy(struct node_leaf *leaf, const char *path, char ret_text[NODE_LEAF_TEXT_SIZE]) {
-    ENSURE(leaf->rocksdb != NULL);
-    return rocksdb_leaf_checkpoint(leaf->rocksdb, path, ret_text);
 }
 
 void node_leaf_failure(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]) {

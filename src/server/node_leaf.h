@@ -35,26 +35,10 @@ bool node_leaf_was_repaired(const struct node_leaf *leaf);
 
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 
-struct node_leaf_usage {
-    uint64_t memory_bytes; /* memtables, filters and indexes */
-    uint64_t file_bytes;
-    uint64_t objects_about; /* records, an estimate */
-    uint64_t groups;        /* of batches that were written together */
-    uint64_t syncs;
-    uint64_t memory_reads;
-    uint64_t disk_reads;
-    bool is_stalled; /* writes wait for compaction */
-};
-/* False when there is nothing to tell. From any thread. */
-bool node_leaf_usage(struct node_leaf *leaf, struct node_leaf_usage *ret_usage);
-
 /* How long its disk takes at least to make a write last; 0 of what is kept in memory. From any thread, and cheap. */
 uint64_t node_leaf_sync_delay_ns(const struct node_leaf *leaf);
 
 enum { NODE_LEAF_TEXT_SIZE = 512 };
-/* Copies it into a new folder, of hard links where it can be. Blocking, from any thread. False with a sentence; what is
- * kept in memory can't be copied. */
-bool node_leaf_copy(struct node_leaf *leaf, const char *path, char ret_text[NODE_LEAF_TEXT_SIZE]);
 /* NULL with `storage memory`. */
 struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf);
 /* The format of the store on disk (store/leaf.h). From any thread. */
