@@ -1,5 +1,7 @@
 #include "server/monitor/admission.h"
 
+#include "wire/resp_writer.h"
+
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <sys/socket.h>
@@ -8,30 +10,18 @@
 /* The reply to a query has a line each for its array, its status, the size of its JSON and that JSON. */
 enum { QUERY_LINES = 4, REPLIES_MOST = 3 + QUERY_LINES };
 
-static void add_request(struct buffer *text, const struct view *words, size_t count) {
-    char line[32];
-    (void)snprintf(line, sizeof(line), "*%zu\r\n", count);
-    buffer_append_view(text, view_of_string(line));
-    for (size_t i = 0; i < count; i++) {
-        (void)snprintf(line, sizeof(line), "$%zu\r\n", words[i].size);
-        buffer_append_view(text, view_of_string(line));
-        buffer_append_view(text, words[i]);
-        buffer_append_view(text, VIEW("\r\n"));
-    }
-}
-
 /* A section that there is not, and none of the entries: only whether it is allowed matters. */
 static bool ask(const struct admission *admission, const struct admission_login *login, struct table_query query) {
     struct buffer text = {0};
     if (login->is_given) {
-        add_request(
+        resp_write_command(
             &text, (struct view[]){VIEW("AUTH"), login->user.size > 0 ? login->user : VIEW("default"), login->password},
             3);
     }
-    add_request(&text, (struct view[]){VIEW("INFO"), VIEW("nothing")}, 2);
-    add_request(&text, (struct view[]){VIEW("SLOWLOG"), VIEW("GET"), VIEW("0")}, 3);
+    resp_write_command(&text, (struct view[]){VIEW("INFO"), VIEW("nothing")}, 2);
+    resp_write_command(&text, (struct view[]){VIEW("SLOWLOG"), VIEW("GET"), VIEW("0")}, 3);
     if (admission->has_query) {
-        add_request(&text, (struct view[]){VIEW("GRAMME.DYNAMODB"), query.operation, query.json}, 3);
+        resp_write_command(&text, (struct view[]){VIEW("GRAMME.DYNAMODB"), query.operation, query.json}, 3);
     }
     struct view bytes = buffer_view(&text);
     bool is_sent = send(admission->descriptor, bytes.data, bytes.size, MSG_NOSIGNAL) == (ssize_t)bytes.size;
