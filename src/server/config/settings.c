@@ -89,19 +89,12 @@ static void keep(struct parser *parser, const struct setting *setting, uint64_t 
 }
 
 static bool read_number(struct parser *parser, const struct setting *setting, struct view word) {
-    uint32_t number;
-    if (!parse_number(parser, setting->name, word, (uint32_t)setting->least, (uint32_t)setting->most, &number)) {
-        return false;
-    }
-    keep(parser, setting, number);
-    return true;
-}
-
-static bool read_duration(struct parser *parser, const struct setting *setting, struct view word) {
-    uint32_t number;
-    if (!parse_duration(parser, setting->name, word, setting->unit_us, (uint32_t)setting->least,
-                        (uint32_t)setting->most, &number)) {
-        return false;
+    uint64_t number;
+    bool is_read =
+        setting->unit_us != 0 ? duration_from_text(word, setting->unit_us, &number) : view_to_uint64(word, &number);
+    if (!is_read || number < setting->least || number > setting->most) {
+        return parser_fail(parser, "%s must be a number from %u to %u, not '%.*s'", setting->name,
+                           (unsigned)setting->least, (unsigned)setting->most, SHOWN(word));
     }
     keep(parser, setting, number);
     return true;
@@ -298,7 +291,7 @@ static void show_text(const struct setting *setting, const void *value, char tex
 #define NUMBER(field, low, high, normal) .read = read_number, .show = show_number, RANGE(field, low, high, normal)
 #define SIZE(field, low, normal)         .read = read_size, .show = show_number, RANGE(field, low, 0, normal)
 #define TIME(field, unit, low, high, normal)                                                                           \
-    .read = read_duration, .show = show_number, .unit_us = (unit), RANGE(field, low, high, normal)
+    .read = read_number, .show = show_number, .unit_us = (unit), RANGE(field, low, high, normal)
 #define CHOICE(field, names, normal)                                                                                   \
     .read = read_choice, .show = show_choice, .choices = (names), RANGE(field, 0, 0, normal)
 #define PATH(field) .read = read_path, .show = show_text, .place = {PLACE(field)}

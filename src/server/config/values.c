@@ -16,16 +16,6 @@ bool parse_number(struct parser *parser, const char *name, struct view word, uin
     return true;
 }
 
-bool parse_duration(struct parser *parser, const char *name, struct view word, uint64_t unit_us, uint32_t low,
-                    uint32_t high, uint32_t *ret) {
-    uint64_t number;
-    if (!duration_from_text(word, unit_us, &number) || number < low || number > high) {
-        return parser_fail(parser, "%s must be a number from %u to %u, not '%.*s'", name, low, high, SHOWN(word));
-    }
-    *ret = (uint32_t)number;
-    return true;
-}
-
 bool parse_size(struct parser *parser, const char *name, struct view word, uint64_t least, uint64_t *ret) {
     uint64_t bytes = 0;
     if (!size_from_text(word, &bytes) || bytes < least || bytes > SIZE_BYTES_MAX) {

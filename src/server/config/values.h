@@ -9,9 +9,6 @@ bool parse_number(struct parser *parser, const char *name, struct view word, uin
                   uint32_t *ret);
 /* From `least` bytes to 4 TiB. */
 bool parse_size(struct parser *parser, const char *name, struct view word, uint64_t least, uint64_t *ret);
-/* In that unit (quantities.h); messages speak of numbers, as of the unit that stands in the setting's name. */
-bool parse_duration(struct parser *parser, const char *name, struct view word, uint64_t unit_us, uint32_t low,
-                    uint32_t high, uint32_t *ret);
 /* The place of the word among the choices, which end with NULL. */
 bool parse_choice(struct parser *parser, const char *name, struct view word, const char *const *choices, int *ret);
 bool parse_hex16(struct parser *parser, const char *name, struct view word, uint8_t ret[16]);
