@@ -32,6 +32,7 @@ extern const char *const redis_mode_names[]; /* ends with NULL */
 enum config_storage { CONFIG_STORAGE_ROCKSDB, CONFIG_STORAGE_MEMORY };
 
 enum config_log_level { CONFIG_LOG_DEBUG, CONFIG_LOG_INFO, CONFIG_LOG_WARNING, CONFIG_LOG_ERROR };
+extern const char *const log_level_names[];
 
 /* As much as Linux takes for the path of a socket. */
 enum { CONFIG_SOCKET_PATH_SIZE = 108 };

@@ -72,20 +72,6 @@ bool log_wants(enum config_log_level level) {
     return level >= lowest_level;
 }
 
-static const char *level_name(enum config_log_level level) {
-    switch (level) {
-    case CONFIG_LOG_DEBUG:
-        return "debug";
-    case CONFIG_LOG_INFO:
-        return "info";
-    case CONFIG_LOG_WARNING:
-        return "warning";
-    case CONFIG_LOG_ERROR:
-        return "error";
-    }
-    return "unknown";
-}
-
 /* How much of the `size` bytes snprintf() used of them, if any. */
 static size_t printed(int result, size_t size) {
     if (result < 0 || size == 0) {
@@ -101,7 +87,7 @@ static size_t line_begin(char *line, size_t size, enum config_log_level level, c
     gmtime_r(&now.tv_sec, &utc);
     size_t used = strftime(line, size, "time=%Y-%m-%dT%H:%M:%S", &utc);
     used += printed(snprintf(line + used, size - used, ".%03ldZ level=%s event=%s", now.tv_nsec / 1000000,
-                             level_name(level), event),
+                             log_level_names[level], event),
                     size - used);
     return used;
 }

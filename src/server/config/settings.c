@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 static const char *const storage_names[] = {"rocksdb", "memory", NULL};
-static const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
+const char *const log_level_names[] = {"debug", "info", "warning", "error", NULL};
 static const char *const answers_for_names[] = {"node", "cluster", NULL};
 const char *const redis_mode_names[] = {"cluster", "standalone", "single", NULL};
 static const char *const ordering_names[] = {"bulk", "strict", "per-key", NULL};

@@ -5,15 +5,6 @@
 
 #include <stdio.h>
 
-static bool is_set(const struct config *config, const char *name) {
-    for (size_t index = 0; settings_name_at(index) != NULL; index++) {
-        if (strcmp(settings_name_at(index), name) == 0) {
-            return config->is_set[index];
-        }
-    }
-    return false;
-}
-
 static void add_named(struct health_report *report, enum finding_kind kind, const char *setting, struct view name) {
     char detail[HEALTH_DETAIL_BYTES_MAX + 1];
     (void)snprintf(detail, sizeof(detail), "%s%.*s", setting, (int)name.size, (const char *)name.data);
@@ -50,7 +41,7 @@ static bool check_member(const struct member *configured, bool is_founder, const
 
 static void check_members(const struct config *config, const struct cluster_settings *cluster,
                           struct health_report *report) {
-    if (!is_set(config, "member")) { /* the other members were derived from a DNS name */
+    if (!config_has_setting(config, "member")) { /* the other members were derived from a DNS name */
         (void)check_member(&config->members[config->self], false, cluster, report);
         return;
     }
@@ -86,7 +77,7 @@ static const char *keyspace_difference(const struct keyspace *a, const struct ke
         {"region-failover", a->regions.failover != b->regions.failover},
     };
     for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++) {
-        if (settings[i].differs && (only_set_in == NULL || is_set(only_set_in, settings[i].name))) {
+        if (settings[i].differs && (only_set_in == NULL || config_has_setting(only_set_in, settings[i].name))) {
             return settings[i].name;
         }
     }
