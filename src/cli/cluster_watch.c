@@ -9,12 +9,6 @@
 
 enum { LOOK_EACH_MS = 200, PATIENCE_MS = 15000, BAR_WIDTH = 30, LINE_SIZE = 420, SHORT_ID = 8 };
 
-/* The most that was left to do of each member, for its bar to be a part of. */
-struct most {
-    char id[NODE_ID_TEXT_SIZE];
-    uint64_t left;
-};
-
 /* Of the members that have copied anything in this phase. */
 struct progress {
     int64_t at_ms;
@@ -30,8 +24,7 @@ struct watching {
     uint64_t version; /* of what was seen last */
     struct progress first, latest;
     char speed[LINE_SIZE / 3];
-    struct most *most;
-    size_t most_count;
+    json_t *most; /* the full length of each member's bar, by id: the most partitions that it had left */
     size_t drawn; /* lines, on a terminal */
     char last[LINE_SIZE];
 };
@@ -106,26 +99,12 @@ static double seconds(const struct watching *watching) {
 
 /* ---- a terminal ---- */
 
-static uint64_t most_of(struct watching *watching, const char *id, uint64_t left) {
-    size_t at = 0;
-    while (at < watching->most_count && strcmp(watching->most[at].id, id) != 0) {
-        at++;
-    }
-    if (at == watching->most_count) {
-        watching->most = realloc(watching->most, (at + 1) * sizeof(*watching->most));
-        ENSURE(watching->most != NULL);
-        (void)snprintf(watching->most[at].id, sizeof(watching->most[at].id), "%s", id);
-        watching->most[at].left = 0;
-        watching->most_count++;
-    }
-    watching->most[at].left = left > watching->most[at].left ? left : watching->most[at].left;
-    return watching->most[at].left;
-}
-
 static void draw_bar(struct watching *watching, const json_t *member) {
     char bar[BAR_WIDTH + 1];
     uint64_t left = left_of(member);
-    uint64_t most = most_of(watching, cluster_text(member, "id"), left);
+    uint64_t most = cluster_number(watching->most, cluster_text(member, "id"));
+    most = left > most ? left : most;
+    json_object_set_new(watching->most, cluster_text(member, "id"), json_integer((json_int_t)most));
     uint64_t done = most == 0 ? BAR_WIDTH : (most - left) * BAR_WIDTH / most;
     for (size_t i = 0; i < BAR_WIDTH; i++) {
         bar[i] = i < done ? '#' : '.';
@@ -142,7 +121,7 @@ static void draw(struct watching *watching) {
         printf("\033[%zuA", watching->drawn);
     }
     if (watching->version != cluster_number(watching->state->status, "version")) {
-        watching->most_count = 0; /* another phase, another thing to be done */
+        json_object_clear(watching->most); /* another phase, another thing to be done */
     }
     printf("\r\033[K%.1f s  version %llu, phase %s: %s\n", seconds(watching),
            (unsigned long long)cluster_number(watching->state->status, "version"), phase, meaning_of(phase));
@@ -214,6 +193,7 @@ static bool is_over(const struct watching *watching) {
 int cluster_watch(const struct cluster_call *call) {
     struct watching watching = {
         .call = call, .state = call->state, .is_terminal = isatty(STDOUT_FILENO) == 1, .began_ms = clock_now_ms()};
+    watching.most = json_object();
     int64_t heard_ms = clock_now_ms();
     int code = EXIT_CODE_OK;
     while (code == EXIT_CODE_OK || clock_now_ms() < heard_ms + PATIENCE_MS) {
@@ -232,6 +212,6 @@ int cluster_watch(const struct cluster_call *call) {
                          "%s stopped answering; the change continues, and you can watch it through another member",
                          call->address.text);
     }
-    free(watching.most);
+    json_decref(watching.most);
     return code;
 }
