@@ -2,10 +2,9 @@
 
 #include "server/connection.h"
 #include "server/lookup.h"
+#include "base/heap.h"
 
 #include <stdio.h>
-
-enum { DIALS_PER_SLAB = 8 };
 
 enum dial_state { DIAL_WANTED, DIAL_RESOLVING, DIAL_CONNECTING };
 
@@ -22,27 +21,13 @@ struct dial {
     struct connection *connection; /* CONNECTING */
 };
 
-void dials_init(struct loop *loop) {
-    list_init(&loop->dials);
-    pool_init(&loop->dial_pool, sizeof(struct dial), DIALS_PER_SLAB);
-}
-
-void dials_release(struct loop *loop) {
-    pool_release(&loop->dial_pool);
-}
-
 void dial_want(struct loop *loop, struct link *link, const char *address) {
-    struct dial *dial = pool_take(&loop->dial_pool);
+    struct dial *dial = heap_take_zeroed(sizeof(*dial));
     dial->loop = loop;
     dial->link = link;
     (void)snprintf(dial->peer, sizeof(dial->peer), "%s", config_route_to(loop->node->config, address));
     list_push_back(&loop->dials, &dial->node);
     loop->has_work = true;
-}
-
-static void dial_free(struct dial *dial) {
-    lookup_end(dial->lookup);
-    pool_give(&dial->loop->dial_pool, dial);
 }
 
 /* The shard wants it no longer, or was answered. */
@@ -55,7 +40,8 @@ static void dial_end(struct dial *dial) {
         connection->dial = NULL;
         connection_close(connection);
     }
-    dial_free(dial);
+    lookup_end(dial->lookup);
+    heap_give(dial);
 }
 
 static void dial_fail(struct dial *dial, int status) {

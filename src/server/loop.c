@@ -729,7 +729,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     list_init(&loop->connections);
     list_init(&loop->dirty);
     list_init(&loop->greetings);
-    dials_init(loop);
+    list_init(&loop->dials);
     list_init(&loop->arrivals);
     pthread_mutex_init(&loop->arrivals_mutex, NULL);
     loop->read_buffer = malloc(READ_BUFFER_BYTES);
@@ -805,7 +805,6 @@ void loop_release(struct loop *loop) {
     assembly_release(&loop->assembly);
     store_free(loop->store);
     pool_release(&loop->connection_pool);
-    dials_release(loop);
     buffer_release(&loop->letters);
     buffer_release(&loop->plain);
     pthread_mutex_destroy(&loop->arrivals_mutex);

@@ -84,7 +84,6 @@ struct loop {
     struct list greetings; /* of clients that speak TLS, the newest first */
     struct buffer plain;   /* what they said: used up before the next read */
     struct list dials;
-    struct pool dial_pool;
     uint64_t mail_wanted; /* a bit for each shard that we have mail for */
     struct buffer letters;
     uint8_t *read_buffer;       /* READ_BUFFER_BYTES: one read is used up before the next */
