@@ -33,17 +33,7 @@ struct lookup {
 /* All that is above, but for what a query that is done has found. */
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t answered = PTHREAD_COND_INITIALIZER;
-static struct list queries;
-static pthread_once_t once = PTHREAD_ONCE_INIT;
-
-static void init(void) {
-    pthread_condattr_t attributes;
-    list_init(&queries);
-    (void)pthread_condattr_init(&attributes);
-    (void)pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&answered, &attributes);
-    (void)pthread_condattr_destroy(&attributes);
-}
+static struct list queries = {{&queries.head, &queries.head}};
 
 static void add_address(struct query *query, const struct sockaddr *address, socklen_t size) {
     if (query->count < LOOKUP_ADDRESSES_MOST && size <= sizeof(query->addresses[0].address)) {
@@ -136,7 +126,6 @@ static struct query *begin(const char *host) {
 struct lookup *lookup_begin(const char *host, void (*wake)(void *self), void *self) {
     struct lookup *lookup = calloc(1, sizeof(*lookup));
     ENSURE(lookup != NULL);
-    (void)pthread_once(&once, init);
     pthread_mutex_lock(&mutex);
     struct query *query = find(host);
     lookup->query = query != NULL ? query : begin(host);
@@ -175,7 +164,7 @@ bool lookup_wait(const struct lookup *lookup, int timeout_ms, const char **ret_p
     int64_t until_ms = clock_now_ms() + timeout_ms;
     struct timespec until = {.tv_sec = (time_t)(until_ms / 1000), .tv_nsec = (long)(until_ms % 1000) * 1000000};
     pthread_mutex_lock(&mutex);
-    while (!lookup->query->is_done && pthread_cond_timedwait(&answered, &mutex, &until) == 0) {
+    while (!lookup->query->is_done && pthread_cond_clockwait(&answered, &mutex, CLOCK_MONOTONIC, &until) == 0) {
     }
     bool is_done = tell(lookup->query, ret_problem);
     pthread_mutex_unlock(&mutex);
