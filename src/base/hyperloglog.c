@@ -1,6 +1,7 @@
 #include "base/hyperloglog.h"
 
 #include <endian.h>
+#include <math.h>
 
 enum {
     INDEX_BITS = 14,
@@ -57,17 +58,6 @@ void hyperloglog_merge(struct hyperloglog *log, const struct hyperloglog *other)
 
 /* ---- counting ---- */
 
-/* Of 0 < number <= 1. Newton's steps come down from above until rounding ends them. */
-static double square_root(double number) {
-    double root = 1;
-    double next = (1 + number) / 2;
-    while (next < root) {
-        root = next;
-        next = (root + number / root) / 2;
-    }
-    return root;
-}
-
 /* Ertl's sigma: x + x^2 + 2 x^4 + 4 x^8 ..., what the share of empty registers tells. Of x < 1. */
 static double sum_of_empty(double x) {
     double sum = x;
@@ -89,7 +79,7 @@ static double sum_of_full(double x) {
     double before = -1;
     for (double weight = 0.5; sum != before; weight /= 2) {
         before = sum;
-        x = square_root(x);
+        x = sqrt(x);
         sum -= (1 - x) * (1 - x) * weight;
     }
     return sum / 3;

@@ -1,5 +1,7 @@
 #include "base/sort.h"
 
+#include <stdlib.h>
+
 void *sort_stable(void *items, size_t count, size_t item_bytes, int (*compare)(const void *a, const void *b),
                   struct arena *arena) {
     uint8_t *from = items;
@@ -33,15 +35,5 @@ void *sort_stable(void *items, size_t count, size_t item_bytes, int (*compare)(c
 
 void *sorted_find(const void *wanted, const void *items, size_t count, size_t item_bytes,
                   int (*compare)(const void *wanted, const void *item)) {
-    for (size_t low = 0, high = count; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        uint8_t *item = (uint8_t *)items + middle * item_bytes;
-        const int order = compare(wanted, item);
-        if (order == 0) {
-            return item;
-        }
-        low = order > 0 ? middle + 1 : low;
-        high = order < 0 ? middle : high;
-    }
-    return NULL;
+    return count > 0 ? bsearch(wanted, items, count, item_bytes, compare) : NULL; /* `items` may be NULL */
 }

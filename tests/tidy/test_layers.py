@@ -97,6 +97,7 @@ EXTRA_HEADERS = {
     "base/fiber.c": {"sys/mman.h", "ucontext.h", "sanitizer/tsan_interface.h"},
     "base/float_text.c": {"float.h", "stdio.h"},
     "base/geohash.c": {"math.h"},
+    "base/hyperloglog.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
     "dynamodb/json_value.c": {"yajl/yajl_parse.h"},
@@ -139,6 +140,8 @@ EXTRA_SYMBOLS = {
     "base/fiber.c": {"mmap", "mmap64", "madvise", "munmap", "getcontext", "makecontext", "swapcontext"},
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
+    "base/hyperloglog.c": {"sqrt"},
+    "base/sort.c": {"bsearch"},
     "base/pattern.c": {"memmem"},  # searches in linear time
     "items/condition.c": {"memmem"},
     "store/patch.c": {"memmem"},
