@@ -1,5 +1,7 @@
 #include "base/ensure.h"
 
+#include "base/decimal.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,19 +23,13 @@ static void append(struct message *message, const char *text) {
 
 /* No stdio: a failed assertion may find locks and heap in any state. */
 _Noreturn void ensure_failed(const char *expression, const char *file, int line) {
-    char digits[12];
-    size_t first = sizeof(digits) - 1;
-    digits[first] = '\0';
-    unsigned rest = line > 0 ? (unsigned)line : 0;
-    do {
-        digits[--first] = (char)('0' + rest % 10);
-        rest /= 10;
-    } while (rest > 0);
+    uint8_t digits[DECIMAL_BYTES_MOST + 1] = {0};
+    (void)decimal_store(digits, (unsigned)line);
 
     struct message message = {.size = 0};
     append(&message, file);
     append(&message, ":");
-    append(&message, digits + first);
+    append(&message, (const char *)digits);
     append(&message, ": must hold: ");
     append(&message, expression);
     append(&message, "\n");
