@@ -164,6 +164,13 @@ struct tls_credentials *certificates_now(struct certificates *certificates) {
     return now;
 }
 
+struct tls *certificates_new_tls(struct certificates *certificates, enum tls_role role) {
+    struct tls_credentials *now = certificates_now(certificates);
+    struct tls *tls = tls_new(now, role);
+    tls_credentials_release(now);
+    return tls;
+}
+
 bool certificates_check(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]) {
     struct tls_credentials *now = certificates_now(certificates);
     bool is_accepted = would_be_accepted(certificates, NULL, now, ret_problem);

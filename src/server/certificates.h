@@ -9,6 +9,7 @@
 #include "server/config.h"
 #include "tls/credentials.h"
 #include "wire/health_report.h"
+#include "tls/tls.h"
 
 struct certificates;
 
@@ -19,6 +20,8 @@ void certificates_close(struct certificates *certificates); /* NULL: nothing */
 
 /* For one connection: to be released. */
 struct tls_credentials *certificates_now(struct certificates *certificates);
+/* Starts a connection with the current certificate. */
+struct tls *certificates_new_tls(struct certificates *certificates, enum tls_role role);
 
 /* False, with a sentence, when peers or clients would refuse the certificate in use. */
 bool certificates_check(struct certificates *certificates, char ret_problem[TLS_PROBLEM_SIZE]);

@@ -32,13 +32,11 @@ static const struct config_tls *settings_of(const struct connection *connection)
 
 static void begin(struct connection *connection, enum tls_role role) {
     struct encryption *encryption = calloc(1, sizeof(*encryption));
-    struct tls_credentials *credentials = certificates_now(connection->loop->node->certificates);
     ENSURE(encryption != NULL);
     encryption->connection = connection;
-    encryption->tls = tls_new(credentials, role);
+    encryption->tls = certificates_new_tls(connection->loop->node->certificates, role);
     encryption->since = loop_now(connection->loop);
     encryption->is_dialed = role == TLS_TO_PEER;
-    tls_credentials_release(credentials);
     connection->encryption = encryption;
     connection->speech = SPEECH_TLS;
 }

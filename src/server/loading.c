@@ -156,12 +156,6 @@ static bool answer_all(struct loading *loading, struct visitor *visitor, struct 
     }
 }
 
-static void begin_tls(const struct loading *loading, struct visitor *visitor) {
-    struct tls_credentials *credentials = certificates_now(loading->node->certificates);
-    visitor->tls = tls_new(credentials, TLS_FOR_CLIENT);
-    tls_credentials_release(credentials);
-}
-
 static bool serve(struct loading *loading, struct visitor *visitor) {
     ssize_t count = recv(visitor->arrival->descriptor, loading->bytes, sizeof(loading->bytes), MSG_DONTWAIT);
     if (count <= 0) {
@@ -173,7 +167,7 @@ static bool serve(struct loading *loading, struct visitor *visitor) {
             (void)say(visitor, ENCRYPTION_IS_DEMANDED);
             return false;
         }
-        begin_tls(loading, visitor);
+        visitor->tls = certificates_new_tls(loading->node->certificates, TLS_FOR_CLIENT);
     }
     visitor->has_spoken = true;
     if (visitor->tls == NULL) {

@@ -46,12 +46,6 @@ void visitor_enter(struct visitor *visitor, enum visitor_stage stage, int64_t no
 
 /* ---- input ---- */
 
-static void begin_tls(struct visitor *visitor, const struct node *node) {
-    struct tls_credentials *credentials = certificates_now(node->certificates);
-    visitor->tls = tls_new(credentials, TLS_FOR_CLIENT);
-    tls_credentials_release(credentials);
-}
-
 static bool send_sealed(struct visitor *visitor);
 
 static void name_user(struct visitor *visitor, const struct node *node) {
@@ -82,7 +76,7 @@ bool visitor_read(struct visitor *visitor, const struct node *node) {
         return true;
     }
     if (!visitor->has_spoken && bytes[0] == TLS_FIRST_BYTE && node->certificates != NULL) {
-        begin_tls(visitor, node);
+        visitor->tls = certificates_new_tls(node->certificates, TLS_FOR_CLIENT);
     }
     visitor->has_spoken = true;
     struct view came = view_of(bytes, (size_t)count);
