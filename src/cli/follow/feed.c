@@ -49,8 +49,6 @@ static void leave_if_shutting_down(struct feed *feed, struct view info) {
 }
 
 static void connect_probe(struct feed *feed) {
-    client_release(&feed->probe);
-    client_init(&feed->probe);
     feed->probe.login = feed->source->login;
     (void)client_connect(&feed->probe, feed->node->address.host, feed->node->address.port, REMOTE_CONNECT_MS);
 }

@@ -28,8 +28,6 @@ static const char *ask_upstream(struct client *client, const struct client_login
         return "the address is invalid";
     }
     snprintf(host, sizeof(host), "%.*s", (int)name.size, (const char *)name.data);
-    client_release(client);
-    client_init(client);
     client->login = login;
     if (!client_connect(client, host, (uint16_t)port, REMOTE_CONNECT_MS) ||
         !client_ask(client, WORDS(VIEW("INFO"), VIEW("replication")), REMOTE_CONNECT_MS, info)) {
