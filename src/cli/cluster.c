@@ -49,7 +49,7 @@ struct subcommand {
     const char *words[CLUSTER_WORDS_MOST]; /* that it takes before the address; NULL: no more */
     int (*run)(const struct cluster_call *call);
     int (*check)(const struct cluster_call *call); /* of the words, before connecting; may be NULL */
-    unsigned among;                                /* where the first word names a node; 0: it names none */
+    enum cluster_among among;                      /* where the first word names a node; 0: it names none */
     bool waits;                                    /* takes --timeout and --local */
     bool may_be_of_dead;                           /* takes --dead */
     bool needs_confirmation;                       /* takes --confirm */

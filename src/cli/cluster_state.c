@@ -149,32 +149,23 @@ static bool name_fits(const json_t *record, const char *name) {
     return is_host || strcmp(address, name) == 0 || (size >= ID_LEAST && strncmp(id, name, size) == 0);
 }
 
-const json_t *cluster_find(const struct cluster_state *state, const char *name, unsigned among) {
-    static const struct {
-        unsigned bit;
-        const char *list;
-    } lists[] = {{AMONG_MEMBERS, "members"}, {AMONG_WAITING, "waiting"}, {AMONG_STAGED, "staged"}};
+const json_t *cluster_find(const struct cluster_state *state, const char *name, enum cluster_among among) {
     const json_t *found = NULL;
-    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        size_t at;
-        json_t *record;
-        const json_t *list = (among & lists[i].bit) != 0 ? cluster_list(state, lists[i].list) : NULL;
-        json_array_foreach((json_t *)list, at, record) {
-            if (!name_fits(record, name)) {
-                continue;
-            }
-            if (found != NULL && strcmp(cluster_text(found, "id"), cluster_text(record, "id")) != 0) {
-                command_complain(state->command, "'%s' matches several nodes: give more digits of the id, or HOST:PORT",
-                                 name);
-                return NULL;
-            }
-            found = found == NULL ? record : found;
+    FOR_EACH(record, cluster_list(state, among == AMONG_MEMBERS ? "members" : "waiting")) {
+        if (!name_fits(record, name)) {
+            continue;
         }
+        if (found != NULL) {
+            command_complain(state->command, "'%s' matches several nodes: give more digits of the id, or HOST:PORT",
+                             name);
+            return NULL;
+        }
+        found = record;
     }
     if (found == NULL) {
         command_complain(
             state->command,
-            (among & AMONG_MEMBERS) != 0
+            among == AMONG_MEMBERS
                 ? "no member matches '%s': give its client address or at least four digits of its id, as shown by "
                   "'gramme cluster status'"
                 : "no node that is waiting to join matches '%s': start the node with a seed of this cluster, then give "

@@ -51,10 +51,9 @@ struct information member_information(const json_t *member, const char *section,
 /* Prints the value on one line, and takes the reference. */
 void cluster_print_json(json_t *value);
 
-/* The member, waiting or staged node of that id, unique beginning of an id, or client address, among those lists. NULL,
- * and said so. */
-enum cluster_among { AMONG_MEMBERS = 1, AMONG_WAITING = 2, AMONG_STAGED = 4 };
-const json_t *cluster_find(const struct cluster_state *state, const char *name, unsigned among);
+/* Finds a node by its id, a unique prefix of that, or its client address. Complains and returns NULL on failure. */
+enum cluster_among { AMONG_MEMBERS = 1, AMONG_WAITING };
+const json_t *cluster_find(const struct cluster_state *state, const char *name, enum cluster_among among);
 
 /* The entry of `regions` with that name, or NULL. */
 const json_t *cluster_region_named(const json_t *status, const char *name);

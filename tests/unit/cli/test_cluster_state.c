@@ -29,7 +29,7 @@ static void state_of(struct cluster_state *state, const char *staged) {
     assert_non_null(state->status);
 }
 
-static void finds(const struct cluster_state *state, const char *name, unsigned among, const char *id) {
+static void finds(const struct cluster_state *state, const char *name, enum cluster_among among, const char *id) {
     const json_t *found = cluster_find(state, name, among);
     if (id == NULL) {
         assert_null(found);
@@ -50,7 +50,7 @@ static void test_nodes_have_names(void **unused) {
     finds(&state, "3333", AMONG_WAITING, ID3);
     finds(&state, "3333", AMONG_MEMBERS, NULL);
     finds(&state, "a:2", AMONG_MEMBERS, ID2);
-    finds(&state, "a:9", AMONG_MEMBERS | AMONG_WAITING | AMONG_STAGED, NULL);
+    finds(&state, "a:9", AMONG_MEMBERS, NULL);
     cluster_state_release(&state);
 }
 
