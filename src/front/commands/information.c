@@ -94,20 +94,24 @@ static unsigned find_live(struct view name) {
     return i;
 }
 
-struct known_name {
+struct wanted_setting {
     struct view name;
+    struct view value;
     bool is_known;
+    bool is_so;
 };
 
-static void know_name(void *context, struct view name, struct view value) {
-    struct known_name *known = context;
-    (void)value;
-    known->is_known = known->is_known || view_equal_ignoring_case(name, known->name);
+static void compare_setting(void *context, struct view name, struct view value) {
+    struct wanted_setting *wanted = context;
+    if (view_equal_ignoring_case(name, wanted->name)) {
+        wanted->is_known = true;
+        wanted->is_so |= view_equal_ignoring_case(value, wanted->value);
+    }
 }
 
 static void refuse_setting(struct call *call, struct view name) {
-    struct known_name known = {.name = name};
-    front_list_settings(call->front, know_name, &known);
+    struct wanted_setting known = {.name = name};
+    front_list_settings(call->front, compare_setting, &known);
     if (view_equal_ignoring_case(name, VIEW(NOTIFY_SETTING))) {
         call_error(call, VIEW("ERR CONFIG SET failed - " NOTIFY_SETTING
                               " applies to the whole cluster; change it in a separate command"));
@@ -118,17 +122,6 @@ static void refuse_setting(struct call *call, struct view name) {
     } else {
         CALL_ERROR_OF(call, VIEW("ERR Unknown option or number of arguments for CONFIG SET - '"), name, VIEW("'"));
     }
-}
-
-struct wanted_setting {
-    struct view name;
-    struct view value;
-    bool is_so;
-};
-
-static void compare_setting(void *context, struct view name, struct view value) {
-    struct wanted_setting *wanted = context;
-    wanted->is_so |= view_equal_ignoring_case(name, wanted->name) && view_equal_ignoring_case(value, wanted->value);
 }
 
 /* Frameworks set what they need, whether it is so or not. */
