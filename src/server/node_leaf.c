@@ -6,12 +6,12 @@
 #include "server/folder.h"
 #include "server/log.h"
 #include "store/memory_engine.h"
+#include "server/clock.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 enum {
     START_AGAIN_MS = 30 * 1000,
@@ -32,13 +32,9 @@ struct node_leaf {
     struct memory_engine *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
     uint32_t looks; /* calls of node_leaf_look() */
-    uint64_t opened_ms;
+    int64_t opened_ms;
     enum node_leaf_state state_told;
 };
-
-static uint64_t now_ms(void) {
-    return uv_hrtime() / NS_PER_MS;
-}
 
 static void wake_port(void *self) {
     const struct waker *waker = self;
@@ -126,7 +122,7 @@ struct node_leaf *node_leaf_open(const struct config *config, uint32_t shard_cou
     ENSURE(leaf != NULL && shard_count <= LIMIT_SHARDS);
     leaf->shard_count = shard_count;
     leaf->options = options_within(config->memory_limit_bytes);
-    leaf->opened_ms = now_ms();
+    leaf->opened_ms = clock_now_ms();
     for (uint32_t shard = 0; shard < shard_count; shard++) {
         leaf->wakers[shard] = (struct waker){wake, self, shard};
     }
@@ -203,7 +199,7 @@ void node_leaf_look(struct node_leaf *leaf) {
     }
     rocksdb_leaf_look_for_room(leaf->rocksdb);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
-    if (now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
+    if (clock_now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
         rocksdb_leaf_resume_compactions(leaf->rocksdb);
     }
     if (++leaf->looks % LOOKS_PER_RECLAIM == 0) {
@@ -230,7 +226,7 @@ const char *node_leaf_wants_start(const struct node_leaf *leaf) {
     if (rocksdb_leaf_is_halted(leaf->rocksdb)) {
         return "the disk has space again, but RocksDB must be reopened before it writes";
     }
-    bool is_early = node_leaf_was_repaired(leaf) && now_ms() - leaf->opened_ms < START_AGAIN_MS;
+    bool is_early = node_leaf_was_repaired(leaf) && clock_now_ms() - leaf->opened_ms < START_AGAIN_MS;
     return node_leaf_is_damaged(leaf) && !is_early
                ? "a database file is damaged; the node restarts to salvage the readable records"
                : NULL;
