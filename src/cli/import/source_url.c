@@ -1,18 +1,15 @@
 #include "cli/import/source_url.h"
 
 #include "cli/remote/reply.h"
+#include "base/ascii.h"
 
-#include <ctype.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 static bool percent_decode(struct view text, char ret_text[LOGIN_PASSWORD_SIZE]) {
     size_t size = 0;
     for (size_t i = 0; i < text.size; i++) {
         char byte = (char)text.data[i];
-        if (byte == '%' && i + 2 < text.size && isxdigit(text.data[i + 1]) && isxdigit(text.data[i + 2])) {
-            const char digits[] = {(char)text.data[i + 1], (char)text.data[i + 2], '\0'};
-            byte = (char)strtoul(digits, NULL, 16);
+        if (byte == '%' && i + 2 < text.size && hex_decode(view_slice(text, i + 1, 2), &byte, 1)) {
             i += 2;
         }
         if (byte == '\0' || size + 1 == LOGIN_PASSWORD_SIZE) {
