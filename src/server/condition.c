@@ -7,6 +7,7 @@
 #include "server/node_leaf.h"
 #include "server/probe.h"
 #include "server/service_manager.h"
+#include "server/information.h"
 
 static uint64_t storage_troubles(const struct node *node) {
     switch (node_leaf_state(node->leaf)) {
@@ -95,7 +96,7 @@ static void log_majority_loss(struct condition *condition, const struct loop *lo
 }
 
 static void tell_readiness(struct condition *condition, const struct node *node) {
-    enum readiness_state state = probe_state(node);
+    enum readiness_state state = node_figures(node).health.readiness;
     enum readiness_state told = condition->told_readiness;
     if (state == told || condition->looks < CONDITION_START_LOOKS || node_phase(node) != NODE_RUNNING) {
         return;
@@ -112,13 +113,8 @@ static void tell_readiness(struct condition *condition, const struct node *node)
 
 /* Hints that are not counted yet make this at least one. */
 static uint64_t hints_of_node(const struct node *node) {
-    const struct loop *loops = atomic_load(&node->loops);
-    uint64_t hints = 0;
-    for (uint32_t index = 0; index < node->shard_count; index++) {
-        hints += atomic_load_explicit(&loops[index].figures.hints_held, memory_order_relaxed) +
-                 atomic_load_explicit(&loops[index].figures.hints_uncounted, memory_order_relaxed);
-    }
-    return hints;
+    const struct shard_health health = node_figures(node).health;
+    return health.hints_held + health.hints_uncounted;
 }
 
 void condition_look(struct loop *loop) {

@@ -7,10 +7,10 @@
 #include "server/health/self_check.h"
 #include "server/memory.h"
 #include "server/node_leaf.h"
-#include "server/probe.h"
 #include "wire/troubles.h"
 #include "server/buffer_printf.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "base/numbers.h"
 
 #include <stdio.h>
 #include <sys/resource.h>
@@ -94,18 +94,6 @@ static void describe_cpu(struct buffer *text) {
     }
 }
 
-/* The sum of one figure over the loops. */
-#define FIGURE(node, name) sum_figure((node), offsetof(struct loop_figures, name))
-
-static uint64_t sum_figure(const struct node *node, size_t offset) {
-    uint64_t sum = 0;
-    for (uint32_t index = 0; index < node->shard_count; index++) {
-        const char *figures = (const char *)&node->loops[index].figures;
-        sum += atomic_load_explicit((const _Atomic uint64_t *)(const void *)(figures + offset), memory_order_relaxed);
-    }
-    return sum;
-}
-
 static const char *state_name(enum node_leaf_state state) {
     static const char *const names[] = {
         [NODE_LEAF_OK] = "ok", [NODE_LEAF_FULL] = "full", [NODE_LEAF_FAILED] = "failed"};
@@ -113,17 +101,18 @@ static const char *state_name(enum node_leaf_state state) {
 }
 
 static void list_storage(const struct node *node, const struct figure_list *list) {
+    const struct store_statistics store = node_figures(node).store;
     figure_level(list, VIEW("gramme_storage_failed"), atomic_load(&node->failed) ? 1 : 0);
-    figure_count(list, VIEW("gramme_storage_hits"), FIGURE(node, hits));
-    figure_count(list, VIEW("gramme_storage_misses"), FIGURE(node, misses));
-    figure_count(list, VIEW("gramme_storage_batches"), FIGURE(node, batches));
-    figure_count(list, VIEW("gramme_storage_batched_writes"), FIGURE(node, batched_writes));
-    figure_count(list, VIEW("gramme_storage_evictions"), FIGURE(node, evictions));
-    figure_count(list, VIEW("gramme_storage_corrupt_records"), FIGURE(node, corrupt_records));
-    figure_count(list, VIEW("gramme_storage_refusals"), FIGURE(node, refusals));
-    figure_level(list, VIEW("gramme_storage_buffer_bytes"), FIGURE(node, buffer_bytes));
-    figure_level(list, VIEW("gramme_storage_buffer_records"), FIGURE(node, buffer_records));
-    figure_level(list, VIEW("gramme_storage_dirty_records"), FIGURE(node, dirty_records));
+    figure_count(list, VIEW("gramme_storage_hits"), store.hits);
+    figure_count(list, VIEW("gramme_storage_misses"), store.misses);
+    figure_count(list, VIEW("gramme_storage_batches"), store.batches);
+    figure_count(list, VIEW("gramme_storage_batched_writes"), store.batched_writes);
+    figure_count(list, VIEW("gramme_storage_evictions"), store.evictions);
+    figure_count(list, VIEW("gramme_storage_corrupt_records"), store.corrupt_records);
+    figure_count(list, VIEW("gramme_storage_refusals"), store.refusals);
+    figure_level(list, VIEW("gramme_storage_buffer_bytes"), store.buffer_bytes);
+    figure_level(list, VIEW("gramme_storage_buffer_records"), store.buffer_records);
+    figure_level(list, VIEW("gramme_storage_dirty_records"), store.dirty_records);
     self_check_list(node->self_check, list);
     if (node_leaf_engine(node->leaf) != NULL) {
         struct rocksdb_leaf_statistics usage;
@@ -170,32 +159,24 @@ static void describe_troubles(const struct node *node, struct buffer *text) {
 
 /* Of the node as a whole, whichever of its shards answers. */
 static void list_health(const struct node *node, const struct figure_list *list) {
-    uint64_t missing = 0;
-    for (uint32_t index = 0; index < node->shard_count; index++) {
-        uint64_t of_shard = atomic_load_explicit(&node->loops[index].figures.members_missing, memory_order_relaxed);
-        missing = of_shard > missing ? of_shard : missing;
-    }
+    const struct shard_health health = node_figures(node).health;
     figure_level(list, VIEW("gramme_health_ready"), atomic_load(&node->ready_shards) == node->shard_count ? 1 : 0);
-    figure_level(list, VIEW("gramme_health_catching_up"), probe_state(node) != READINESS_READY ? 1 : 0);
+    figure_level(list, VIEW("gramme_health_catching_up"), health.readiness != READINESS_READY ? 1 : 0);
     figure_level(list, VIEW("gramme_health_leaving"), node_phase(node) != NODE_RUNNING ? 1 : 0);
     figure_level(list, VIEW("gramme_health_storage_failed"), atomic_load(&node->failed) ? 1 : 0);
-    figure_level(list, VIEW("gramme_health_members_missing"), missing);
-    figure_level(list, VIEW("gramme_health_uninformed_partitions"), FIGURE(node, uninformed));
-    figure_level(list, VIEW("gramme_health_trees_in_doubt"), FIGURE(node, trees_in_doubt));
-    figure_level(list, VIEW("gramme_health_partitions_owned"), FIGURE(node, owned));
-    figure_level(list, VIEW("gramme_health_partitions_met"), FIGURE(node, met));
-    figure_level(list, VIEW("gramme_health_hints_held"), FIGURE(node, hints_held));
-    figure_level(list, VIEW("gramme_health_hints_uncounted"), FIGURE(node, hints_uncounted));
-    figure_level(list, VIEW("gramme_health_requests"), FIGURE(node, requests));
+    figure_level(list, VIEW("gramme_health_members_missing"), health.members_missing);
+    figure_level(list, VIEW("gramme_health_uninformed_partitions"), health.uninformed);
+    figure_level(list, VIEW("gramme_health_trees_in_doubt"), health.trees_in_doubt);
+    figure_level(list, VIEW("gramme_health_partitions_owned"), health.owned);
+    figure_level(list, VIEW("gramme_health_partitions_met"), health.met);
+    figure_level(list, VIEW("gramme_health_hints_held"), health.hints_held);
+    figure_level(list, VIEW("gramme_health_hints_uncounted"), health.hints_uncounted);
+    figure_level(list, VIEW("gramme_health_requests"), health.requests);
 }
 
 /* The age of the oldest write that another region may lack: 0 if there is none, and INT64_MAX if it is unknown. */
 static void describe_unshipped(const struct node *node, const struct figure_list *lines) {
-    uint64_t since_ns = UINT64_MAX;
-    for (uint32_t index = 0; index < node->shard_count; index++) {
-        uint64_t of_shard = atomic_load_explicit(&node->loops[index].figures.unshipped_since_ns, memory_order_relaxed);
-        since_ns = of_shard < since_ns ? of_shard : since_ns;
-    }
+    uint64_t since_ns = node_figures(node).health.shipped_until.ns;
     uint64_t now_ns = uv_hrtime();
     uint64_t age_ms = since_ns < now_ns ? (now_ns - since_ns) / NS_PER_MS + 1 : 0;
     figure_level(lines, VIEW("gramme_health_unshipped_ms"), since_ns == 0 ? INT64_MAX : age_ms);
@@ -251,37 +232,48 @@ void information_describe(const struct node *node, const struct keyspace *defaul
     }
 }
 
-static void publish_health(struct loop *loop) {
-    struct loop_figures *figures = &loop->figures;
-    struct shard_health health = shard_health(loop->shard);
-    atomic_store_explicit(&figures->members_missing, health.members_missing, memory_order_relaxed);
-    atomic_store_explicit(&figures->uninformed, health.uninformed, memory_order_relaxed);
-    atomic_store_explicit(&figures->trees_in_doubt, health.trees_in_doubt, memory_order_relaxed);
-    atomic_store_explicit(&figures->owned, health.owned, memory_order_relaxed);
-    atomic_store_explicit(&figures->met, health.met, memory_order_relaxed);
-    atomic_store_explicit(&figures->hints_uncounted, health.hints_uncounted, memory_order_relaxed);
-    atomic_store_explicit(&figures->hints_held, health.hints_held, memory_order_relaxed);
-    atomic_store_explicit(&figures->requests, health.requests, memory_order_relaxed);
-    atomic_store_explicit(&figures->unshipped_since_ns, health.shipped_until.ns, memory_order_relaxed);
-    atomic_store_explicit(&figures->readiness, health.readiness, memory_order_relaxed);
-    atomic_store_explicit(&figures->is_isolated, health.is_isolated, memory_order_relaxed);
+static void add_figures(struct loop_figures *sum, const struct loop_figures *part) {
+    sum->store.hits += part->store.hits;
+    sum->store.misses += part->store.misses;
+    sum->store.batches += part->store.batches;
+    sum->store.batched_writes += part->store.batched_writes;
+    sum->store.evictions += part->store.evictions;
+    sum->store.corrupt_records += part->store.corrupt_records;
+    sum->store.refusals += part->store.refusals;
+    sum->store.buffer_bytes += part->store.buffer_bytes;
+    sum->store.buffer_records += part->store.buffer_records;
+    sum->store.dirty_records += part->store.dirty_records;
+    sum->health.uninformed += part->health.uninformed;
+    sum->health.trees_in_doubt += part->health.trees_in_doubt;
+    sum->health.owned += part->health.owned;
+    sum->health.met += part->health.met;
+    sum->health.hints_uncounted += part->health.hints_uncounted;
+    sum->health.hints_held += part->health.hints_held;
+    sum->health.requests += part->health.requests;
+    sum->health.members_missing = (uint32_t)max_u64(sum->health.members_missing, part->health.members_missing);
+    sum->health.shipped_until.ns = min_u64(sum->health.shipped_until.ns, part->health.shipped_until.ns);
+    sum->health.readiness = (enum readiness_state)min_u64(sum->health.readiness, part->health.readiness);
+    sum->health.is_isolated |= part->health.is_isolated;
+}
+
+struct loop_figures node_figures(const struct node *node) {
+    struct loop *loops = atomic_load(&node->loops);
+    struct loop_figures sum = {
+        .health = {.shipped_until = {UINT64_MAX}, .readiness = loops == NULL ? READINESS_STARTING : READINESS_READY}};
+    for (uint32_t index = 0; loops != NULL && index < node->shard_count; index++) {
+        pthread_mutex_lock(&loops[index].figures_mutex);
+        add_figures(&sum, &loops[index].figures);
+        pthread_mutex_unlock(&loops[index].figures_mutex);
+    }
+    return sum;
 }
 
 void information_publish(struct loop *loop) {
-    struct store_statistics statistics;
-    struct loop_figures *figures = &loop->figures;
-    store_statistics(loop->store, &statistics);
-    atomic_store_explicit(&figures->hits, statistics.hits, memory_order_relaxed);
-    atomic_store_explicit(&figures->misses, statistics.misses, memory_order_relaxed);
-    atomic_store_explicit(&figures->batches, statistics.batches, memory_order_relaxed);
-    atomic_store_explicit(&figures->batched_writes, statistics.batched_writes, memory_order_relaxed);
-    atomic_store_explicit(&figures->evictions, statistics.evictions, memory_order_relaxed);
-    atomic_store_explicit(&figures->corrupt_records, statistics.corrupt_records, memory_order_relaxed);
-    atomic_store_explicit(&figures->refusals, statistics.refusals, memory_order_relaxed);
-    atomic_store_explicit(&figures->buffer_bytes, statistics.buffer_bytes, memory_order_relaxed);
-    atomic_store_explicit(&figures->buffer_records, statistics.buffer_records, memory_order_relaxed);
-    atomic_store_explicit(&figures->dirty_records, statistics.dirty_records, memory_order_relaxed);
-    publish_health(loop);
+    struct loop_figures figures = {.health = shard_health(loop->shard)};
+    store_statistics(loop->store, &figures.store);
+    pthread_mutex_lock(&loop->figures_mutex);
+    loop->figures = figures;
+    pthread_mutex_unlock(&loop->figures_mutex);
 }
 
 /* ---- CONFIG GET ---- */

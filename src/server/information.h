@@ -14,6 +14,8 @@ void information_list(const struct node *node, const struct figure_list *list);
 
 /* Every so often, on the loop's thread: copies what other threads may be asked about. */
 void information_publish(struct loop *loop);
+/* Adds up the counts of all loops, and takes the worst of their states. Any thread may call this. */
+struct loop_figures node_figures(const struct node *node);
 
 /* Every setting: Redis' names that clients look for, then Gramme's own. */
 void configuration_describe(const struct node *node, void (*emit)(void *context, struct view name, struct view value),

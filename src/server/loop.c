@@ -732,6 +732,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     list_init(&loop->dials);
     list_init(&loop->arrivals);
     pthread_mutex_init(&loop->arrivals_mutex, NULL);
+    pthread_mutex_init(&loop->figures_mutex, NULL);
     loop->read_buffer = malloc(READ_BUFFER_BYTES);
     ENSURE(loop->read_buffer != NULL);
     loop_init_handles(loop);
@@ -808,5 +809,6 @@ void loop_release(struct loop *loop) {
     buffer_release(&loop->letters);
     buffer_release(&loop->plain);
     pthread_mutex_destroy(&loop->arrivals_mutex);
+    pthread_mutex_destroy(&loop->figures_mutex);
     free(loop->read_buffer);
 }

@@ -21,6 +21,7 @@
 #include "server/log.h"
 #include "server/node.h"
 #include "store/store.h"
+#include "core/health.h"
 
 #include <pthread.h>
 #include <uv.h>
@@ -47,12 +48,8 @@ struct arrival {
 
 /* What other threads may read of a loop: copied from time to time. */
 struct loop_figures {
-    _Atomic uint64_t hits, misses, batches, batched_writes, evictions, corrupt_records, refusals;
-    _Atomic uint64_t buffer_bytes, buffer_records, dirty_records;
-    _Atomic uint64_t members_missing, uninformed, trees_in_doubt, owned, met, hints_uncounted, hints_held, requests;
-    _Atomic uint64_t unshipped_since_ns;
-    _Atomic uint32_t readiness; /* enum readiness_state */
-    atomic_bool is_isolated;
+    struct store_statistics store;
+    struct shard_health health;
 };
 
 struct loop {
@@ -98,6 +95,7 @@ struct loop {
 
     pthread_mutex_t arrivals_mutex;
     struct list arrivals;
+    pthread_mutex_t figures_mutex;
     struct loop_figures figures;
 };
 

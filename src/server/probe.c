@@ -1,27 +1,5 @@
 #include "server/probe.h"
 
-#include "server/loop.h"
-
-enum readiness_state probe_state(const struct node *node) {
-    const struct loop *loops = atomic_load(&node->loops);
-    enum readiness_state least = loops == NULL ? READINESS_STARTING : READINESS_READY;
-    for (uint32_t index = 0; loops != NULL && index < node->shard_count; index++) {
-        enum readiness_state state = atomic_load_explicit(&loops[index].figures.readiness, memory_order_relaxed);
-        least = state < least ? state : least;
-    }
-    return least;
-}
-
-bool probe_is_isolated(const struct node *node) {
-    const struct loop *loops = atomic_load(&node->loops);
-    for (uint32_t index = 0; loops != NULL && index < node->shard_count; index++) {
-        if (atomic_load_explicit(&loops[index].figures.is_isolated, memory_order_relaxed)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 const char *probe_explanation(enum readiness_state state) {
     switch (state) {
     case READINESS_STARTING:

@@ -24,6 +24,7 @@
 #include "server/service_manager.h"
 #include "server/store_marker.h"
 #include "wire/message.h"
+#include "server/information.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -500,11 +501,7 @@ static void release_loops(struct stage *stage) {
 /* ---- stop ---- */
 
 static void report_draining(const struct node *node) {
-    const struct loop *loops = atomic_load(&node->loops);
-    unsigned long long requests = 0;
-    for (uint32_t index = 0; index < node->shard_count; index++) {
-        requests += atomic_load_explicit(&loops[index].figures.requests, memory_order_relaxed);
-    }
+    unsigned long long requests = node_figures(node).health.requests;
     log_repeated(CONFIG_LOG_INFO, "draining", (struct log_subject){.kind = "draining"}, "clients=%u requests=%llu%s",
                  atomic_load(&node->clients), requests, atomic_load(&node->is_backing_up) ? " waits_for=backup" : "");
 }

@@ -11,7 +11,7 @@
 #include "core/trends.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
-#include "server/probe.h"
+#include "server/information.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -115,7 +115,8 @@ static struct trend_sample take_sample(struct self_check *check, const struct lo
             sample.vitals[i] += atomic_load(&shard->vitals[i]);
         }
     }
-    sample.is_catching_up = probe_state(check->node) != READINESS_READY || sample.vitals[VITAL_CATCHING_UP] > 0;
+    sample.is_catching_up =
+        node_figures(check->node).health.readiness != READINESS_READY || sample.vitals[VITAL_CATCHING_UP] > 0;
     return sample;
 }
 

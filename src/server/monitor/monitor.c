@@ -13,6 +13,7 @@
 #include "server/monitor/state.h"
 #include "server/monitor/visitor.h"
 #include "server/probe.h"
+#include "server/information.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -182,7 +183,7 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
     if (!is_ready && !view_equal(visitor->request.path, VIEW("/health/live"))) {
         return false;
     }
-    enum readiness_state state = probe_state(monitor->node);
+    const struct shard_health health = node_figures(monitor->node).health;
     uint64_t fingerprint = atomic_load(&monitor->node->founding_fingerprint);
     if (is_ready && fingerprint != 0) {
         char text[FOUNDING_SENTENCE_SIZE];
@@ -190,11 +191,11 @@ static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
         say(visitor, 503, text);
     } else if (is_ready && !serves(monitor->node)) {
         say(visitor, 503, "The node is starting or stopping, and does not accept clients.\n");
-    } else if (is_ready && state != READINESS_READY) {
+    } else if (is_ready && health.readiness != READINESS_READY) {
         char text[256];
-        (void)snprintf(text, sizeof(text), "The node %s.\n", probe_explanation(state));
+        (void)snprintf(text, sizeof(text), "The node %s.\n", probe_explanation(health.readiness));
         say(visitor, 503, text);
-    } else if (needs_quorums && probe_is_isolated(monitor->node)) {
+    } else if (needs_quorums && health.is_isolated) {
         say(visitor, 503, "The node reaches too few other members to serve most keys.\n");
     } else {
         say(visitor, 200, "ok\n");
