@@ -1,41 +1,27 @@
 #include "cli/ports.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <uv.h>
 
 enum { PAGE_STEP_LEAST = 1000, PAGE_STEP_MOST = 1900, PAGE_STEPS_APART = 100 };
 
-/* False where the host is a name: whose it is nobody asks here. */
-static bool address_of(const char *host, uint16_t port, struct sockaddr_storage *ret_address, socklen_t *ret_size) {
-    struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
-    struct sockaddr_in6 six = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
-    if (inet_pton(AF_INET, host, &four.sin_addr) == 1) {
-        *(struct sockaddr_in *)ret_address = four;
-        *ret_size = sizeof(four);
-        return true;
-    }
-    *(struct sockaddr_in6 *)ret_address = six;
-    *ret_size = sizeof(six);
-    return inet_pton(AF_INET6, host, &((struct sockaddr_in6 *)ret_address)->sin6_addr) == 1;
-}
-
 /* Returns 0 or an errno. It binds as the node will, so that lingering connections of an earlier run do not count. */
 static int try_to_bind(const char *host, uint16_t port) {
-    struct sockaddr_storage address;
-    socklen_t size;
+    struct sockaddr_storage address = {0};
     int yes = 1;
-    if (!address_of(host, port, &address, &size)) {
-        return EADDRNOTAVAIL;
+    if (uv_ip4_addr(host, port, (struct sockaddr_in *)&address) != 0 &&
+        uv_ip6_addr(host, port, (struct sockaddr_in6 *)&address) != 0) {
+        return EADDRNOTAVAIL; /* host names are not resolved */
     }
     int descriptor = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) {
         return errno;
     }
     (void)setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-    const int error = bind(descriptor, (const struct sockaddr *)&address, size) == 0 ? 0 : errno;
+    const int error = bind(descriptor, (const struct sockaddr *)&address, sizeof(address)) == 0 ? 0 : errno;
     (void)close(descriptor);
     return error;
 }

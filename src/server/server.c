@@ -78,11 +78,6 @@ struct stage {
     bool (*change_identity)(const struct config *config); /* to be called once the store is closed; may be NULL */
 };
 
-static void sleep_ms(uint64_t ms) {
-    struct timespec time = {.tv_sec = (time_t)(ms / 1000), .tv_nsec = (long)(ms % 1000) * 1000000};
-    (void)nanosleep(&time, NULL);
-}
-
 static uint16_t protocol_spoken = PROTOCOL_VERSION;
 
 void server_speak(uint16_t version) {
@@ -531,7 +526,7 @@ static bool wait_for(struct stage *stage, const _Atomic uint32_t *count, uint64_
             report_draining(&stage->node);
             report_at += DRAIN_REPORT_MS * NS_PER_MS;
         }
-        sleep_ms(STOP_POLL_MS);
+        uv_sleep(STOP_POLL_MS);
     }
     return true;
 }
