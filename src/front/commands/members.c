@@ -3,6 +3,7 @@
 #include "front/commands/commands.h"
 #include "wire/members_message.h"
 #include "wire/stage_message.h"
+#include "front/call_apply.h"
 
 static const struct pending_kind change_kind = {.finish = finish_with_ok, .is_alone = true};
 static const struct pending_kind text_kind = {.finish = finish_with_bulk, .is_alone = true};
@@ -39,30 +40,23 @@ void run_gramme_members_log(struct call *call) {
 struct words {
     struct call *call;
     size_t next;
-    bool failed; /* and the error is written */
 };
-
-static void fail(struct words *words, struct view error) {
-    if (!words->failed) {
-        call_error(words->call, error);
-    }
-    words->failed = true;
-}
 
 static struct view next_word(struct words *words) {
     if (words->next == words->call->count) {
-        fail(words, VIEW("ERR too few arguments; expected JOIN id zone weight client-address peer-address, REPLACE "
-                         "old-id followed by JOIN's arguments, LEAVE id, WEIGHT id n, ZONE id zone, REPLICAS n, DEAD "
-                         "id or ABORT"));
+        call_fail(words->call,
+                  VIEW("ERR too few arguments; expected JOIN id zone weight client-address peer-address, REPLACE "
+                       "old-id followed by JOIN's arguments, LEAVE id, WEIGHT id n, ZONE id zone, REPLICAS n, DEAD "
+                       "id or ABORT"));
     }
-    return words->failed ? (struct view){0} : words->call->arguments[words->next++];
+    return words->call->has_failed ? (struct view){0} : words->call->arguments[words->next++];
 }
 
 static void read_text(struct words *words, char *text, size_t size) {
     struct view word = next_word(words);
-    if (!words->failed && word.size >= size) {
-        fail(words, VIEW("ERR a node id, zone or address is too long"));
-    } else if (!words->failed && word.size > 0) {
+    if (!words->call->has_failed && word.size >= size) {
+        call_fail(words->call, VIEW("ERR a node id, zone or address is too long"));
+    } else if (!words->call->has_failed && word.size > 0) {
         memcpy(text, word.data, word.size);
     }
 }
@@ -71,8 +65,8 @@ static struct node_id read_id(struct words *words) {
     char text[NODE_ID_TEXT_SIZE] = {0};
     struct node_id id = {{0}};
     read_text(words, text, sizeof(text));
-    if (!words->failed && !node_id_from_text(text, &id)) {
-        fail(words, VIEW("ERR a node id must be 32 hexadecimal digits"));
+    if (!words->call->has_failed && !node_id_from_text(text, &id)) {
+        call_fail(words->call, VIEW("ERR a node id must be 32 hexadecimal digits"));
     }
     return id;
 }
@@ -85,8 +79,8 @@ static void read_hex16(struct words *words, uint8_t ret[16]) {
 static uint32_t read_number(struct words *words, uint64_t most, struct view problem) {
     uint64_t number = 0;
     struct view word = next_word(words);
-    if (!words->failed && (!view_to_uint64(word, &number) || number < 1 || number > most)) {
-        fail(words, problem);
+    if (!words->call->has_failed && (!view_to_uint64(word, &number) || number < 1 || number > most)) {
+        call_fail(words->call, problem);
     }
     return (uint32_t)number;
 }
@@ -116,7 +110,7 @@ static void read_region_name(struct words *words, struct membership_event *event
     event->kind = MEMBERSHIP_REGION;
     read_text(words, event->member.zone, sizeof(event->member.zone));
     if (!region_name_is_valid(event->member.zone)) {
-        fail(words, VIEW("ERR " REGION_NAME_RULE));
+        call_fail(words->call, VIEW("ERR " REGION_NAME_RULE));
     }
 }
 
@@ -156,8 +150,9 @@ static bool read_event(struct words *words, struct membership_event *event) {
         event->kind = MEMBERSHIP_ABORT;
         return false;
     } else {
-        fail(words, VIEW("ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, ZONE, REPLICAS, "
-                         "REGION, DEAD or ABORT"));
+        call_fail(words->call,
+                  VIEW("ERR unknown membership change; expected JOIN, REPLACE, LEAVE, WEIGHT, ZONE, REPLICAS, "
+                       "REGION, DEAD or ABORT"));
     }
     return true;
 }
@@ -165,9 +160,10 @@ static bool read_event(struct words *words, struct membership_event *event) {
 /* Placeholders where the node that proposes it puts in its own. */
 static void add_event(struct words *words, struct membership *log, struct membership_event *event) {
     stage_placeholder(event);
-    if (!words->failed && membership_add(log, event) == MEMBERSHIP_INVALID) {
-        fail(words, VIEW("ERR invalid zone or address: a zone must be one word of at most 63 characters, and an "
-                         "address must be host:port"));
+    if (!words->call->has_failed && membership_add(log, event) == MEMBERSHIP_INVALID) {
+        call_fail(words->call,
+                  VIEW("ERR invalid zone or address: a zone must be one word of at most 63 characters, and an "
+                       "address must be host:port"));
     }
 }
 
@@ -176,7 +172,7 @@ static void submit_events(struct call *call, enum members_question question, boo
     struct words words = {.call = call, .next = question == MEMBERS_FORCE ? 3 : 2};
     struct membership log = {0};
     bool is_move = false;
-    while (!words.failed && words.next < call->count) {
+    while (!call->has_failed && words.next < call->count) {
         struct membership_event event = {0};
         is_move = read_event(&words, &event) || is_move;
         add_event(&words, &log, &event);
@@ -185,7 +181,7 @@ static void submit_events(struct call *call, enum members_question question, boo
         struct membership_event move = {.kind = MEMBERSHIP_MOVE};
         add_event(&words, &log, &move);
     }
-    if (!words.failed) {
+    if (!call->has_failed) {
         struct buffer *value = &call->front->encoding;
         buffer_clear(value);
         write_u8(value, (uint8_t)question);
@@ -219,7 +215,7 @@ void run_gramme_members_unstage(struct call *call) {
     if (!view_is(call->arguments[2], "ALL")) {
         id = read_id(&words);
     }
-    if (!words.failed) {
+    if (!call->has_failed) {
         buffer_clear(value);
         write_u8(value, MEMBERS_UNSTAGE);
         write_bytes(value, view_of(id.bytes, sizeof(id.bytes)));
@@ -284,11 +280,11 @@ void run_gramme_members_seek(struct call *call) {
     }
     const bool wants_addresses = words.next < call->count && view_equal(call->arguments[words.next], VIEW("ADDRESSES"));
     words.next += wants_addresses ? 1 : 0;
-    if (!words.failed && words.next < call->count) {
-        fail(&words, VIEW("ERR syntax error"));
+    if (!call->has_failed && words.next < call->count) {
+        call_fail(call, VIEW("ERR syntax error"));
     }
     add_event(&words, &log, &event);
-    if (!words.failed) {
+    if (!call->has_failed) {
         struct buffer *value = &call->front->encoding;
         seeker.member = event.member;
         buffer_clear(value);
