@@ -73,7 +73,7 @@ static void draw_beyond_basic(const struct run_options *options, struct run_plan
 }
 
 void plan_trees(const struct run_plan *plan, struct cluster_options *options) {
-    static const uint32_t node_bytes[] = {48, 48, 160, 1024};
+    const uint32_t node_bytes[] = {48, 48, 160, FOREST_DEFAULT_LIMITS.leaf_bytes};
     static const size_t step_bytes[] = {128, 1024, 256 * 1024};
     const uint32_t bytes = node_bytes[draw(plan->seed, DRAW_NODE_BYTES, 4)];
     options->tree_limits = (struct forest_limits){.root_bytes = bytes, .leaf_bytes = bytes, .inner_bytes = 2 * bytes};
