@@ -506,6 +506,7 @@ bool settings_read_line(struct parser *parser) {
     if (!expand_values(parser, setting)) {
         return false;
     }
+    parser->config.is_set[at] = true;
     if (setting->read_line != NULL) {
         parser->set_in[at] = parser->line;
         return setting->read_line(parser);
@@ -514,7 +515,6 @@ bool settings_read_line(struct parser *parser) {
         return parser_fail(parser, "'%s' is set twice, first in line %zu", setting->name, parser->set_in[at]);
     }
     parser->set_in[at] = parser->line;
-    parser->config.is_set[at] = true;
     if (!has_one_value(setting, words)) {
         return parser_fail(parser, "'%s' takes one value, not %zu (put a value that contains spaces in double quotes)",
                            setting->name, words->count - 1);

@@ -110,6 +110,15 @@ def stuttering(*faults):
         thread.join()
 
 
+def test_the_lines_of_other_members_are_checked_too():
+    with Cluster(3, settings={"partitions": 16}) as cluster:
+        edited, other, _ = cluster.nodes
+        edited.rewrite_config(("zone-1 1", "zone-1 5"))
+        assert_all_agree(edited, {problem("weight-ignored", edited, other)})
+        edited.rewrite_config((f"member {other.id}", f"member {'7' * 32}"))
+        assert_all_agree(edited, {problem("member-ignored", edited)})
+
+
 def test_warnings_about_settings_and_room_do_not_block_a_restart():
     with Cluster(3, start=False, settings={"partitions": 16}, node_settings={2: {"max-clients": 100}}) as cluster:
         asked, edited, tight = cluster.nodes
