@@ -34,9 +34,8 @@ static const struct member *self_of(const struct joining *joining) {
 
 /* ---- asking ---- */
 
-static bool rejects_arguments(const struct resp_reply *reply) {
-    return reply->kind == RESP_REPLY_ERROR && (view_starts_with(reply->text, VIEW("ERR wrong number of arguments")) ||
-                                               view_starts_with(reply->text, VIEW("ERR syntax error")));
+static bool is_error(const struct resp_reply *reply, struct view beginning) {
+    return reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, beginning);
 }
 
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
@@ -45,7 +44,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     char cluster[NODE_ID_TEXT_SIZE];
     char proof[NODE_ID_TEXT_SIZE];
     char id[NODE_ID_TEXT_SIZE];
-    char users_hash[NODE_ID_TEXT_SIZE];
+    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES)];
     char weight[16];
     struct node_id bytes;
     members_prove(&secrets->current, &seeker, seeker.proof);
@@ -55,9 +54,10 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     node_id_to_text(bytes, proof);
     members_hash_users(&secrets->current, users != NULL ? buffer_view(users) : VIEW(""), bytes.bytes);
     node_id_to_text(bytes, users_hash);
+    memcpy(users_hash + NODE_ID_TEXT_SIZE - 1, SEEK_WANTS_ADDRESSES, sizeof(SEEK_WANTS_ADDRESSES));
     node_id_to_text(self->id, id);
     (void)snprintf(weight, sizeof(weight), "%u", self->weight);
-    const struct view request[] = {
+    struct view request[] = {
         VIEW("GRAMME.MEMBERS"),
         VIEW("SEEK"),
         view_of_string(cluster),
@@ -68,17 +68,18 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(self->client_address),
         view_of_string(self->peer_address),
         view_of_string(users_hash),
-        VIEW("ADDRESSES"),
     };
-    /* Release 0.4.0 does not take the last argument, and earlier releases do not take the last two. */
-    const size_t required = sizeof(request) / sizeof(request[0]) - 2;
-    size_t count = users != NULL ? required + 2 : required;
-    for (; client_ask(client, request, count, TIMEOUT_MS, ret_reply); count--) {
-        if (count == required || !rejects_arguments(*ret_reply)) {
-            return true;
-        }
+    const size_t last = sizeof(request) / sizeof(request[0]) - 1;
+    bool is_answered = client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
+    /* Release 0.4.0 does not take the suffix of the last word, and earlier releases do not take that word. */
+    if (is_answered && is_error(*ret_reply, VIEW("ERR a node id, zone or address is too long")) && users != NULL) {
+        request[last].size = NODE_ID_TEXT_SIZE - 1;
+        return client_ask(client, request, last + 1, TIMEOUT_MS, ret_reply);
     }
-    return false;
+    if (is_answered && is_error(*ret_reply, VIEW("ERR wrong number of arguments"))) {
+        return client_ask(client, request, last, TIMEOUT_MS, ret_reply);
+    }
+    return is_answered;
 }
 
 /* ---- what was answered ---- */

@@ -41,6 +41,8 @@ struct members_found {
     /* Where members are now, as addresses_list_add() writes it. Sent only on request: release 0.4.0 rejects it. */
     struct view addresses;
 };
+/* That request is a suffix of SEEK's last word, because a client that has not logged in may send only ten words. */
+#define SEEK_WANTS_ADDRESSES "+addresses"
 void members_write_found(struct buffer *buffer, const struct members_found *found);
 bool members_read_found(struct view bytes, struct members_found *ret_found);
 

@@ -61,14 +61,19 @@ static void read_text(struct words *words, char *text, size_t size) {
     }
 }
 
-static struct node_id read_id(struct words *words) {
-    char text[NODE_ID_TEXT_SIZE] = {0};
+static struct node_id read_suffixed_id(struct words *words, size_t suffix_bytes) {
+    char text[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES)] = {0};
     struct node_id id = {{0}};
-    read_text(words, text, sizeof(text));
+    read_text(words, text, NODE_ID_TEXT_SIZE + suffix_bytes);
+    text[NODE_ID_TEXT_SIZE - 1] = '\0';
     if (!words->call->has_failed && !node_id_from_text(text, &id)) {
         call_fail(words->call, VIEW("ERR a node id must be 32 hexadecimal digits"));
     }
     return id;
+}
+
+static struct node_id read_id(struct words *words) {
+    return read_suffixed_id(words, 0);
 }
 
 static void read_hex16(struct words *words, uint8_t ret[16]) {
@@ -261,7 +266,7 @@ void run_gramme_members_acknowledge_loss(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users [ADDRESSES]] */
+/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+addresses]] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
     struct membership log = {0};
@@ -273,13 +278,11 @@ void run_gramme_members_seek(struct call *call) {
     read_hex16(&words, seeker.cluster.bytes);
     read_hex16(&words, seeker.proof);
     read_member(&words, &event);
-    uint8_t users_hash[16] = {0};
     const bool names_users = words.next < call->count;
-    if (names_users) {
-        read_hex16(&words, users_hash);
-    }
-    const bool wants_addresses = words.next < call->count && view_equal(call->arguments[words.next], VIEW("ADDRESSES"));
-    words.next += wants_addresses ? 1 : 0;
+    const bool wants_addresses = names_users && view_ends_with(call->arguments[words.next], VIEW(SEEK_WANTS_ADDRESSES));
+    const struct node_id users_hash = names_users
+                                          ? read_suffixed_id(&words, wants_addresses ? strlen(SEEK_WANTS_ADDRESSES) : 0)
+                                          : (struct node_id){0};
     if (!call->has_failed && words.next < call->count) {
         call_fail(call, VIEW("ERR syntax error"));
     }
@@ -290,7 +293,7 @@ void run_gramme_members_seek(struct call *call) {
         buffer_clear(value);
         write_u8(value, MEMBERS_SEEK);
         write_u8(value, wants_addresses ? 1 : 0);
-        write_sized(value, view_of(users_hash, names_users ? sizeof(users_hash) : 0));
+        write_sized(value, view_of(users_hash.bytes, names_users ? sizeof(users_hash.bytes) : 0));
         members_write_seeker(value, &seeker);
         submit(call, &text_kind, value);
     }

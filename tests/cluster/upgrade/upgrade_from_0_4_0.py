@@ -1,6 +1,7 @@
 """A rolling upgrade from the real release 0.4.0, whose program GRAMME_0_4_0 names. `make upgrading` builds it."""
 
 import os
+import shutil
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -114,6 +115,20 @@ def test_two_regions():
             RegionCluster(round_trip_ms=10, settings=SETTINGS, dynamodb=True) as cluster:
         steps = [(cluster.nodes[index], BINARY) for index in (0, 3, 1, 2, 4, 5)]
         upgrade_under_load(cluster, steps, cluster.regions["east"], "home-region", "east")
+
+
+def test_an_empty_node_asks_a_seed_of_the_other_release():
+    for seed_binary, node_binary in ((OLD, BINARY), (BINARY, OLD)):
+        with mock.patch.object(harness, "BINARY", OLD), Cluster(2, settings=SETTINGS) as cluster:
+            seed, node = cluster.nodes
+            seed.ask("SET", "kept", "value")
+            assert seed.stop() == 0 and node.stop() == 0
+            shutil.rmtree(node.folder)
+            cluster.write_config(node, {}, [seed])
+            seed.binary, node.binary = seed_binary, node_binary
+            cluster.start()
+            cluster.wait_in_sync()
+            assert node.ask("GET", "kept") == b"value"
 
 
 def test_old_iterators_work_while_the_table_grows():
