@@ -200,8 +200,7 @@ static void drain_store(struct thread *thread) {
     store_end_turn(thread->store);
     while (store_next_event(thread->store, &event)) {
         ENSURE(event.kind == STORE_EVENT_SCANNED); /* memory answers the rest at once */
-        shard_storage_scanned(thread->assembly.core, event.token, event.status, event.records, event.record_count,
-                              event.is_end, event.next_hash, moment_now());
+        shard_storage_scanned(thread->assembly.core, &event.page, moment_now());
     }
 }
 

@@ -61,10 +61,8 @@ void shard_mail_input(struct shard *shard, uint32_t from_shard, struct view byte
 
 void shard_storage_read(struct shard *shard, struct partition partition, struct view key, enum storage_status status,
                         struct moment moment);
-/* What storage->scan() found; `next_hash` is where to go on, unless it is the end. The views are valid for the step. */
-void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                           const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash,
-                           struct moment moment);
+/* What storage->scan() found. The page's `id` is the scan's token. */
+void shard_storage_scanned(struct shard *shard, const struct scan_page *page, struct moment moment);
 void shard_storage_written(struct shard *shard, uint64_t token, enum storage_status status, struct moment moment);
 
 /* The node's memory is at its limit: no values are taken until it is not. */

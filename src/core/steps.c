@@ -224,11 +224,9 @@ void shard_storage_read(struct shard *shard, struct partition partition, struct 
     (void)replica_wake(shard, key);
 }
 
-void shard_storage_scanned(struct shard *shard, uint64_t token, enum storage_status status,
-                           const struct storage_scanned *records, uint32_t count, bool is_end, uint64_t next_hash,
-                           struct moment moment) {
+void shard_storage_scanned(struct shard *shard, const struct scan_page *page, struct moment moment) {
     shard_step_begin(shard, moment);
-    scan_complete(shard, token, (struct scan_page){0, status, records, count, is_end, next_hash});
+    scan_complete(shard, *page);
 }
 
 void shard_storage_written(struct shard *shard, uint64_t token, enum storage_status status, struct moment moment) {

@@ -337,8 +337,7 @@ static bool loop_drain_store(struct loop *loop) {
             shard_storage_written(loop->shard, event.token, event.status, moment);
             break;
         case STORE_EVENT_SCANNED:
-            shard_storage_scanned(loop->shard, event.token, event.status, event.records, event.record_count,
-                                  event.is_end, event.next_hash, moment);
+            shard_storage_scanned(loop->shard, &event.page, moment);
             break;
         }
     }

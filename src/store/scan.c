@@ -8,11 +8,7 @@ struct scan {
     uint64_t id;
     uint64_t token;
     enum leaf_family family;
-    struct partition partition;
-    uint64_t hash_from;
-    uint64_t hash_last;
-    uint32_t records_most;
-    size_t bytes_most;
+    struct scan_range range;
     bool is_held; /* until its partition is unlocked */
     bool is_disturbed;
     uint64_t disturbed_from; /* the least hash of the keys that have changed */
@@ -47,31 +43,27 @@ void scans_release(struct scans *scans) {
 
 static void scan_submit(struct scans *scans, struct scan *scan) {
     scan->is_disturbed = false;
-    scan->is_held =
-        scan->family == LEAF_OBJECTS && storage_holds_keys(scan->partition) && scans->is_locked[scan->partition.value];
+    scan->is_held = scan->family == LEAF_OBJECTS && storage_holds_keys(scan->range.partition) &&
+                    scans->is_locked[scan->range.partition.value];
     if (scan->is_held) {
         return;
     }
-    const struct leaf_range range = object_range(scan->partition, scan->hash_from, scan->hash_last);
+    const struct leaf_range range = object_range(scan->range.partition, scan->range.from, scan->range.last);
     enum leaf_status status = scans->port->operations->scan_some(
-        scans->port, scan->family, view_of(range.from, PLACE_BYTES), view_of(range.to, PLACE_BYTES), scan->records_most,
-        scan->bytes_most, pattern_of(scan), scan->id);
+        scans->port, scan->family, view_of(range.from, PLACE_BYTES), view_of(range.to, PLACE_BYTES),
+        scan->range.records_max, scan->range.bytes_max, pattern_of(scan), scan->id);
     ENSURE(status == LEAF_PENDING);
 }
 
-void scans_begin(struct scans *scans, enum leaf_family family, struct partition partition, uint64_t hash_from,
-                 uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern, uint64_t token) {
-    ENSURE(hash_from <= hash_last && records_most > 0);
+void scans_begin(struct scans *scans, enum leaf_family family, const struct scan_range *range, struct view pattern,
+                 uint64_t token) {
+    ENSURE(range->from <= range->last && range->records_max > 0);
     struct scan *scan = heap_take_zeroed(sizeof(*scan) + pattern.size);
     *scan = (struct scan){
         .id = ++scans->next_id,
         .token = token,
         .family = family,
-        .partition = partition,
-        .hash_from = hash_from,
-        .hash_last = hash_last,
-        .records_most = records_most,
-        .bytes_most = bytes_most,
+        .range = *range,
         .pattern_bytes = pattern.size,
     };
     view_store(scan->pattern, pattern);
@@ -84,8 +76,8 @@ void scans_begin(struct scans *scans, enum leaf_family family, struct partition 
 void scans_disturb(struct scans *scans, const struct record_name *name) {
     const uint64_t hash = name->hash;
     LIST_FOR_EACH (struct scan, scan, waiting, &scans->waiting) {
-        bool is_in_range = scan->family == name->family && scan->partition.value == name->partition.value &&
-                           hash >= scan->hash_from && hash <= scan->hash_last &&
+        bool is_in_range = scan->family == name->family && scan->range.partition.value == name->partition.value &&
+                           hash >= scan->range.from && hash <= scan->range.last &&
                            storage_scan_selects(pattern_of(scan), name->key);
         if (is_in_range && (!scan->is_disturbed || hash < scan->disturbed_from)) {
             scan->is_disturbed = true;
@@ -99,7 +91,7 @@ void scans_set_locked(struct scans *scans, struct partition partition, bool is_l
     LIST_FOR_EACH (struct scan, scan, waiting, &scans->waiting) {
         if (scan->is_held) {
             scan_submit(scans, scan);
-        } else if (is_locked && scan->partition.value == partition.value) {
+        } else if (is_locked && scan->range.partition.value == partition.value) {
             scan->is_disturbed = true;
             scan->disturbed_from = 0;
         }
@@ -176,7 +168,7 @@ static void overlay(struct scans *scans, const struct scan *scan, uint64_t hash_
         bool is_place = object_place_read(object_entry_leaf_key(entry), &partition, &record.hash, &record.key);
         ENSURE(is_place);
         bool belongs = entry->state == OBJECT_FOUND && entry->family == scan->family &&
-                       partition.value == scan->partition.value && record.hash >= scan->hash_from &&
+                       partition.value == scan->range.partition.value && record.hash >= scan->range.from &&
                        record.hash <= hash_last && storage_scan_selects(pattern_of(scan), record.key);
         if (belongs) {
             record.record = blob_view(&entry->record);
@@ -195,13 +187,13 @@ static uint64_t run_last_hash(const struct leaf_run *run) {
 }
 
 static void answer(struct scans *scans, struct scan *scan, enum leaf_status status, const struct leaf_run *run,
-                   struct scan_result *ret_result) {
+                   struct scan_page *ret_page) {
     struct leaf_entry entry;
     bool is_sealed = !scans->port->synchronous;
-    *ret_result = (struct scan_result){.token = scan->token, .status = STORAGE_ERROR, .is_end = true};
+    *ret_page = (struct scan_page){.id = scan->token, .status = STORAGE_ERROR, .is_end = true};
     buffer_clear(&scans->records);
     if (status == LEAF_DONE) {
-        uint64_t hash_last = run->is_full ? run_last_hash(run) : scan->hash_last;
+        uint64_t hash_last = run->is_full ? run_last_hash(run) : scan->range.last;
         for (size_t position = 0; leaf_batch_next(&run->entries, &position, &entry);) {
             take_entry(scans, &entry, is_sealed);
         }
@@ -209,16 +201,16 @@ static void answer(struct scans *scans, struct scan *scan, enum leaf_status stat
             overlay(scans, scan, hash_last);
         }
         size_t count;
-        ret_result->status = STORAGE_FOUND;
-        ret_result->is_end = hash_last == scan->hash_last;
-        ret_result->next_hash = hash_last + 1;
-        ret_result->records = records_of(scans, &count);
-        ret_result->count = (uint32_t)count;
+        ret_page->status = STORAGE_FOUND;
+        ret_page->is_end = hash_last == scan->range.last;
+        ret_page->next_hash = hash_last + 1;
+        ret_page->records = records_of(scans, &count);
+        ret_page->count = (uint32_t)count;
     }
     scan_free(scan);
 }
 
-bool scans_complete(struct scans *scans, const struct leaf_completion *completion, struct scan_result *ret_result) {
+bool scans_complete(struct scans *scans, const struct leaf_completion *completion, struct scan_page *ret_page) {
     struct list_node *node = list_first(&scans->waiting);
     while (node != NULL && CONTAINER_OF(node, struct scan, waiting)->id != completion->token) {
         node = list_next(&scans->waiting, node);
@@ -228,31 +220,27 @@ bool scans_complete(struct scans *scans, const struct leaf_completion *completio
     if (scan->is_disturbed && completion->status == LEAF_DONE &&
         (!completion->run->is_full || scan->disturbed_from <= run_last_hash(completion->run))) {
         enum { SHORT_PAGE = 64 }; /* a hot key could disturb every reading of a longer page */
-        scan->records_most /= scan->records_most > SHORT_PAGE ? 2 : 1;
+        scan->range.records_max /= scan->range.records_max > SHORT_PAGE ? 2 : 1;
         scan_submit(scans, scan);
         return false;
     }
-    answer(scans, scan, completion->status, completion->run, ret_result);
+    answer(scans, scan, completion->status, completion->run, ret_page);
     return true;
 }
 
-static bool visit_direct(void *self, struct view key, struct view value) {
-    struct scans *scans = self;
-    return leaf_run_visit(&scans->direct, key, value);
-}
-
-bool scans_direct(struct scans *scans, struct scan_result *ret_result) {
+bool scans_direct(struct scans *scans, struct scan_page *ret_page) {
     struct list_node *node = scans->port->synchronous ? list_first(&scans->waiting) : NULL;
     if (node == NULL) {
         return false;
     }
     struct scan *scan = CONTAINER_OF(node, struct scan, waiting);
-    const struct leaf_range range = object_range(scan->partition, scan->hash_from, scan->hash_last);
+    const struct leaf_range range = object_range(scan->range.partition, scan->range.from, scan->range.last);
     leaf_run_release(&scans->direct);
-    leaf_run_init(&scans->direct, scan->family, scan->records_most, scan->bytes_most);
+    leaf_run_init(&scans->direct, scan->family, scan->range.records_max, scan->range.bytes_max);
     leaf_run_filter(&scans->direct, pattern_of(scan));
-    enum leaf_status status = scans->port->operations->scan(scans->port, scan->family, view_of(range.from, PLACE_BYTES),
-                                                            view_of(range.to, PLACE_BYTES), visit_direct, scans);
-    answer(scans, scan, status, &scans->direct, ret_result);
+    enum leaf_status status =
+        scans->port->operations->scan(scans->port, scan->family, view_of(range.from, PLACE_BYTES),
+                                      view_of(range.to, PLACE_BYTES), leaf_run_visit, &scans->direct);
+    answer(scans, scan, status, &scans->direct, ret_page);
     return true;
 }

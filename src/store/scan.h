@@ -22,20 +22,11 @@ struct scans {
     bool is_locked[PARTITION_COUNT_MOST];
 };
 
-struct scan_result {
-    uint64_t token;
-    enum storage_status status;
-    const struct storage_scanned *records;
-    uint32_t count;
-    bool is_end;
-    uint64_t next_hash;
-};
-
 void scans_init(struct scans *scans, struct leaf_port *port, struct object_buffer *objects, struct record_cache *cache);
 void scans_release(struct scans *scans);
 
-void scans_begin(struct scans *scans, enum leaf_family family, struct partition partition, uint64_t hash_from,
-                 uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern, uint64_t token);
+void scans_begin(struct scans *scans, enum leaf_family family, const struct scan_range *range, struct view pattern,
+                 uint64_t token);
 static inline bool scans_are_waiting(const struct scans *scans) {
     return !list_empty(&scans->waiting);
 }
@@ -44,8 +35,8 @@ void scans_disturb(struct scans *scans, const struct record_name *name);
 /* No scan of a partition's keys is answered while it is locked (store/bulk.h). */
 void scans_set_locked(struct scans *scans, struct partition partition, bool is_locked);
 /* The leaf's completion. False when the scan was disturbed and asked again. The result is valid until the next call. */
-bool scans_complete(struct scans *scans, const struct leaf_completion *completion, struct scan_result *ret_result);
+bool scans_complete(struct scans *scans, const struct leaf_completion *completion, struct scan_page *ret_page);
 /* Above a synchronous leaf: does the next one that waits. */
-bool scans_direct(struct scans *scans, struct scan_result *ret_result);
+bool scans_direct(struct scans *scans, struct scan_page *ret_page);
 
 #endif

@@ -386,15 +386,12 @@ static bool unstage(void *self, struct partition partition, struct storage_scann
     return bulk_unstage(&store->bulks, partition, ret_record);
 }
 
-static enum storage_status scan(void *self, enum storage_family of, struct partition partition, uint64_t hash_from,
-                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern,
-                                uint64_t token) {
+static enum storage_status scan(void *self, const struct scan_range *range, struct view pattern, uint64_t token) {
     struct store *store = self;
     if (store->group.failed) {
         return STORAGE_ERROR;
     }
-    scans_begin(&store->scans, leaf_family_of(of), partition, hash_from, hash_last, records_most, bytes_most, pattern,
-                token);
+    scans_begin(&store->scans, leaf_family_of(range->family), range, pattern, token);
     return STORAGE_PENDING;
 }
 
@@ -707,19 +704,6 @@ static bool take_read(struct store *store, const struct leaf_completion *complet
     return true;
 }
 
-static bool tell_scan(const struct scan_result *result, struct store_event *ret_event) {
-    *ret_event = (struct store_event){
-        .kind = STORE_EVENT_SCANNED,
-        .status = result->status,
-        .token = result->token,
-        .records = result->records,
-        .record_count = result->count,
-        .is_end = result->is_end,
-        .next_hash = result->next_hash,
-    };
-    return true;
-}
-
 /* Starts a read that has waited for a lock. Returns true if the engine has answered it at once. */
 static bool resume_read(struct store *store, struct store_event *ret_event) {
     struct reader keys = reader_of(buffer_view(&store->bulks.resumed_reads));
@@ -736,9 +720,10 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
             return true;
         }
     }
-    struct scan_result scanned;
+    struct scan_page scanned;
     if (scans_direct(&store->scans, &scanned)) {
-        return tell_scan(&scanned, ret_event);
+        *ret_event = (struct store_event){.kind = STORE_EVENT_SCANNED, .page = scanned};
+        return true;
     }
     for (;;) {
         uint64_t token;
@@ -756,7 +741,8 @@ bool store_next_event(struct store *store, struct store_event *ret_event) {
         }
         if (completion.kind == LEAF_COMPLETION_SCAN) {
             if (scans_complete(&store->scans, &completion, &scanned)) {
-                return tell_scan(&scanned, ret_event);
+                *ret_event = (struct store_event){.kind = STORE_EVENT_SCANNED, .page = scanned};
+                return true;
             }
             continue; /* it was disturbed, and is asked again */
         }

@@ -184,16 +184,16 @@ static enum storage_status disk_drop(void *self, struct partition partition, boo
     return disk_promise(disk, token, false);
 }
 
-static enum storage_status disk_scan(void *self, enum storage_family family, struct partition partition,
-                                     uint64_t hash_from, uint64_t hash_last, uint32_t records_most, size_t bytes_most,
-                                     struct view pattern, uint64_t token) {
+static enum storage_status disk_scan(void *self, const struct scan_range *range, struct view pattern, uint64_t token) {
     struct disk *disk = self;
-    (void)pattern;      /* the front end matches the keys again */
-    (void)records_most; /* a scan finds all that there is, at once */
-    (void)bytes_most;
+    (void)pattern; /* the front end matches the keys again */
+    /* A scan ignores its limits, and finds all that there is at once. */
     ENSURE(disk->scan_count < DISK_SCANS);
-    disk->scans[disk->scan_count++] = (struct disk_scan){
-        .token = token, .family = family, .partition = partition, .hash_from = hash_from, .hash_last = hash_last};
+    disk->scans[disk->scan_count++] = (struct disk_scan){.token = token,
+                                                         .family = range->family,
+                                                         .partition = range->partition,
+                                                         .hash_from = range->from,
+                                                         .hash_last = range->last};
     return STORAGE_PENDING;
 }
 

@@ -710,7 +710,8 @@ void scan_answers(struct rig *rig, bool has_records, bool is_end) {
     uint32_t count;
     assert_true(disk_take_scan(&rig->disk, &scan, found, &count));
     step_begin(rig);
-    shard_storage_scanned(rig->shard, scan.token, STORAGE_FOUND, found, has_records ? count : 0, is_end, 1,
+    shard_storage_scanned(rig->shard,
+                          &(struct scan_page){scan.token, STORAGE_FOUND, found, has_records ? count : 0, is_end, 1},
                           rig->moment);
     step_end(rig);
 }
@@ -722,7 +723,8 @@ static void answer_scans(struct rig *rig) {
     uint32_t count;
     while (!rig->holds_scans && disk_take_scan(&rig->disk, &scan, found, &count)) {
         step_begin(rig);
-        shard_storage_scanned(rig->shard, scan.token, STORAGE_FOUND, found, count, true, 0, rig->moment);
+        shard_storage_scanned(rig->shard, &(struct scan_page){scan.token, STORAGE_FOUND, found, count, true, 0},
+                              rig->moment);
         step_end(rig);
     }
 }

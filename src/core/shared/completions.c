@@ -37,8 +37,7 @@ bool scan_begin_matching(struct shard *shard, const struct scan_range *range, st
                          scan_handler *on_scanned, uint64_t id) {
     const struct storage *storage = &shard->options.storage;
     const uint64_t token = token_of(&shard->completions, (void (*)(void))on_scanned, id);
-    return storage->scan(storage->self, range->family, range->partition, range->from, range->last, range->records_max,
-                         range->bytes_max, pattern, token) == STORAGE_PENDING;
+    return storage->scan(storage->self, range, pattern, token) == STORAGE_PENDING;
 }
 
 void write_complete(struct shard *shard, uint64_t token, bool is_durable) {
@@ -46,7 +45,8 @@ void write_complete(struct shard *shard, uint64_t token, bool is_durable) {
     ((write_handler *)completions->handlers[index_of(completions, token)])(shard, id_of(token), is_durable);
 }
 
-void scan_complete(struct shard *shard, uint64_t token, struct scan_page page) {
+void scan_complete(struct shard *shard, struct scan_page page) {
+    const uint64_t token = page.id;
     const struct completions *completions = &shard->completions;
     page.id = id_of(token);
     ((scan_handler *)completions->handlers[index_of(completions, token)])(shard, &page);

@@ -8,26 +8,6 @@
 
 struct shard;
 
-/* What storage->scan() takes. */
-struct scan_range {
-    enum storage_family family;
-    struct partition partition;
-    uint64_t from;
-    uint64_t last;
-    uint32_t records_max;
-    size_t bytes_max;
-};
-
-/* It is valid during the step. */
-struct scan_page {
-    uint64_t id;                /* of the scan */
-    enum storage_status status; /* FOUND or ERROR */
-    const struct storage_scanned *records;
-    uint32_t count;
-    bool is_end;
-    uint64_t next_hash; /* where the range continues, unless this is its end */
-};
-
 typedef void write_handler(struct shard *shard, uint64_t id, bool is_durable);
 typedef void scan_handler(struct shard *shard, const struct scan_page *page);
 
@@ -51,7 +31,7 @@ static inline bool token_has_handler(uint64_t token) {
 }
 
 void write_complete(struct shard *shard, uint64_t token, bool is_durable);
-/* Sets the page's `id`. */
-void scan_complete(struct shard *shard, uint64_t token, struct scan_page page);
+/* The page's `id` is the token. The handler gets the caller's number instead. */
+void scan_complete(struct shard *shard, struct scan_page page);
 
 #endif

@@ -90,6 +90,26 @@ struct storage_scanned {
     bool is_bad_on_disk; /* FOUND, as memory has it; what rests on the disk is damaged */
 };
 
+/* What storage->scan() takes. */
+struct scan_range {
+    enum storage_family family;
+    struct partition partition;
+    uint64_t from;
+    uint64_t last;
+    uint32_t records_max;
+    size_t bytes_max;
+};
+
+/* It is valid during the step. */
+struct scan_page {
+    uint64_t id;                /* of the scan */
+    enum storage_status status; /* FOUND or ERROR */
+    const struct storage_scanned *records;
+    uint32_t count;
+    bool is_end;
+    uint64_t next_hash; /* where the range continues, unless this is its end */
+};
+
 /* A record that a scan's pattern rejects is neither copied nor checked. That many of them count as one record. */
 enum { STORAGE_SKIPS_PER_RECORD = 16 };
 
@@ -141,13 +161,11 @@ struct storage {
     bool (*pin)(void *self, enum storage_family family, struct partition partition, struct view key);
     void (*unpin)(void *self, enum storage_family family, struct partition partition, struct view key);
 
-    /* Asks for the records of a partition whose keys' places lie in [hash_from, hash_last], in that order, until about
+    /* Asks for the records of a partition whose keys' places lie in [from, last], in that order, until about
      * so many records or bytes, all keys of one place together. PENDING: shard_storage_scanned() with the token
      * follows, and shows what is there in that step, written or not yet durable; or ERROR. Unless `pattern` is empty,
      * only the keys that match it are shown. */
-    enum storage_status (*scan)(void *self, enum storage_family family, struct partition partition, uint64_t hash_from,
-                                uint64_t hash_last, uint32_t records_most, size_t bytes_most, struct view pattern,
-                                uint64_t token);
+    enum storage_status (*scan)(void *self, const struct scan_range *range, struct view pattern, uint64_t token);
 
     /* Collects a STORAGE_OBJECTS record for one ingestion (store/bulk.h), which has either keys or new tree nodes. NULL
      * for a store in memory, where a write costs no more. */

@@ -52,8 +52,7 @@ static void take_turn(struct tiny_node *node) {
     shard_tick(node->shard, moment);
     while (store_next_event(node->store, &event)) {
         ENSURE(event.kind == STORE_EVENT_SCANNED); /* memory answers everything else at once */
-        shard_storage_scanned(node->shard, event.token, event.status, event.records, event.record_count, event.is_end,
-                              event.next_hash, moment);
+        shard_storage_scanned(node->shard, &event.page, moment);
     }
     store_end_turn(node->store);
 }

@@ -122,9 +122,10 @@ static void scan_all(struct model *model) {
         bool seen[KEYS] = {false};
         struct store_event event = {0};
         uint32_t most = 1 + (uint32_t)rng_below(&model->rng, 9);
-        assert_int_equal(
-            model->storage.scan(model->storage.self, family, partition, from, UINT64_MAX, most, 1000, pattern, 7),
-            STORAGE_PENDING);
+        assert_int_equal(model->storage.scan(model->storage.self,
+                                             &(struct scan_range){family, partition, from, UINT64_MAX, most, 1000},
+                                             pattern, 7),
+                         STORAGE_PENDING);
         for (uint32_t changes = (uint32_t)rng_below(&model->rng, 4); changes > 0; changes--) {
             change(model);
             store_end_turn(model->store);
@@ -136,11 +137,11 @@ static void scan_all(struct model *model) {
                 store_end_turn(model->store);
             }
         }
-        assert_int_equal(event.token, 7);
-        uint64_t to = event.is_end ? UINT64_MAX : event.next_hash - 1;
+        assert_int_equal(event.page.id, 7);
+        uint64_t to = event.page.is_end ? UINT64_MAX : event.page.next_hash - 1;
         uint64_t last_hash = from;
-        for (uint32_t i = 0; i < event.record_count; i++) {
-            count_record(model, family, partition, &event.records[i], seen, &last_hash);
+        for (uint32_t i = 0; i < event.page.count; i++) {
+            count_record(model, family, partition, &event.page.records[i], seen, &last_hash);
         }
         for (uint32_t key = 0; key < KEYS; key++) {
             char text[16];
@@ -150,8 +151,8 @@ static void scan_all(struct model *model) {
             assert_true(seen[key] == (belongs && model->values[family][key] != 0));
             model->checked += seen[key] ? 1 : 0;
         }
-        from = event.next_hash;
-        is_end = event.is_end;
+        from = event.page.next_hash;
+        is_end = event.page.is_end;
     }
 }
 
@@ -224,14 +225,15 @@ static void test_a_damaged_record_is_told_of(void **state) {
     store_end_turn(store);
     memory_leaf_each(leaf, LEAF_OBJECTS, take_key, &key);
     memory_leaf_corrupt(leaf, LEAF_OBJECTS, buffer_view(&key), 80);
-    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, VIEW(""), 9);
+    storage.scan(storage.self, &(struct scan_range){STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000},
+                 VIEW(""), 9);
     memory_leaf_complete_all(leaf);
     assert_true(store_next_event(store, &event));
     assert_int_equal(event.kind, STORE_EVENT_SCANNED);
-    assert_int_equal(event.record_count, 1);
-    assert_int_equal(event.records[0].status, STORAGE_DAMAGED);
-    assert_true(view_equal(event.records[0].key, VIEW("k")));
-    assert_true(event.is_end);
+    assert_int_equal(event.page.count, 1);
+    assert_int_equal(event.page.records[0].status, STORAGE_DAMAGED);
+    assert_true(view_equal(event.page.records[0].key, VIEW("k")));
+    assert_true(event.page.is_end);
     buffer_release(&key);
     store_free(store);
     memory_leaf_free(leaf);
@@ -301,7 +303,8 @@ static void test_a_write_that_settles_under_a_scan_is_not_missed(void **state) {
     struct store_event event;
     storage.write(storage.self, STORAGE_OBJECTS, (struct partition){1}, VIEW("k"), VIEW("value"), DURABILITY_SYNC, 0);
     store_end_turn(store);
-    storage.scan(storage.self, STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000, VIEW(""), 9);
+    storage.scan(storage.self, &(struct scan_range){STORAGE_OBJECTS, (struct partition){1}, 0, UINT64_MAX, 10, 1000},
+                 VIEW(""), 9);
     leaf.has_batch = true;
     assert_false(store_next_event(store, &event));
     leaf.has_scan = true; /* it looked before the batch was there */
