@@ -3,7 +3,7 @@
 #include "cli/information.h"
 #include "cli/troubles.h"
 #include "cli/units.h"
-#include "ring/picture.h"
+#include "cli/picture.h"
 #include "wire/release.h"
 
 #include <stdio.h>
@@ -268,7 +268,6 @@ static bool terminal_has_utf8(void) {
 static void draw(const struct cluster_state *state, const struct ring *ring) {
     size_t count = json_array_size(cluster_list(state, "members"));
     struct picture_mark *marks = calloc(count + 1, sizeof(*marks));
-    struct buffer picture = {0};
     size_t index;
     json_t *member;
     ENSURE(marks != NULL);
@@ -278,9 +277,7 @@ static void draw(const struct cluster_state *state, const struct ring *ring) {
     }
     struct picture_options options = {
         .width = PICTURE_WIDTH, .utf8 = terminal_has_utf8(), .marks = marks, .mark_count = count};
-    picture_draw(&picture, ring, &options);
-    (void)fwrite(picture.data + picture.begin, 1, buffer_size(&picture), stdout);
-    buffer_release(&picture);
+    picture_draw(stdout, ring, &options);
     free(marks);
 }
 

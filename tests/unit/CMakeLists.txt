@@ -36,6 +36,9 @@ foreach(layer base users http tree rdb ring version orset wire types script fron
         target_sources(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls/authority.c)
         target_include_directories(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/tls)
     endif()
+    if(layer STREQUAL cli) # the picture is tested on generated rings
+        target_sources(${layer}_tests PRIVATE ring/histories.c ring/ring_check.c)
+    endif()
     if(layer STREQUAL types) # consumer groups are tested on several replicas
         target_sources(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/orset/orset_rig.c)
         target_include_directories(${layer}_tests PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/orset)

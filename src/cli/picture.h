@@ -7,19 +7,19 @@
  *     suspect  node4:7000  518a0d3a  c          4   50.0%     32        64  |:# :# :# :# :# :# # # #::: :# ::|
  *     first-owned of a column's slots, at most:  . 25.0%  : 50.0%  + 75.0%  # 100.0%
  */
-#ifndef GRAMME_RING_PICTURE_H
-#define GRAMME_RING_PICTURE_H
+#ifndef GRAMME_CLI_PICTURE_H
+#define GRAMME_CLI_PICTURE_H
 
 #include "ring/ring.h"
 
-#include "base/buffer.h"
+#include <stdio.h>
 
 enum { PICTURE_WIDTH_MOST = 1024 };
 
-/* What stands before a member's row: a word, or a sign. */
+/* What stands before a member's row: a word. */
 struct picture_mark {
     struct node_id id;
-    const char *text; /* ASCII, or UTF-8 where one code point is one column */
+    const char *text; /* ASCII */
 };
 
 struct picture_options {
@@ -29,8 +29,8 @@ struct picture_options {
     size_t mark_count;
 };
 
-/* Appends the lines, each with its line feed. Rows are sorted by zone, then address, then id; the same ring and options
+/* Prints the lines, each with its line feed. Rows are sorted by zone, then address, then id; the same ring and options
  * make the same bytes. */
-void picture_draw(struct buffer *output, const struct ring *ring, const struct picture_options *options);
+void picture_draw(FILE *output, const struct ring *ring, const struct picture_options *options);
 
 #endif

@@ -1,5 +1,5 @@
 /* Pictures as text, to the last blank. */
-#include "ring/picture.h"
+#include "cli/picture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,20 +9,19 @@
 #include <cmocka.h>
 
 #include "base/limits.h"
-#include "histories.h"
-#include "ring_check.h"
+#include "../ring/histories.h"
+#include "../ring/ring_check.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 static char *draw(const struct ring *ring, struct picture_options options) {
-    struct buffer output = {0};
-    picture_draw(&output, ring, &options);
-    buffer_append_byte(&output, 0);
-    char *text = malloc(buffer_size(&output));
-    assert_non_null(text);
-    memcpy(text, output.data + output.begin, buffer_size(&output));
-    buffer_release(&output);
+    char *text = NULL;
+    size_t size = 0;
+    FILE *output = open_memstream(&text, &size);
+    assert_non_null(output);
+    picture_draw(output, ring, &options);
+    assert_int_equal(fclose(output), 0);
     return text;
 }
 
@@ -66,14 +65,14 @@ static void test_ascii(void **state) {
 static void test_utf8(void **state) {
     (void)state;
     struct ring *ring = four_members();
-    struct picture_mark marks[] = {{make_id(100), "\u2717"}, {make_id(1), "\u2713"}, {make_id(2), "\u2713"}};
+    struct picture_mark marks[] = {{make_id(100), "x"}, {make_id(1), "+"}, {make_id(2), "+"}};
     check_text(ring, (struct picture_options){.width = 13, .utf8 = true, .marks = marks, .mark_count = 3},
                "64 partitions of 256 slots, 3 replicas of each; 4 members in 3 zones\n"
                "   member        id        zone    weight   share  first  replicas  0         16383\n"
-               "✓  node2:7000    57d0a8a8  rack-a       2   25.0%     16        45  |▒▒▒ ▒░░▓▒▒█▓▓|\n"
+               "+  node2:7000    57d0a8a8  rack-a       2   25.0%     16        45  |▒▒▒ ▒░░▓▒▒█▓▓|\n"
                "   node3:7000    c08c66e5  rack-a       1   12.5%      8        19  |   ▒ ▓▒░▒ ▒░▒|\n"
-               "✓  node1:7000    c510c70f  rack-b       1   12.5%      8        64  |░▒▓▒▒ ░░     |\n"
-               "✗  node100:7000  518a0d3a  rack-c       4   50.0%     32        64  |██▓▓▓▓█▓▓█▒█▓|\n"
+               "+  node1:7000    c510c70f  rack-b       1   12.5%      8        64  |░▒▓▒▒ ░░     |\n"
+               "x  node100:7000  518a0d3a  rack-c       4   50.0%     32        64  |██▓▓▓▓█▓▓█▒█▓|\n"
                "shading: the member is the first replica of up to this share of a column's slots:  ░ 18.8%  ▒ 37.5%  ▓ "
                "56.3%  █ 75.0%\n");
     ring_free(ring);
