@@ -441,7 +441,6 @@ static bool is_of_this_version(struct consensus *consensus, struct member_index 
     } else if (word->version > consensus->version) {
         struct consensus_word behind = {.kind = MESSAGE_CONSENSUS_BEHIND, .version = consensus->version};
         consensus->port.send(consensus->port.self, from, &behind);
-        consensus->port.is_behind(consensus->port.self, from, word->version);
     }
     return word->version == consensus->version;
 }

@@ -55,9 +55,8 @@ struct consensus_port {
     void (*chosen)(void *self, uint64_t version, struct view entry);
     /* The version advanced while something was proposed here: whether with that, the caller compares. */
     void (*ended)(void *self);
-    /* A peer that spoke knows fewer entries than we do, or more; one with more was told how many we know. */
+    /* The peer knows fewer entries than this node. A peer that knows more gets BEHIND, and then makes this call. */
     void (*peer_is_behind)(void *self, struct member_index peer, uint64_t version);
-    void (*is_behind)(void *self, struct member_index peer, uint64_t version);
 };
 
 enum consensus_phase { CONSENSUS_IDLE, CONSENSUS_RESTING, CONSENSUS_PREPARING, CONSENSUS_ACCEPTING, CONSENSUS_CHOSEN };

@@ -60,13 +60,6 @@ static void on_peer_behind(void *self, struct member_index peer, uint64_t versio
     host->subject->on_peer_behind(host, peer, version);
 }
 
-/* The machine has told the peer this node's version, and the peer will send the missing entries. */
-static void on_self_behind(void *self, struct member_index peer, uint64_t version) {
-    (void)self;
-    (void)peer;
-    (void)version;
-}
-
 /* ---- events ---- */
 
 void paxos_host_init(struct paxos_host *host, struct shard *shard, const struct paxos_subject *subject,
@@ -78,7 +71,6 @@ void paxos_host_init(struct paxos_host *host, struct shard *shard, const struct 
         .chosen = on_chosen,
         .ended = on_proposal_ended,
         .peer_is_behind = on_peer_behind,
-        .is_behind = on_self_behind,
     };
     const struct consensus_options options = {
         .self = shard->self,

@@ -149,18 +149,11 @@ static void port_peer_is_behind(void *self, struct member_index peer, uint64_t v
     post_entry(playing, index_of(actor), peer.value, version);
 }
 
-static void port_is_behind(void *self, struct member_index peer, uint64_t version) {
-    const struct actor *actor = self;
-    (void)peer;
-    ENSURE(version > actor->chain);
-}
-
 /* ---- processes ---- */
 
 static void start(struct world *world, uint32_t node) {
     struct actor *actor = &world->actors[node];
-    struct consensus_port port = {actor,      port_send,           port_keep,     port_chosen,
-                                  port_ended, port_peer_is_behind, port_is_behind};
+    struct consensus_port port = {actor, port_send, port_keep, port_chosen, port_ended, port_peer_is_behind};
     actor->run++;
     struct consensus_options options = {
         .self = {(uint16_t)node}, .id = {{(uint8_t)node}}, .run = actor->run, .seed = rng_next(&world->chance)};

@@ -31,7 +31,7 @@ static struct {
     uint64_t number; /* of the state asked to be kept last */
     struct consensus_state state;
     struct view chosen;
-    uint64_t behind_version, ahead_version;
+    uint64_t behind_version;
 } one;
 
 static void one_send(void *self, struct member_index to, const struct consensus_word *word) {
@@ -65,19 +65,13 @@ static void one_peer_is_behind(void *self, struct member_index peer, uint64_t ve
     one.behind_version = version;
 }
 
-static void one_is_behind(void *self, struct member_index peer, uint64_t version) {
-    (void)self;
-    (void)peer;
-    one.ahead_version = version;
-}
-
 static const struct member_index everyone[] = {{0}, {1}, {2}, {3}, {4}, {5}, {6}};
 
 /* Member 0, with an id that is greater than those of all others. */
 static void one_begin(uint64_t version, uint32_t voters, const struct consensus_state *kept) {
     memset(&one, 0, sizeof(one));
     blobs_init(&one.blobs);
-    struct consensus_port port = {NULL, one_send, one_keep, one_chosen, one_ended, one_peer_is_behind, one_is_behind};
+    struct consensus_port port = {NULL, one_send, one_keep, one_chosen, one_ended, one_peer_is_behind};
     struct consensus_options options = {.self = {0}, .id = {{200}}, .run = 1, .seed = 1};
     consensus_init(&one.consensus, port, &one.blobs, &options, kept, (struct instant){0});
     consensus_advance(&one.consensus, version, everyone, voters);
@@ -291,7 +285,6 @@ static void words_of_other_versions_find_who_is_behind(void **state) {
     assert_int_equal(one.behind_version, 4);
     assert_int_equal(one.sent_count, 0);
     hear(1, word_of(MESSAGE_CONSENSUS_PREPARE, 9, ballot_of(1, 1)));
-    assert_int_equal(one.ahead_version, 9);
     assert_int_equal(last_sent()->kind, MESSAGE_CONSENSUS_BEHIND);
     assert_int_equal(last_sent()->version, 5);
     hear(1, word_of(MESSAGE_CONSENSUS_BEHIND, 3, ballot_of(0, 0)));
