@@ -139,29 +139,9 @@ static void look_at_all(struct shard *shard) {
     }
 }
 
-static bool all_are_clean(const struct shard *shard) {
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        if (ring_is_awaited(shard->ring, (struct member_index){index}) &&
-            shard->advance->of[index].clean < roster_version(shard)) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool all_are_filled(const struct shard *shard) {
-    for (uint16_t index = 0; index < ring_member_count(shard->ring); index++) {
-        struct member_index member = {index};
-        if (ring_is_awaited(shard->ring, member) && is_owner_to_come(shard, member) &&
-            shard->advance->of[index].filled < roster_version(shard)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* The entry that the present phase ends with, once nothing is waited for. */
 static bool next_entry(const struct shard *shard, enum membership_kind *ret_kind) {
+    struct member_index late;
     if (!advance_all_have_drained(shard)) {
         return false;
     }
@@ -173,13 +153,13 @@ static bool next_entry(const struct shard *shard, enum membership_kind *ret_kind
         return true;
     case RING_JOINT:
         *ret_kind = MEMBERSHIP_COMMIT;
-        return all_are_filled(shard) || MUTANT(COMMIT_UNFILLED);
+        return !advance_waits_for(shard, &late) || MUTANT(COMMIT_UNFILLED);
     case RING_COMMITTED:
         *ret_kind = MEMBERSHIP_DONE;
         return true;
     case RING_SETTLING:
         *ret_kind = MEMBERSHIP_SETTLED;
-        return all_are_clean(shard);
+        return !advance_waits_for(shard, &late);
     }
     return false;
 }
