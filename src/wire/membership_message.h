@@ -28,9 +28,6 @@ struct message_report {
     uint64_t all_drained; /* within a node, from its first shard: every awaited member has */
 };
 
-void message_encode_report(struct buffer *buffer, const struct message_report *message);
-bool message_decode_report(struct view body, struct message_report *ret_message);
-
 void message_encode_membership(struct buffer *buffer, const struct message_membership *message);
 bool message_decode_membership(struct view body, struct message_membership *ret_message);
 

@@ -395,7 +395,6 @@ static void check_result_floors(struct view tagged) {
 static void check_membership(struct view body) {
     struct members_found found;
     (void)message_decode_membership(body, &(struct message_membership){0});
-    (void)message_decode_report(body, &(struct message_report){0});
     if (members_read_found(body, &found)) {
         check_addresses(found.addresses);
     }

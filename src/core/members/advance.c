@@ -65,11 +65,16 @@ uint64_t advance_clean_of_node(const struct shard *shard) {
     return clean;
 }
 
+static void mail_report(struct shard *shard, uint32_t to_shard, const struct message_report *report) {
+    struct buffer *output = mail_output(shard, to_shard);
+    frame_end_with(output, frame_begin(output, MESSAGE_REPORT), view_of(report, sizeof(*report)));
+}
+
 static void tell_shards(struct shard *shard) {
     struct message_report report = shard->advance->own;
     report.all_drained = shard->advance->all_drained;
     for (uint32_t index = 1; index < shard->options.shard_count; index++) {
-        message_encode_report(mail_output(shard, index), &report);
+        mail_report(shard, index, &report);
     }
 }
 
@@ -83,7 +88,7 @@ static void report(struct shard *shard) {
     advance->told = report;
     advance->spoke = shard_now(shard);
     if (!shard_is_first(shard)) {
-        message_encode_report(mail_output(shard, 0), &report);
+        mail_report(shard, 0, &report);
         return;
     }
     advance->of[shard->self.value] = report;
@@ -98,9 +103,10 @@ void advance_report_soon(struct shard *shard) {
 void advance_receive(struct shard *shard, const struct source *source, struct view body) {
     struct message_report message;
     struct advance *advance = shard->advance;
-    if (source->lane != NULL || !message_decode_report(body, &message)) {
+    if (source->lane != NULL || body.size != sizeof(message)) {
         return;
     }
+    view_store(&message, body);
     if (shard_is_first(shard)) {
         advance->of_shards[source->shard] = message;
     } else {
