@@ -17,14 +17,13 @@
 #include "wire/filling_message.h"
 #include "wire/gossip_message.h"
 #include "wire/group_message.h"
-#include "wire/handover_message.h"
+#include "wire/partition_message.h"
 #include "wire/impaired_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
 #include "wire/members_message.h"
 #include "wire/membership_message.h"
 #include "wire/message.h"
-#include "wire/missed_message.h"
 #include "wire/publish_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
@@ -451,7 +450,7 @@ static void check_request(uint8_t kind, struct view body) {
         (void)message_decode_impaired(body);
         break;
     case MESSAGE_MISSED:
-        (void)message_decode_missed(body, &(struct partition){0});
+        (void)message_decode_partition(body, &(struct partition){0});
         break;
     case MESSAGE_MEMBERSHIP:
         check_membership(body);
@@ -587,7 +586,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
     } else if (kind == MESSAGE_HANDED_OVER) {
-        (void)message_decode_handed_over(body, &(struct partition){0});
+        (void)message_decode_partition(body, &(struct partition){0});
     } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED || kind == MESSAGE_LEASE_RETURNED) {
         (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {

@@ -7,7 +7,7 @@
 #include "wire/exchange_message.h"
 #include "wire/filling_message.h"
 #include "wire/group_message.h"
-#include "wire/handover_message.h"
+#include "wire/partition_message.h"
 #include "wire/lease_message.h"
 #include "wire/membership_message.h"
 #include "wire/publish_message.h"

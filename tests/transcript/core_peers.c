@@ -16,7 +16,7 @@
 #include "wire/eviction_message.h"
 #include "wire/region_message.h"
 #include "wire/region_report.h"
-#include "wire/missed_message.h"
+#include "wire/partition_message.h"
 #include "wire/moving_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"

@@ -3,7 +3,7 @@
 #include "core_harness.h"
 #include "front/session.h"
 #include "shared/shard_state.h"
-#include "wire/missed_message.h"
+#include "wire/partition_message.h"
 
 enum { MEMORY_LIMIT = 256 << 20, PART_BYTES = 100000, BACKLOG_BYTES = MEMORY_LIMIT / 7 };
 
@@ -141,7 +141,7 @@ static void a_backed_up_replica_gets_only_the_writes_that_need_it(void **state) 
             assembly_input(&rig->assembly, rig->sessions[0], words[i], rig->moment);
         }
         struct buffer notice = {0};
-        message_encode_missed(&notice, ring_partition_of_key(rig->ring, words[1]));
+        message_encode_partition(&notice, MESSAGE_MISSED, ring_partition_of_key(rig->ring, words[1]));
         int sent_count = 0;
         for (int i = 0; i < slow_count; i++) {
             buffer_consume(outputs[i], BACKLOG_BYTES);

@@ -5,7 +5,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/router_choice.h"
 #include "links/lane.h"
-#include "wire/handover_message.h"
+#include "wire/partition_message.h"
 
 enum { CHECK_MS = 2 };
 
@@ -112,7 +112,7 @@ static void end(struct shard *shard, struct handover *handover) {
 
 void handover_receive(struct shard *shard, const struct source *source, struct view body) {
     struct partition partition;
-    if (source->lane == NULL || !message_decode_handed_over(body, &partition) ||
+    if (source->lane == NULL || !message_decode_partition(body, &partition) ||
         partition.value >= ring_partition_count(shard->ring)) {
         return;
     }
@@ -135,7 +135,7 @@ static void check(struct shard *shard, struct handover *handover, struct partiti
     } else if (handover->state == HANDOVER_GIVING && !handover->has_writes) {
         struct buffer *output = lane_output(shard, handover->peer, partition, 0);
         if (output != NULL) {
-            message_encode_handed_over(output, partition);
+            message_encode_partition(output, MESSAGE_HANDED_OVER, partition);
         }
         handover->state = HANDOVER_GIVEN;
     }

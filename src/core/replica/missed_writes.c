@@ -3,7 +3,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
-#include "wire/missed_message.h"
+#include "wire/partition_message.h"
 
 static void suspect(struct shard *shard, struct partition partition, uint8_t replicas) {
     struct missed_partition *missed = &shard->missed_writes->partitions[partition.value];
@@ -75,14 +75,14 @@ void missed_writes_notify(struct shard *shard, struct partition partition, struc
     }
     struct buffer *output = lane_output_even_silent(shard, replica, partition);
     if (output != NULL) {
-        message_encode_missed(output, partition);
+        message_encode_partition(output, MESSAGE_MISSED, partition);
     }
 }
 
 void missed_writes_on_notice(struct shard *shard, const struct source *source, struct view body) {
     (void)source;
     struct partition partition;
-    if (message_decode_missed(body, &partition) && partition.value < ring_partition_count(shard->ring)) {
+    if (message_decode_partition(body, &partition) && partition.value < ring_partition_count(shard->ring)) {
         suspect(shard, partition, UINT8_MAX);
     }
 }
