@@ -219,26 +219,15 @@ static void write_addresses(struct buffer *text, const struct membership_event *
     write_sized(text, view_of_string(event->member.peer_address));
 }
 
-static struct digest digest_of(const struct membership *log, bool with_addresses) {
+struct digest membership_placement_digest(const struct membership *log) {
     struct buffer text = {0};
     write_varint(&text, log->count);
     for (size_t i = 0; i < log->count; i++) {
         write_event(&text, &log->events[i]);
-        if (with_addresses) {
-            write_addresses(&text, &log->events[i]);
-        }
     }
     struct digest digest = hash128(buffer_view(&text));
     buffer_release(&text);
     return digest;
-}
-
-struct digest membership_digest(const struct membership *log) {
-    return digest_of(log, true);
-}
-
-struct digest membership_placement_digest(const struct membership *log) {
-    return digest_of(log, false);
 }
 
 uint64_t membership_lamport(const struct membership *log) {

@@ -71,3 +71,11 @@ struct membership_event history_next(struct history *history) {
     history->present[history->present_count++] = number;
     return make_join(lamport, number, zone, weight);
 }
+
+struct digest membership_digest(const struct membership *log) {
+    struct buffer bytes = {0};
+    membership_encode(&bytes, log, 0);
+    const struct digest digest = hash128(buffer_view(&bytes));
+    buffer_release(&bytes);
+    return digest;
+}

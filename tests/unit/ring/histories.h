@@ -28,4 +28,7 @@ struct history {
 void history_init(struct history *history, uint64_t seed, size_t most, uint32_t zones, uint32_t weight_most);
 struct membership_event history_next(struct history *history);
 
+/* Of the whole log, with its addresses. */
+struct digest membership_digest(const struct membership *log);
+
 #endif
