@@ -173,7 +173,7 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         buffer_append_view(&survey->birth.membership, record);
     } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_PROMISE))) {
         buffer_append_view(&survey->birth.promise, record);
-    } else if (view_equal(key, metadata_rolled_back_key())) {
+    } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_ROLLED_BACK))) {
         survey->birth.is_rolled_back = true;
     } else if (view_equal(key, VIEW("collections"))) {
         survey->birth.began_with_trees = true;
@@ -381,7 +381,7 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     }
     if (survey->birth.is_rolled_back && opening->accepts_older_data) {
         survey->birth.is_rolled_back = false;
-        leaf_batch_delete(changes, LEAF_METADATA, metadata_rolled_back_key());
+        leaf_batch_delete(changes, LEAF_METADATA, metadata_membership_key(STORAGE_MEMBERSHIP_ROLLED_BACK));
     }
     put_doubts(changes, survey, opening);
     put_refill_cause(survey, opening);

@@ -47,15 +47,11 @@ struct view metadata_shard_key(uint8_t to[METADATA_SHARD_KEY_BYTES], const char 
 
 static inline struct view metadata_membership_key(enum storage_membership which) {
     const struct view keys[STORAGE_MEMBERSHIP_COUNT] = {
-        VIEW("membership"),     VIEW("promise"),          VIEW("data loss"),     VIEW("exclusion"),
-        VIEW("users"),          VIEW("users promise"),    VIEW("setting table"), VIEW("setting promise"),
-        VIEW("function table"), VIEW("function promise"),
+        VIEW("membership"),      VIEW("promise"),        VIEW("data loss"),        VIEW("exclusion"),
+        VIEW("rolled back"),     VIEW("users"),          VIEW("users promise"),    VIEW("setting table"),
+        VIEW("setting promise"), VIEW("function table"), VIEW("function promise"),
     };
     return keys[which];
-}
-
-static inline struct view metadata_rolled_back_key(void) {
-    return VIEW("rolled back");
 }
 
 struct metadata_doubt {

@@ -465,15 +465,6 @@ static enum storage_status remember_membership(void *self, enum storage_membersh
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
-static enum storage_status condemn(void *self) {
-    struct store *store = self;
-    if (!stores_metadata(store)) {
-        return status_without_write(store);
-    }
-    put_metadata(store, metadata_rolled_back_key(), (struct view){0}, DURABILITY_SYNC);
-    return group_commit_ask(&store->group, DURABILITY_SYNC, 0);
-}
-
 static enum storage_status remember_witness(void *self, struct view list) {
     struct store *store = self;
     if (!stores_metadata(store)) {
@@ -623,7 +614,6 @@ struct storage store_storage(struct store *store) {
         .remember_flush = remember_flush,
         .remember_keyspaces = remember_keyspaces,
         .remember_membership = remember_membership,
-        .condemn = condemn,
         .remember_witness = remember_witness,
         .remember_clock = remember_clock,
         .remember_horizons = store->port->synchronous ? NULL : remember_horizons,

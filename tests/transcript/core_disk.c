@@ -266,11 +266,6 @@ static enum storage_status disk_remember_flush(void *self, const struct floors *
     return disk->holds_flush ? disk_promise(disk, token, true) : STORAGE_FOUND;
 }
 
-static enum storage_status disk_condemn(void *self) {
-    ((struct disk *)self)->is_condemned = true;
-    return STORAGE_PENDING;
-}
-
 static enum storage_status disk_remember_witness(void *self, struct view list) {
     (void)self;
     (void)list;
@@ -290,6 +285,7 @@ static enum storage_status disk_remember_membership(void *self, enum storage_mem
                                                     uint64_t token) {
     struct disk *disk = self;
     (void)token;
+    disk->is_condemned |= which == STORAGE_MEMBERSHIP_ROLLED_BACK;
     struct buffer *const places[] = {&disk->membership, &disk->promise, &disk->data_loss};
     if (!disk->has_stopped && which < sizeof(places) / sizeof(places[0])) {
         struct buffer *kept = places[which];
@@ -336,7 +332,6 @@ struct storage disk_storage(struct disk *disk) {
         .remember_flush = disk_remember_flush,
         .remember_keyspaces = disk_remember_keyspaces,
         .remember_membership = disk_remember_membership,
-        .condemn = disk_condemn,
         .remember_witness = disk_remember_witness,
         .remember_clock = disk_remember_clock,
     };

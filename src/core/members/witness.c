@@ -63,7 +63,8 @@ bool witness_judge(struct shard *shard, struct member_index member, const struct
     bool is_rolled_back = lineage_is_rolled_back(&shard->options.lineage, remembered) && !MUTANT(ROLLED_BACK_SERVES);
     if (is_rolled_back && !shard->is_rolled_back) {
         shard->is_rolled_back = true;
-        shard->options.storage.condemn(shard->options.storage.self);
+        const struct storage *storage = &shard->options.storage;
+        (void)storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_ROLLED_BACK, (struct view){0}, 0);
         bool was_elsewhere = remembered->store != shard->options.lineage.store;
         shard_trace_peer(shard, TRACE_ROLLED_BACK, member,
                          was_elsewhere ? "the peer has since seen this node run with a different data folder"

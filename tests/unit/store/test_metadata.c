@@ -308,7 +308,8 @@ static void write_both_families_and_condemn(struct memory_leaf *leaf) {
                                        VIEW("record"), DURABILITY_SYNC, 0),
                          STORAGE_PENDING);
     }
-    assert_int_equal(storage.condemn(storage.self), STORAGE_PENDING);
+    assert_int_equal(storage.remember_membership(storage.self, STORAGE_MEMBERSHIP_ROLLED_BACK, (struct view){0}, 0),
+                     STORAGE_PENDING);
     store_end_turn(store);
     memory_leaf_complete_all(leaf);
     store_free(store);
