@@ -134,7 +134,9 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     cluster_tables_tick(shard);
     witness_beat(shard);
     tracking_tick(shard);
-    listeners_tick(shard);
+    LISTENERS_FOR_EACH (shard, on_tick) {
+        listener->on_tick(listener->self);
+    }
     clock_bound_tick(shard);
     buffer_clear(&shard->encoded);
     buffer_shrink(&shard->encoded, KEPT_ENCODED_BYTES);

@@ -139,5 +139,7 @@ static void on_memory_poll(struct shard *shard, struct alarm *alarm) {
     } else {
         memory_permit_give(shard->load.budget.shared, PERMIT_DECODE, shard);
     }
-    listeners_poll_memory(shard);
+    LISTENERS_FOR_EACH (shard, on_memory_poll) {
+        listener->on_memory_poll(listener->self);
+    }
 }

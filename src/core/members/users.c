@@ -16,7 +16,9 @@ static void on_adopted(struct shard *shard) {
 /* With `is_new` the clients must go. Without it, a majority has confirmed the table. */
 static void on_notice(struct shard *shard, const struct table_progress *notice) {
     if (notice->is_new) {
-        listeners_revoke_users(shard);
+        LISTENERS_FOR_EACH (shard, on_users_revoked) {
+            listener->on_users_revoked(listener->self);
+        }
     }
     shard->users->is_confirmed = !notice->is_new;
 }

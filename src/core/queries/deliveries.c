@@ -27,11 +27,8 @@ static uint32_t deliver_here(struct shard *shard, const struct message_publicati
     struct message_publish message;
     uint32_t count = 0;
     while (published_read(&series, &message)) {
-        for (const struct core_listener *listener = shard->listeners.all;
-             listener < shard->listeners.all + shard->listeners.count; listener++) {
-            count += listener->on_published != NULL
-                         ? listener->on_published(listener->self, &message, publication->only_counts)
-                         : 0;
+        LISTENERS_FOR_EACH (shard, on_published) {
+            count += listener->on_published(listener->self, &message, publication->only_counts);
         }
     }
     return count;

@@ -12,18 +12,18 @@ struct listeners {
     const struct cache_listener *cache; /* or NULL */
 };
 
+/* Visits each `listener` that has the function. */
+#define LISTENERS_FOR_EACH(shard, function)                                                                            \
+    for (const struct core_listener *listener = (shard)->listeners.all;                                                \
+         listener < (shard)->listeners.all + (shard)->listeners.count; listener++)                                     \
+        if (listener->function != NULL)
+
 /* Calls one function of every listener that has it. */
 #define NOTIFY_LISTENERS(shard, function, ...)                                                                         \
-    for (uint32_t nth = 0; nth < (shard)->listeners.count; nth++) {                                                    \
-        const struct core_listener *listener = &(shard)->listeners.all[nth];                                           \
-        if (listener->function != NULL) {                                                                              \
-            listener->function(listener->self, __VA_ARGS__);                                                           \
-        }                                                                                                              \
+    LISTENERS_FOR_EACH (shard, function) {                                                                             \
+        listener->function(listener->self, __VA_ARGS__);                                                               \
     }
 
-void listeners_tick(struct shard *shard);
-void listeners_poll_memory(struct shard *shard);
-void listeners_revoke_users(struct shard *shard);
 void listeners_collection_stored(struct shard *shard, struct view key);
 /* UINT64_MAX if no listener holds an epoch back. */
 uint64_t listeners_oldest_epoch(struct shard *shard, uint64_t epoch);
