@@ -109,28 +109,20 @@ bool object_equal(const struct object *a, const struct object *b) {
     return true;
 }
 
-const struct value *object_latest(const struct object *object) {
-    const struct value *latest = NULL;
-    for (uint32_t i = 0; i < object->value_count; i++) {
-        const struct value *value = &object->values[i];
-        bool competes = !value_is_counter(value) && !value_is_element(value);
-        if (competes && (latest == NULL || value_wins(value, latest))) {
-            latest = value;
-        }
-    }
-    return latest;
-}
-
-static const struct value *object_winner(const struct object *object) {
+static const struct value *object_winner(const struct object *object, bool prefers_oldest) {
     const struct value *winner = NULL;
     for (uint32_t i = 0; i < object->value_count; i++) {
         const struct value *value = &object->values[i];
         bool competes = !value_is_counter(value) && !value_is_element(value);
-        if (competes && (winner == NULL || value_wins(value, winner) != MUTANT(LWW_KEEPS_OLDEST))) {
+        if (competes && (winner == NULL || value_wins(value, winner) != prefers_oldest)) {
             winner = value;
         }
     }
     return winner;
+}
+
+const struct value *object_latest(const struct object *object) {
+    return object_winner(object, false);
 }
 
 /* What the rule leaves of an object. Under `lww` a dropped value's event stays in the context, so it is superseded
@@ -141,7 +133,7 @@ static struct object object_ruled(struct object object, enum conflict_rule rule,
     if (rule != CONFLICT_LWW || object.value_count <= 1) {
         return object;
     }
-    const struct value *winner = object_winner(&object);
+    const struct value *winner = object_winner(&object, MUTANT(LWW_KEEPS_OLDEST));
     struct value *values = ARENA_ARRAY(arena, struct value, object.value_count);
     uint32_t count = 0;
     for (uint32_t i = 0; i < object.value_count; i++) {
