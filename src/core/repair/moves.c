@@ -79,25 +79,15 @@ bool moves_must_meet(const struct shard *shard, struct partition partition) {
 }
 
 bool moves_lacks(const struct shard *shard, struct partition partition, struct member_index peer) {
-    const struct member_index *list = ring_preference(shard->ring, partition);
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (member_index_equal(list[place], peer)) {
-            return (shard->moves->met_with[partition.value] >> place & 1) == 0 && moves_must_meet(shard, partition);
-        }
-    }
-    return false;
+    return (ring_replica_bit(shard->ring, partition, peer) & ~shard->moves->met_with[partition.value]) != 0 &&
+           moves_must_meet(shard, partition);
 }
 
 void moves_met(struct shard *shard, struct partition partition, struct member_index peer) {
-    const struct member_index *list = ring_preference(shard->ring, partition);
     if (!shard->moves->is_filling || !is_to_fill(shard, partition)) {
         return;
     }
-    for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        if (member_index_equal(list[place], peer)) {
-            shard->moves->met_with[partition.value] |= (uint8_t)(1u << place);
-        }
-    }
+    shard->moves->met_with[partition.value] |= ring_replica_bit(shard->ring, partition, peer);
     check_filled(shard, partition);
 }
 
