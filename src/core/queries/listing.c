@@ -60,7 +60,6 @@ static scan_handler on_scanned;
 
 void listing_init(struct shard *shard) {
     list_init(&shard->listing->requests);
-    list_init(&shard->listing->barriers);
     pool_init(&shard->listing->request_pool, sizeof(struct listing_request), 16);
     census_init(shard);
 }

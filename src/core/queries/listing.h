@@ -47,7 +47,6 @@ struct listing {
     struct list requests;
     struct pool request_pool;
     uint64_t next_id;
-    struct list barriers;
     struct list censuses;
     struct pool census_pool;
     struct buffer question; /* on its way to those who are asked */
