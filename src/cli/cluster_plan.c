@@ -97,8 +97,7 @@ static void make_plans(struct planning *planning) {
         struct ring *after = cluster_region_ring(planning->after, region);
         struct plan **plan = &planning->plans[region.value];
         if (before != NULL || after != NULL) {
-            enum plan_status status = plan_new(before, after, planning->replica_bytes > 0 ? bytes : NULL, plan);
-            ENSURE(status == PLAN_OK); /* both rings have the shape that the node told */
+            *plan = plan_new(before, after, planning->replica_bytes > 0 ? bytes : NULL);
             add_to_total(&planning->total, *plan);
         }
         ring_free(before);

@@ -276,12 +276,9 @@ static void find_spread(struct plan *plan, bool after) {
 
 /* --- The plan --------------------------------------------------------------------------------------------------- */
 
-enum plan_status plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes,
-                          struct plan **ret_plan) {
+struct plan *plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes) {
     uint32_t partitions = ring_partition_count(after != NULL ? after : before);
-    if (before != NULL && ring_partition_count(before) != partitions) {
-        return PLAN_OTHER_PARTITIONS;
-    }
+    ENSURE(before == NULL || ring_partition_count(before) == partitions);
     struct plan *plan = ZEROED(struct plan, 1);
     plan->partition_count = partitions;
     plan->bytes_known = partition_bytes != NULL;
@@ -302,8 +299,7 @@ enum plan_status plan_new(const struct ring *before, const struct ring *after, c
     ENSURE(plan->first_owned_moved >= plan->first_owned_least && plan->replicas_moved >= plan->replicas_least);
     free(old.places);
     free(new.places);
-    *ret_plan = plan;
-    return PLAN_OK;
+    return plan;
 }
 
 void plan_free(struct plan *plan) {

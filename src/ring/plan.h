@@ -79,16 +79,10 @@ struct plan {
     uint64_t bytes_moved;
 };
 
-enum plan_status {
-    PLAN_OK,
-    PLAN_OTHER_PARTITIONS, /* the rings have different Q: they are not of one cluster */
-};
-
 /* `partition_bytes`: the estimated size of one replica of each of the Q partitions, or NULL. The plan keeps nothing of
- * what it was given; *ret_plan is untouched on failure. Each ring counts with the placement of one region. `before` is
+ * what it was given. The rings must have the same Q. Each ring counts with the placement of one region. `before` is
  * NULL for a region that is added, and `after` for one that is removed. */
-enum plan_status plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes,
-                          struct plan **ret_plan);
+struct plan *plan_new(const struct ring *before, const struct ring *after, const uint64_t *partition_bytes);
 void plan_free(struct plan *plan);
 
 /* True when nothing moves, no member comes, goes or changes its weight, and N stays. */

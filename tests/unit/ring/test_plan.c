@@ -25,7 +25,7 @@ static const struct plan_member *plan_find(const struct plan *plan, struct node_
 
 static struct plan *compare(const struct ring *before, const struct ring *after, const uint64_t *bytes) {
     struct plan *plan = NULL;
-    assert_int_equal(plan_new(before, after, bytes, &plan), PLAN_OK);
+    plan = plan_new(before, after, bytes);
     return plan;
 }
 
@@ -58,20 +58,6 @@ static void test_nothing(void **state) {
     plan_free(plan);
     plan_free(NULL);
     ring_free(ring);
-    membership_release(&log);
-}
-
-static void test_other_partitions(void **state) {
-    (void)state;
-    struct membership log;
-    grow(&log, 3, 1);
-    struct ring *a = fold(&log, 64, 3);
-    struct ring *b = fold(&log, 32, 3);
-    struct plan *plan = NULL;
-    assert_int_equal(plan_new(a, b, NULL, &plan), PLAN_OTHER_PARTITIONS);
-    assert_null(plan);
-    ring_free(a);
-    ring_free(b);
     membership_release(&log);
 }
 
@@ -321,9 +307,8 @@ static void test_recount(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing), cmocka_unit_test(test_other_partitions), cmocka_unit_test(test_join),
-        cmocka_unit_test(test_too_few), cmocka_unit_test(test_few_zones),        cmocka_unit_test(test_weight),
-        cmocka_unit_test(test_recount),
+        cmocka_unit_test(test_nothing),   cmocka_unit_test(test_join),   cmocka_unit_test(test_too_few),
+        cmocka_unit_test(test_few_zones), cmocka_unit_test(test_weight), cmocka_unit_test(test_recount),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -232,7 +232,7 @@ static void test_a_plan_tells_of_another_number(void **state) {
     struct ring *before = fold(&log);
     add_event(&log, make_replicas(4, 5));
     struct ring *after = fold(&log);
-    assert_int_equal(plan_new(before, after, NULL, &plan), PLAN_OK);
+    plan = plan_new(before, after, NULL);
     assert_int_equal(plan->replicas_moved, 0); /* there are not so many members yet */
     assert_false(plan_is_empty(plan));
     assert_int_equal(plan->after.problems[PLAN_FEW_MEMBERS], Q);
