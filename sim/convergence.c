@@ -97,7 +97,7 @@ static bool flush_is_over(const struct convergence *convergence, struct view nam
         const struct node *node = &cluster->nodes[index];
         is_over = is_over && (node->is_up || !node_takes_part(node));
         for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
-            struct floors floors = shard_flush_floor(node->shards[at].shard);
+            struct floors floors = node->shards[at].shard->floor.of;
             is_over = is_over && floors_of_key(&floors, name).value == latest;
         }
     }

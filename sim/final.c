@@ -11,6 +11,7 @@
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "version/object_codec.h"
+#include "shared/shard_state.h"
 
 #include <stdio.h>
 
@@ -307,7 +308,7 @@ static struct hybrid_time surviving_flush(const struct cluster *cluster, const s
     struct hybrid_time floor = account_answered_flush(account, key, cluster->world->now);
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         for (uint32_t shard = 0; node->is_up && shard < node->shard_count; shard++) {
-            const struct floors known = shard_flush_floor(node->shards[shard].shard);
+            const struct floors known = node->shards[shard].shard->floor.of;
             floor = hybrid_time_max(floor, floors_of_key(&known, key));
         }
     }

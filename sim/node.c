@@ -292,7 +292,7 @@ static void driver_trace(void *self, const struct trace_record *record) {
     bool is_void = record->kind == TRACE_STORED && store_has_failed(shard->store);
     /* Positions of members are each process's own; watchers know nodes by their number here. */
     struct trace_record told = *record;
-    told.peer.value = (uint16_t)cluster_node_of(cluster, shard_member(shard->shard, record->peer)->id)->index;
+    told.peer.value = (uint16_t)cluster_node_of(cluster, ring_member(shard->shard->ring, record->peer)->id)->index;
     if (record->kind == TRACE_MEMBERSHIP) {
         cluster_note_ring(cluster, shard->shard->ring);
     }

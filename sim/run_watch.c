@@ -491,7 +491,7 @@ static void flushed(void *self, const struct op_record *flush) {
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         const struct node *node = &run->cluster.nodes[index];
         for (uint32_t shard = 0; node->is_up && shard < node->shard_count; shard++) {
-            struct floors floor = shard_flush_floor(node->shards[shard].shard);
+            struct floors floor = node->shards[shard].shard->floor.of;
             for (uint32_t database = 0; database < DATABASE_COUNT; database++) {
                 bool is_less = floor.of[database].value < least.of[database].value;
                 least.of[database] = is_less ? floor.of[database] : least.of[database];

@@ -501,20 +501,12 @@ uint32_t shard_awaited_members(const struct shard *shard) {
     return lanes_awaited_members(shard);
 }
 
-uint32_t shard_reachable_members(const struct shard *shard) {
-    return lanes_reachable_members(shard);
-}
-
 uint64_t shard_membership_version(const struct shard *shard) {
     return ring_version(shard->ring);
 }
 
 struct ring *shard_ring(const struct shard *shard) {
     return shard->ring;
-}
-
-const struct member *shard_member(const struct shard *shard, struct member_index member) {
-    return ring_member(shard->ring, member);
 }
 
 const char *shard_peer_address(const struct shard *shard, struct member_index member) {
@@ -542,10 +534,6 @@ bool shard_lets_clients_in(const struct shard *shard) {
 
 uint64_t shard_users_version(const struct shard *shard) {
     return shard->users->table->version;
-}
-
-struct floors shard_flush_floor(const struct shard *shard) {
-    return shard->floor.of;
 }
 
 bool shard_is_ready(const struct shard *shard) {

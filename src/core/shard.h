@@ -72,11 +72,8 @@ void shard_disk_full(struct shard *shard, bool is_full);
 
 /* Can stamp, and is linked with every peer that can be reached at all: said once after start. */
 bool shard_is_ready(const struct shard *shard);
-/* Members that fences and moves wait for; and those of them with a link that is up and not silent, self included. */
+/* Members that fences and moves wait for. */
 uint32_t shard_awaited_members(const struct shard *shard);
-uint32_t shard_reachable_members(const struct shard *shard);
-/* Of each database: what was stamped at or below it is gone (members/flush.h). */
-struct floors shard_flush_floor(const struct shard *shard);
 /* Another node remembers later data of this one: it must stop at once, and not as if all were well (members/witness.h).
  */
 bool shard_is_rolled_back(const struct shard *shard);
@@ -96,8 +93,7 @@ enum shard_standing shard_standing(const struct shard *shard);
 uint64_t shard_membership_version(const struct shard *shard);
 /* That version's; to keep it, retain it. */
 struct ring *shard_ring(const struct shard *shard);
-/* A member as this shard knows it now, but for its addresses, and where it is dialed. */
-const struct member *shard_member(const struct shard *shard, struct member_index member);
+/* Where the member is dialed. */
 const char *shard_peer_address(const struct shard *shard, struct member_index member);
 
 #endif

@@ -5,6 +5,7 @@
 #include "members/keyspaces.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
+#include "links/lane.h"
 
 static uint8_t write_quorum_of(const struct rig *rig, const char *key) {
     return keyspace_of_key(rig->shard->options.keyspaces, view_of_string(key))->write_quorum;
@@ -122,10 +123,10 @@ static void who_is_ahead_is_heard_first(void **state) {
     peer_returns(rig, 'C');
     pass_ms(rig, 1100);
     rig_forget(rig);
-    assert_int_equal(shard_reachable_members(rig->shard), 2); /* nothing is said to it yet */
+    assert_int_equal(lanes_reachable_members(rig->shard), 2); /* nothing is said to it yet */
     hear_table(rig, 'C', false, 5, 3);
     hear_table(rig, 'C', true, 5, 3);
-    assert_int_equal(shard_reachable_members(rig->shard), 3);
+    assert_int_equal(lanes_reachable_members(rig->shard), 3);
     assert_int_equal(rig->shard->options.keyspaces->version, 5);
     assert_int_equal(write_quorum_of(rig, "k"), 3);
     rig_free(rig);

@@ -1,5 +1,6 @@
 /* Leaving (links/leaving.h): what a stopping node says, what its peers make of it. */
 #include "core_harness.h"
+#include "links/lane.h"
 
 static void peer_says(struct rig *rig, char peer, bool is_bulk, enum message_kind kind) {
     struct buffer frames = {0};
@@ -26,7 +27,7 @@ static void nothing_new_is_asked_of_one_that_leaves(void **state) {
     struct rig *rig = rig_new((struct rig_options){.members = 4});
     rig_key(rig, "j", "BCD");
     peer_says(rig, 'B', false, MESSAGE_LEAVING);
-    assert_int_equal(shard_reachable_members(rig->shard), 3);
+    assert_int_equal(lanes_reachable_members(rig->shard), 3);
     client(rig, "SET k v"); /* A, B and C own it: D stands in */
     says(rig, "disk: write k a1=v", "C: put k a1=v, name what you keep", "D: hint k a1=v, for B, name what you keep");
     disk_done(rig);
@@ -70,19 +71,19 @@ static void its_next_process_is_asked_again(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.self = 1});
     peer_says(rig, 'A', true, MESSAGE_LEAVING);
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
     struct fake_link *late = rig_link(rig, 'A', 0, true); /* a link of the process that left */
     link_breaks(rig, rig_link(rig, 'A', 0, false));
     struct fake_link *link = link_accepts(rig, 'A', 0, false);
     struct message_hello hello = rig_hello(rig, 'A', 0, false);
     hello.run++;
     link_sends_hello(rig, link, &hello);
-    assert_int_equal(shard_reachable_members(rig->shard), 3);
+    assert_int_equal(lanes_reachable_members(rig->shard), 3);
     struct buffer frames = {0};
     message_encode_leaving(&frames);
     link_sends(rig, late, buffer_view(&frames)); /* says nothing of this one */
     buffer_release(&frames);
-    assert_int_equal(shard_reachable_members(rig->shard), 3);
+    assert_int_equal(lanes_reachable_members(rig->shard), 3);
     rig_free(rig);
 }
 
@@ -110,7 +111,7 @@ static void a_node_has_left_when_every_link_has_heard_it_and_all_is_answered(voi
     assert_true(shard_has_left(rig->shard));
     leave(rig);
     says_nothing(rig);                                        /* said once */
-    assert_int_equal(shard_reachable_members(rig->shard), 1); /* clients that ask it are told of the others alone */
+    assert_int_equal(lanes_reachable_members(rig->shard), 1); /* clients that ask it are told of the others alone */
     rig_free(rig);
 }
 

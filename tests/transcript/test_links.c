@@ -31,11 +31,11 @@ static void a_link_is_up_when_both_have_greeted(void **state) {
     struct rig *rig = alone();
     struct fake_link *small = link_connects(rig, 'B');
     says(rig, "B: hello");
-    assert_int_equal(shard_reachable_members(rig->shard), 1);
+    assert_int_equal(lanes_reachable_members(rig->shard), 1);
     struct message_hello hello = rig_hello(rig, 'B', 0, false);
     link_sends_hello(rig, small, &hello);
     says(rig, "up B small");
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
     struct fake_link *bulk = link_connects(rig, 'B');
     says(rig, "B bulk: hello");
     hello = rig_hello(rig, 'B', 0, true);
@@ -192,7 +192,7 @@ static size_t ping_bytes(uint16_t own, uint16_t version) {
     struct message_hello hello = rig_hello(rig, 'B', 0, false);
     hello.version = version;
     link_sends_hello(rig, link, &hello);
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
     pass_ms(rig, 900); /* gossip keeps the link busy at first */
     assert_true(rig->pings[1] > 0);
     size_t bytes = rig->last_ping_bytes;
@@ -209,7 +209,7 @@ static void check_release(uint16_t protocol, struct release release, const char 
     hello.version = protocol;
     hello.release = release;
     link_sends_hello(rig, link, &hello);
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
 
     struct buffer text = {0};
     core_describe(rig->shard, VIEW("members"), &text);
@@ -406,10 +406,10 @@ static void a_silent_peer_is_out_of_reach_until_it_is_heard(void **state) {
     rig->is_silent[1] = true;
     pass_ms(rig, 500);
     says_nothing(rig);
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
     pass_ms(rig, 200);
     says(rig, "silent B small", "silent B bulk");
-    assert_int_equal(shard_reachable_members(rig->shard), 1);
+    assert_int_equal(lanes_reachable_members(rig->shard), 1);
     client(rig, "SET k v");
     says(rig, "client: -NOREPLICAS...");
     uint32_t pings = rig->pings[1];
@@ -448,7 +448,7 @@ static void after_a_pause_of_our_own_nobody_is_silent(void **state) {
     pause_ms(rig, 3000);
     pass_ms(rig, 1000);
     says_nothing(rig);
-    assert_int_equal(shard_reachable_members(rig->shard), 3);
+    assert_int_equal(lanes_reachable_members(rig->shard), 3);
     rig->is_silent[1] = true;
     pause_ms(rig, 3000);
     pass_ms(rig, 400);
@@ -633,7 +633,7 @@ static void a_dialer_that_meant_another_shard_is_told(void **state) {
     hello.target_shard = 5; /* and was given to shard 0 */
     link_sends_hello(rig, link, &hello);
     says(rig, "A: hello"); /* with our number of shards in it; the link is not up */
-    assert_int_equal(shard_reachable_members(rig->shard), 1);
+    assert_int_equal(lanes_reachable_members(rig->shard), 1);
     rig_free(rig);
 }
 

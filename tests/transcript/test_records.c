@@ -8,6 +8,7 @@
 #include "members/member_records.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
+#include "links/lane.h"
 
 #include <stdio.h>
 
@@ -498,7 +499,7 @@ static void a_knock_takes_no_lane(void **state) {
     rig->shows_links = true;
     knock(rig, NULL, &record);
     says(rig, "closes B"); /* and the link that is up is the same */
-    assert_int_equal(shard_reachable_members(rig->shard), 2);
+    assert_int_equal(lanes_reachable_members(rig->shard), 2);
     rig_free(rig);
 }
 

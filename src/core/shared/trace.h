@@ -13,7 +13,6 @@ enum trace_kind {
     TRACE_REPAIRED,          /* a read sent its merged object to a stale replica: key, peer */
     TRACE_SYNCED,            /* a sync shipped an object to another region: key, peer */
     TRACE_UNREAD,            /* a write goes on though too few owners can be read: key */
-    TRACE_LINGERS,           /* a large collection may be empty, and its root is still there: key */
     TRACE_SECOND_ROUND,      /* replicas named what they keep: the SET is stamped again */
     TRACE_LINK_UP,           /* peer */
     TRACE_LINK_DOWN,         /* peer; text: why */
