@@ -12,6 +12,7 @@
 #include "store/seal.h"
 #include "version/object_codec.h"
 #include "shared/shard_state.h"
+#include "sim/valid_object.h"
 
 #include <stdio.h>
 

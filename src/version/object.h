@@ -280,8 +280,5 @@ struct object object_prune(const struct object *object, struct dot entry, struct
 /* One counter an actor, at an event that the vector covers (who knows of it knows all that its actor did before), and
  * behind the actor's reset (who replaced it does not hold it). */
 bool object_counters_are_valid(const struct object *object);
-/* Structural invariants: sorted, canonical, every value's dot in the context and its time at most the greatest, types
- * and formats known, nothing at all in an absent object. What object_decode() accepts, but for value hashes. */
-bool object_is_valid(const struct object *object);
 
 #endif

@@ -5,6 +5,7 @@
 #include "version/element.h"
 #include "version/object_codec.h"
 #include "sim/old_elements.h"
+#include "sim/valid_object.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -15,6 +15,7 @@
 #include "version/shown.h"
 #include "wire/resp_reader.h"
 #include "sim/old_elements.h"
+#include "sim/valid_object.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -468,17 +468,3 @@ void consensus_receive(struct consensus *consensus, struct member_index from, co
         break;
     }
 }
-
-void consensus_check(const struct consensus *consensus) {
-    const struct consensus_proposer *proposer = &consensus->proposer;
-    const struct consensus_acceptor *acceptor = &consensus->acceptor;
-    bool is_asking = proposer->phase == CONSENSUS_PREPARING || proposer->phase == CONSENSUS_ACCEPTING;
-    ENSURE(ballot_compare(acceptor->accepted, acceptor->promised) <= 0);
-    ENSURE(acceptor->durable <= acceptor->number);
-    ENSURE(acceptor->version >= consensus->version);
-    ENSURE(acceptor->version == consensus->version || consensus->version < consensus->abstain_below);
-    ENSURE(!acceptor->owes || acceptor->durable < acceptor->number);
-    ENSURE(proposer->has_own == (proposer->phase != CONSENSUS_IDLE) || proposer->phase == CONSENSUS_CHOSEN);
-    ENSURE(!is_asking || proposer->ballot.counter <= consensus->counter);
-    ENSURE(!is_asking || member_set_count(&proposer->agreed) < consensus->quorum || consensus->quorum == 0);
-}

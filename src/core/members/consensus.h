@@ -173,7 +173,4 @@ void consensus_tick(struct consensus *consensus, struct instant now);
 void consensus_receive(struct consensus *consensus, struct member_index from, const struct consensus_word *word,
                        struct instant now);
 
-/* Asserts what must hold between steps. */
-void consensus_check(const struct consensus *consensus);
-
 #endif

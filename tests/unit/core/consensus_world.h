@@ -96,4 +96,7 @@ void world_crash(struct world *world, uint32_t node, uint64_t away_ms);
 void world_wipe(struct world *world, uint32_t node, uint64_t away_ms);
 bool world_is_proposing(const struct world *world);
 
+/* Asserts what must hold between steps. */
+void consensus_check(const struct consensus *consensus);
+
 #endif

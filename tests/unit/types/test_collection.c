@@ -6,6 +6,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 #include "sim/old_elements.h"
+#include "sim/valid_object.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,6 +3,7 @@
 #include "wire/resp.h"
 #include "wire/resp_reader.h"
 #include "sim/old_elements.h"
+#include "sim/valid_object.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,6 +3,7 @@
 #include "history.h"
 #include "version/element.h"
 #include "sim/old_elements.h"
+#include "sim/valid_object.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
