@@ -20,16 +20,13 @@ struct bulk {
     struct buffer deferred_reads;
 };
 
-static struct bulk *bulk_of(struct list_node *node) {
-    return node == NULL ? NULL : CONTAINER_OF(node, struct bulk, link);
-}
-
 static struct bulk *find(const struct bulks *bulks, struct partition partition) {
-    struct bulk *bulk = bulk_of(list_first(&bulks->all));
-    while (bulk != NULL && bulk->partition.value != partition.value) {
-        bulk = bulk_of(list_next(&bulks->all, &bulk->link));
+    LIST_FOR_EACH (struct bulk, bulk, link, &bulks->all) {
+        if (bulk->partition.value == partition.value) {
+            return bulk;
+        }
     }
-    return bulk;
+    return NULL;
 }
 
 static struct bulk *bulk_new(struct bulks *bulks, struct partition partition) {
@@ -58,8 +55,8 @@ void bulks_init(struct bulks *bulks, struct group_commit *group, struct scans *s
 }
 
 void bulks_release(struct bulks *bulks) {
-    while (!list_empty(&bulks->all)) {
-        bulk_free(bulk_of(list_first(&bulks->all)));
+    LIST_FOR_EACH_SAFE (struct bulk, bulk, link, &bulks->all) {
+        bulk_free(bulk);
     }
     buffer_release(&bulks->resumed_reads);
 }
@@ -140,8 +137,7 @@ bool bulks_defer_read(struct bulks *bulks, const struct record_name *name, struc
 /* An engine that has failed a batch also fails the change, which unlocks the range. */
 void bulks_end_turn(struct bulks *bulks) {
     const struct group_commit *group = bulks->group;
-    for (struct bulk *bulk = bulk_of(list_first(&bulks->all)); bulk != NULL;
-         bulk = bulk_of(list_next(&bulks->all, &bulk->link))) {
+    LIST_FOR_EACH (struct bulk, bulk, link, &bulks->all) {
         if (bulk->state == BULK_WAITING && bulk->batch == 0) {
             bulk->batch = group->number + (group->batch.count > 0 ? 1 : 0);
         }

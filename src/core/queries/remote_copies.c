@@ -36,11 +36,6 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
 
 static const struct requester requester = {.answer = on_answer};
 
-static struct waiter *next_waiter(const struct shard *shard, const struct waiter *previous) {
-    const struct list *waiters = &shard->remote_copies->waiters;
-    return ITEM_OF(previous == NULL ? list_first(waiters) : list_next(waiters, &previous->node), struct waiter, node);
-}
-
 static struct wait_progress *progress_of(const struct waiter *waiter) {
     return (struct wait_progress *)(void *)waiter->progress.data;
 }
@@ -236,7 +231,7 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
     if (!read_poll(shard, result->object, &poll)) {
         return;
     }
-    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
         if (wrote_in(waiter, token) && number >= progress_of(waiter)->first_poll &&
             waiter->barrier_count == ring_member_count(shard->ring) &&
             (!recounts_no_ops(waiter) || follow_recount(shard, &poll, waiter)) &&
@@ -323,7 +318,7 @@ static void begin_poll(struct shard *shard, struct region region) {
     struct remote_copies *state = shard->remote_copies;
     struct shipping_poll poll = {0};
     struct buffer question = {0};
-    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
         const struct wait_progress *progress = progress_of(waiter);
         poll.wants_full_recount |= progress->wants_recount;
         if (wrote_in(waiter, region.value) && recounts_no_ops(waiter) &&
@@ -345,7 +340,7 @@ static void begin_poll(struct shard *shard, struct region region) {
 static void begin_polls(struct shard *shard) {
     struct remote_copies *state = shard->remote_copies;
     unsigned regions = 0;
-    for (struct waiter *waiter = NULL; (waiter = next_waiter(shard, waiter)) != NULL;) {
+    LIST_FOR_EACH (struct waiter, waiter, node, &shard->remote_copies->waiters) {
         regions |= waiter->question.writes.regions;
         schedule_poll(shard, waiter);
     }

@@ -45,10 +45,6 @@ struct shipment {
 
 static alarm_handler on_alarm;
 
-static struct entry *entry_of(struct list_node *node) {
-    return node == NULL ? NULL : CONTAINER_OF(node, struct entry, node);
-}
-
 static struct shipment *shipment_of(struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct shipment, node);
 }
@@ -212,7 +208,7 @@ static void end_entry(struct shard *shard, struct destination *to, struct entry 
 }
 
 static void give_up(struct shard *shard, struct destination *to, struct list *entries) {
-    for (struct entry *entry; (entry = entry_of(list_take_first(entries))) != NULL;) {
+    LIST_DRAIN (struct entry, entry, node, entries) {
         end_entry(shard, to, entry, 0);
     }
 }
@@ -238,9 +234,9 @@ static void send_shipment(struct shard *shard, struct destination *to, struct ou
     struct view latest = VIEW("");
     struct message_put put;
     buffer_clear(&shipping->groups);
-    for (struct list_node *node = list_first(entries); node != NULL; node = list_next(entries, node)) {
-        struct reader puts = reader_of(blob_view(&entry_of(node)->puts));
-        shipment_add_group(&shipping->groups, blob_view(&entry_of(node)->puts));
+    LIST_FOR_EACH (const struct entry, entry, node, entries) {
+        struct reader puts = reader_of(blob_view(&entry->puts));
+        shipment_add_group(&shipping->groups, blob_view(&entry->puts));
         while (shard->unsynced_batches->by_key.size > 0 && group_next_put(&puts, &put)) {
             latest = unsynced_batches_later_key(shard, latest, put.key);
         }
@@ -278,7 +274,7 @@ static void send_queue(struct shard *shard, struct destination *to, struct outbo
     struct shipment *open[OPEN_SHIPMENTS_MAX];
     size_t count = 0;
     while (queue->sent_bytes < queue->window_bytes && !list_empty(&queue->queued)) {
-        struct entry *entry = entry_of(list_take_first(&queue->queued));
+        struct entry *entry = ITEM_OF(list_take_first(&queue->queued), struct entry, node);
         struct member_index receiver;
         if (!choose_receiver(shard, to, entry->partition, &receiver)) {
             end_entry(shard, to, entry, 0);
@@ -331,7 +327,7 @@ static void take_receipt(struct shard *shard, struct destination *to, struct out
         queue->receipt_at = shard_now(shard);
     }
     for (size_t i = 0; i < copies.size && !list_empty(&shipment->entries); i++) {
-        struct entry *entry = entry_of(list_take_first(&shipment->entries));
+        struct entry *entry = ITEM_OF(list_take_first(&shipment->entries), struct entry, node);
         if (copies.data[i] == RECEIPT_RETRY && entry->retries++ < RETRIES_MAX) {
             to->outbox.fetching += entry->sync != 0 && entry->retries == 1 ? 1 : 0;
             entry->retry_at = instant_after_ms(shard_now(shard), (uint64_t)RETRY_MS * entry->retries);
@@ -361,11 +357,10 @@ void outbox_on_receipt(struct shard *shard, struct destination *to, struct membe
 
 void outbox_peer_lost(struct shard *shard, struct destination *to, struct member_index member) {
     for (struct outbox_queue *queue = to->outbox.queues; queue < to->outbox.queues + OUTBOX_CLASSES; queue++) {
-        for (struct list_node *node = list_first(&queue->shipments), *next; node != NULL; node = next) {
-            next = list_next(&queue->shipments, node);
-            if (member_index_equal(shipment_of(node)->receiver, member)) {
-                list_append(&queue->queued, &shipment_of(node)->entries);
-                end_shipment(shard, to, queue, shipment_of(node));
+        LIST_FOR_EACH_SAFE (struct shipment, shipment, node, &queue->shipments) {
+            if (member_index_equal(shipment->receiver, member)) {
+                list_append(&queue->queued, &shipment->entries);
+                end_shipment(shard, to, queue, shipment);
             }
         }
     }
@@ -387,11 +382,10 @@ void outbox_tick(struct shard *shard, struct destination *to) {
             end_shipment(shard, to, queue, first);
         }
     }
-    for (struct list_node *node = list_first(&outbox->delayed), *next; node != NULL; node = next) {
-        next = list_next(&outbox->delayed, node);
-        if (shard_now(shard).ns >= entry_of(node)->retry_at.ns) {
-            list_remove(node);
-            list_push_back(&entry_of(node)->queue->queued, node);
+    LIST_FOR_EACH_SAFE (struct entry, entry, node, &outbox->delayed) {
+        if (shard_now(shard).ns >= entry->retry_at.ns) {
+            list_remove(&entry->node);
+            list_push_back(&entry->queue->queued, &entry->node);
             send_within(shard, outbox, SOON_MS);
         }
     }

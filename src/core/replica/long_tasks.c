@@ -18,10 +18,6 @@ enum {
 
 static alarm_handler on_alarm;
 
-static struct long_task *next_task(const struct list *tasks, const struct long_task *previous) {
-    return ITEM_OF(previous == NULL ? list_first(tasks) : list_next(tasks, &previous->link), struct long_task, link);
-}
-
 static uint64_t generation_of(const struct long_task *task) {
     return task->object.collection != NULL ? task->object.collection->generation : 0;
 }
@@ -131,9 +127,10 @@ static void free_task(struct long_task *task) {
 }
 
 void long_tasks_release(struct shard *shard) {
-    struct long_task *task;
-    while ((task = next_task(&shard->long_tasks->unfinished, NULL)) != NULL ||
-           (task = next_task(&shard->long_tasks->finished, NULL)) != NULL) {
+    LIST_FOR_EACH_SAFE (struct long_task, task, link, &shard->long_tasks->unfinished) {
+        free_task(task);
+    }
+    LIST_FOR_EACH_SAFE (struct long_task, task, link, &shard->long_tasks->finished) {
         free_task(task);
     }
 }
@@ -141,7 +138,7 @@ void long_tasks_release(struct shard *shard) {
 void long_tasks_cancel(struct shard *shard, struct view key, uint64_t name) {
     const struct list *lists[] = {&shard->long_tasks->unfinished, &shard->long_tasks->finished};
     for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
-        for (struct long_task *task = next_task(lists[i], NULL); task != NULL; task = next_task(lists[i], task)) {
+        LIST_FOR_EACH (struct long_task, task, link, lists[i]) {
             if (task->name != name || task->state == LONG_TASK_DISCARDED || !view_equal(task->frozen.key, key)) {
                 continue;
             }
@@ -167,7 +164,7 @@ static bool began_with(const struct shard *shard, const struct long_task *task, 
 
 struct long_task *long_tasks_find_result(struct shard *shard, struct view key, const struct copy *copy, uint64_t name) {
     const struct list *finished = &shard->long_tasks->finished;
-    for (struct long_task *task = next_task(finished, NULL); task != NULL; task = next_task(finished, task)) {
+    LIST_FOR_EACH (struct long_task, task, link, finished) {
         if (task->name == name && task->state == LONG_TASK_FINISHED && view_equal(task->frozen.key, key) &&
             began_with(shard, task, copy)) {
             task->state = LONG_TASK_DISCARDED;
@@ -180,9 +177,7 @@ struct long_task *long_tasks_find_result(struct shard *shard, struct view key, c
 
 static void free_old_results(struct shard *shard) {
     const struct list *finished = &shard->long_tasks->finished;
-    struct long_task *next;
-    for (struct long_task *task = next_task(finished, NULL); task != NULL; task = next) {
-        next = next_task(finished, task);
+    LIST_FOR_EACH_SAFE (struct long_task, task, link, finished) {
         if (task->state == LONG_TASK_DISCARDED || shard_now(shard).ns > task->kept_until.ns) {
             free_task(task);
         }
@@ -237,13 +232,14 @@ static bool take_turn(struct shard *shard, struct long_task *task) {
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
     struct long_tasks *tasks = shard->long_tasks;
-    struct long_task *task = next_task(&tasks->unfinished, NULL);
+    uint32_t count = 0;
     bool has_worked = false;
     free_old_results(shard);
-    for (uint32_t count = 0; task != NULL && count < STARTED_TASKS_MAX; count++) {
-        struct long_task *next = next_task(&tasks->unfinished, task);
+    LIST_FOR_EACH_SAFE (struct long_task, task, link, &tasks->unfinished) {
         has_worked = take_turn(shard, task) || has_worked;
-        task = next;
+        if (++count == STARTED_TASKS_MAX) {
+            break;
+        }
     }
     if (has_worked) {
         progress_disk_read(shard);

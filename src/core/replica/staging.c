@@ -26,17 +26,13 @@ struct staged_tree {
 /* ---- the list ---- */
 
 /* A shard stages few trees at a time, so a list will do. */
-static struct staged_tree *next_tree(const struct shard *shard, const struct staged_tree *previous) {
-    const struct list *trees = &shard->tree_nodes->staged;
-    return ITEM_OF(previous == NULL ? list_first(trees) : list_next(trees, &previous->link), struct staged_tree, link);
-}
-
 static struct staged_tree *find(const struct shard *shard, uint64_t id) {
-    struct staged_tree *tree = next_tree(shard, NULL);
-    while (tree != NULL && tree->id != id) {
-        tree = next_tree(shard, tree);
+    LIST_FOR_EACH (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
+        if (tree->id == id) {
+            return tree;
+        }
     }
-    return tree;
+    return NULL;
 }
 
 static struct staged_tree *add(struct shard *shard, struct partition partition, struct view key,
@@ -75,9 +71,7 @@ static bool is_usable(const struct shard *shard, const struct staged_tree *tree,
 }
 
 void staging_beat(struct shard *shard) {
-    struct staged_tree *next;
-    for (struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next) {
-        next = next_tree(shard, tree);
+    LIST_FOR_EACH_SAFE (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         if (shard_now(shard).ns > tree->expires.ns || !is_usable(shard, tree, blob_view(&tree->key))) {
             discard(shard, tree);
         }
@@ -85,13 +79,13 @@ void staging_beat(struct shard *shard) {
 }
 
 void staging_mark_partitions(const struct shard *shard, bool *has_staged) {
-    for (struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+    LIST_FOR_EACH (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         has_staged[tree->partition.value] = true;
     }
 }
 
 void staging_on_stored(struct shard *shard, uint64_t generation) {
-    for (struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+    LIST_FOR_EACH (struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         if (tree->generation == generation) {
             forget(shard, tree);
             return;
@@ -100,13 +94,13 @@ void staging_on_stored(struct shard *shard, uint64_t generation) {
 }
 
 void staging_list_generations(const struct shard *shard, struct buffer *generations) {
-    for (const struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+    LIST_FOR_EACH (const struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         buffer_append(generations, &tree->generation, sizeof(tree->generation));
     }
 }
 
 void staging_list_parts(const struct shard *shard, struct view key, struct buffer *parts) {
-    for (const struct staged_tree *tree = next_tree(shard, NULL); tree != NULL; tree = next_tree(shard, tree)) {
+    LIST_FOR_EACH (const struct staged_tree, tree, link, &shard->tree_nodes->staged) {
         if (view_equal(blob_view(&tree->key), key)) {
             const struct collection_part part = {
                 .form = PART_HEADER, .generation = tree->generation, .bytes = blob_view(&tree->header)};

@@ -34,14 +34,6 @@ static struct transaction_key *key_of(const struct list_node *node) {
     return node == NULL ? NULL : CONTAINER_OF(node, struct transaction_key, link);
 }
 
-static struct transaction_key *first_key(const struct transaction *transaction) {
-    return key_of(list_first(&transaction->keys));
-}
-
-static struct transaction_key *next_key(const struct transaction_key *key) {
-    return key_of(list_next(&key->transaction->keys, &key->link));
-}
-
 static bool is_changed(const struct transaction_key *key) {
     return buffer_size(&key->changes) > 0;
 }
@@ -150,7 +142,7 @@ static struct batch_size send_batch(struct shard *shard, struct transaction_key 
 }
 
 static void unlock_unchanged(struct shard *shard, struct transaction *transaction) {
-    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         if (key->state == KEY_HELD && !is_changed(key)) {
             (void)send_batch(shard, key, BATCH_UNLOCKS_UNCHANGED);
         }
@@ -162,7 +154,7 @@ void transaction_unlock_all(struct shard *shard, struct transaction *transaction
     if (is_decided(transaction)) {
         unlock_unchanged(shard, transaction);
     }
-    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         if (key->state == KEY_HELD) {
             (void)send_batch(shard, key, BATCH_UNLOCKS);
         }
@@ -228,7 +220,7 @@ enum commit_size { WRITES_NOTHING, WRITES_ONE_BATCH, WRITES_SEVERAL_BATCHES };
 static enum commit_size size_of(const struct transaction *transaction) {
     const struct transaction_key *first = NULL;
     struct batch_size size = {0};
-    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
         if (!is_changed(key)) {
             continue;
         }
@@ -332,7 +324,7 @@ static void send_messages(struct shard *shard, struct transaction *transaction) 
 /* ---- without a record ---- */
 
 static bool partitions_fit_messages(const struct transaction *transaction) {
-    for (const struct transaction_key *first = first_key(transaction); first != NULL; first = next_key(first)) {
+    LIST_FOR_EACH (const struct transaction_key, first, link, &transaction->keys) {
         size_t bytes = 0;
         for (const struct transaction_key *key = first->first_in_partition == first ? first : NULL; key != NULL;
              key = key->next_in_partition) {
@@ -351,7 +343,7 @@ static bool send_next_round(struct shard *shard, struct transaction *transaction
     const struct transaction_key *destination = transaction->transfer != NULL ? transaction->destination : NULL;
     const bool destination_goes_first = destination != NULL && destination->state == KEY_HELD;
     bool has_locks = false;
-    for (struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         has_locks = has_locks || key->state == KEY_HELD;
         if (key->state == KEY_HELD && !transaction->must_restart &&
             (!destination_goes_first || key->first_in_partition == destination->first_in_partition)) {
@@ -383,7 +375,7 @@ static enum commit_state advance_unrecorded(struct shard *shard, struct transact
 
 /* The record's answer comes to a key that is not being written. */
 static struct origin await_record(const struct shard *shard, struct transaction *transaction, enum commit_stage stage) {
-    struct transaction_key *key = first_key(transaction);
+    struct transaction_key *key = key_of(list_first(&transaction->keys));
     transaction->commit.stage = stage;
     transaction->awaited++;
     return origin_of(shard->transactions->of_keys, key->id);
@@ -406,7 +398,7 @@ static bool may_have_lost_locks(const struct shard *shard, const struct transact
         return true;
     }
     struct member_index holder = shard->self;
-    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
         if (!node_id_equal(key->holder, ring_member(shard->ring, holder)->id) &&
             (!ring_find_member(shard->ring, key->holder, &holder) ||
              !(member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])))) {
@@ -498,9 +490,10 @@ static enum commit_state advance_recorded(struct shard *shard, struct transactio
         struct redo *redo = commit->redo;
         const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
         unlock_unchanged(shard, transaction);
-        for (struct transaction_key *key = first_key(transaction); key != NULL && redo_took_one_step(redo);
-             key = next_key(key)) {
-            key->state = KEY_FREE; /* dropping the record ends the locks that are left */
+        if (redo_took_one_step(redo)) {
+            LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
+                key->state = KEY_FREE; /* dropping the record ends the locks that are left */
+            }
         }
         commit->redo = NULL;
         redo_finish(shard, redo, &origin, lock_leases_commit_deadline(transaction),
@@ -530,7 +523,7 @@ static bool keeps_record(struct shard *shard, struct transaction *transaction) {
 
 /* Restarting would only repeat the transaction until its deadline. */
 static void check_write_scope(struct shard *shard, struct transaction *transaction) {
-    for (const struct transaction_key *key = first_key(transaction); key != NULL; key = next_key(key)) {
+    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
         const struct operation write = {.kind = OPERATION_PUT, .key = blob_view(&key->name)};
         if (is_changed(key) && write_scope_is_unreachable(shard, &write)) {
             refuse(shard, transaction, OUTCOME_NOREPLICAS, WRITE_SCOPE_REFUSAL);
