@@ -2,6 +2,8 @@
 #include "types/commands.h"
 #include "types/set.h"
 #include "types/sorted_set.h"
+#include "base/numbers.h"
+#include "base/sort.h"
 
 enum operation { OPERATION_UNION, OPERATION_INTERSECTION, OPERATION_DIFFERENCE };
 enum aggregate { AGGREGATE_SUM, AGGREGATE_MIN, AGGREGATE_MAX };
@@ -163,22 +165,8 @@ static double join_scores(enum aggregate aggregate, double a, double b) {
 
 /* Puts the smallest source first, because an intersection walks only that one. Redis also adds scores in this order,
  * which can affect the last digit of a sum. */
-static void sort_sources(struct combination *combination, struct arena *arena) {
-    struct source *sources = combination->sources;
-    struct source *with_bit = ARENA_ARRAY(arena, struct source, combination->count);
-    /* A radix sort, one bit of the sizes at a time: it is stable, and linear in the number of sources. */
-    for (uint32_t bit = 1; bit != 0; bit <<= 1) {
-        size_t clear = 0;
-        size_t set = 0;
-        for (size_t i = 0; i < combination->count; i++) {
-            if ((sources[i].members->count & bit) != 0) {
-                with_bit[set++] = sources[i];
-            } else {
-                sources[clear++] = sources[i];
-            }
-        }
-        memcpy(sources + clear, with_bit, set * sizeof(*sources));
-    }
+static int compare_sizes(const void *a, const void *b) {
+    return compare_u64(((const struct source *)a)->members->count, ((const struct source *)b)->members->count);
 }
 
 static void unite(const struct combination *combination, struct collection *result) {
@@ -258,7 +246,8 @@ static void combine(struct type_call *call, enum operation operation, enum outco
         return;
     }
     if (operation != OPERATION_DIFFERENCE) {
-        sort_sources(&combination, call->arena);
+        combination.sources =
+            sort_stable(combination.sources, combination.count, sizeof(struct source), compare_sizes, call->arena);
     }
     if (outcome == OUTCOME_COUNTED) {
         resp_write_integer(call->reply, count_intersection(&combination));
