@@ -277,14 +277,6 @@ struct search {
     int64_t max_length; /* the number of items to compare; 0: all */
 };
 
-static bool read_search_number(struct type_call *call, size_t argument, struct view error, int64_t *ret) {
-    if (!view_to_int64(call->arguments[argument], ret) || *ret < 0) {
-        type_error(call, error);
-        return false;
-    }
-    return true;
-}
-
 static bool read_rank(struct type_call *call, size_t argument, int64_t *ret) {
     if (!type_signed_count(call, argument, ret)) {
         return false;
@@ -305,9 +297,9 @@ static bool read_search(struct type_call *call, struct search *ret) {
         if (has_value && type_is(call, i, VIEW("rank"))) {
             is_good = read_rank(call, i + 1, &ret->rank);
         } else if (has_value && type_is(call, i, VIEW("count"))) {
-            is_good = read_search_number(call, i + 1, VIEW("ERR COUNT can't be negative"), &ret->count);
+            is_good = type_unsigned_count(call, i + 1, VIEW("ERR COUNT can't be negative"), &ret->count);
         } else if (has_value && type_is(call, i, VIEW("maxlen"))) {
-            is_good = read_search_number(call, i + 1, VIEW("ERR MAXLEN can't be negative"), &ret->max_length);
+            is_good = type_unsigned_count(call, i + 1, VIEW("ERR MAXLEN can't be negative"), &ret->max_length);
         } else {
             type_syntax_error(call);
         }

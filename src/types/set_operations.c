@@ -150,8 +150,7 @@ static bool read_limit(struct type_call *call, size_t from, uint64_t *ret) {
             type_syntax_error(call);
             return false;
         }
-        if (!view_to_int64(call->arguments[i + 1], &limit) || limit < 0) {
-            type_error(call, VIEW("ERR LIMIT can't be negative"));
+        if (!type_unsigned_count(call, i + 1, VIEW("ERR LIMIT can't be negative"), &limit)) {
             return false;
         }
         *ret = limit == 0 ? UINT64_MAX : (uint64_t)limit;

@@ -94,14 +94,6 @@ static bool read_aggregate(struct type_call *call, size_t argument, enum aggrega
     return !call->has_failed;
 }
 
-static bool read_limit(struct type_call *call, size_t argument, int64_t *ret) {
-    if (view_to_int64(call->arguments[argument], ret) && *ret >= 0) {
-        return true;
-    }
-    type_error(call, VIEW("ERR LIMIT can't be negative"));
-    return false;
-}
-
 /* Returns how many arguments the option takes. Writes the error and returns 0 if it is not a valid option. */
 static size_t read_option(struct type_call *call, size_t argument, struct combination *combination) {
     size_t behind = call->count - argument - 1;
@@ -118,7 +110,8 @@ static size_t read_option(struct type_call *call, size_t argument, struct combin
         return 1;
     }
     if (is_counted && behind >= 1 && type_is(call, argument, VIEW("limit"))) {
-        return read_limit(call, argument + 1, &combination->limit) ? 2 : 0;
+        return type_unsigned_count(call, argument + 1, VIEW("ERR LIMIT can't be negative"), &combination->limit) ? 2
+                                                                                                                 : 0;
     }
     type_syntax_error(call);
     return 0;

@@ -151,10 +151,17 @@ bool type_signed_count(struct type_call *call, size_t argument, int64_t *ret) {
     return *ret != INT64_MIN;
 }
 
+bool type_unsigned_count(struct type_call *call, size_t argument, struct view error, int64_t *ret) {
+    if (!view_to_int64(call->arguments[argument], ret) || *ret < 0) {
+        type_error(call, error);
+        return false;
+    }
+    return true;
+}
+
 bool type_pop_count(struct type_call *call, uint64_t *ret) {
     int64_t count;
-    if (!view_to_int64(call->arguments[2], &count) || count < 0) {
-        type_error(call, VIEW("ERR value is out of range, must be positive"));
+    if (!type_unsigned_count(call, 2, VIEW("ERR value is out of range, must be positive"), &count)) {
         return false;
     }
     *ret = (uint64_t)count;

@@ -154,6 +154,8 @@ static inline bool type_is(const struct type_call *call, size_t argument, struct
 bool type_integer(struct type_call *call, size_t argument, int64_t *ret);
 /* The same for a count whose sign has a meaning of its own, so that INT64_MIN is out of range. */
 bool type_signed_count(struct type_call *call, size_t argument, int64_t *ret);
+/* Writes `error` unless the argument is an integer of 0 or more. */
+bool type_unsigned_count(struct type_call *call, size_t argument, struct view error, int64_t *ret);
 /* Reads the count of a pop, which is argument 2. Writes the error and returns false unless it is 0 or more. */
 bool type_pop_count(struct type_call *call, uint64_t *ret);
 
