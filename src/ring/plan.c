@@ -101,36 +101,17 @@ static void side_init(struct side *side, struct plan *plan, const struct ring *r
 
 /* --- Problems --------------------------------------------------------------------------------------------------- */
 
-/* The first `count` of the list: distinct nodes, and distinct zones. */
-static void count_distinct(const struct ring *ring, const struct member_index *list, uint32_t count,
-                           uint32_t *ret_nodes, uint32_t *ret_zones) {
-    *ret_nodes = 0;
-    *ret_zones = 0;
-    for (uint32_t i = 0; i < count; i++) {
-        bool node_seen = false;
-        bool zone_seen = false;
-        for (uint32_t j = 0; j < i; j++) {
-            node_seen = node_seen || member_index_equal(list[i], list[j]);
-            zone_seen = zone_seen || strcmp(ring_member(ring, list[i])->zone, ring_member(ring, list[j])->zone) == 0;
-        }
-        *ret_nodes += !node_seen;
-        *ret_zones += !zone_seen;
-    }
-}
-
 static void note_problems(const struct side *side, struct partition partition) {
     if (side->ring == NULL) {
         return;
     }
     uint32_t wanted = ring_configured_replica_count(side->ring);
-    uint32_t count = ring_replica_count(side->ring);
-    uint32_t nodes;
-    uint32_t zones;
-    count_distinct(side->ring, ring_preference(side->ring, partition), count, &nodes, &zones);
+    uint32_t nodes = ring_replica_count(side->ring);
+    uint32_t zones = ring_count_zones(side->ring, ring_preference(side->ring, partition), nodes);
     uint32_t *problems = side->cluster->problems;
     problems[PLAN_FEW_MEMBERS] += nodes < wanted && side->cluster->member_count < wanted;
     problems[PLAN_FEW_ZONES] += zones < nodes && side->cluster->zone_count < wanted;
-    problems[PLAN_ZONES_MISSED] += zones < (uint32_t)min_u64(wanted, side->cluster->zone_count) || nodes < count;
+    problems[PLAN_ZONES_MISSED] += zones < (uint32_t)min_u64(wanted, side->cluster->zone_count);
 }
 
 /* --- Moves ------------------------------------------------------------------------------------------------------ */

@@ -12,7 +12,7 @@
 enum plan_problem {
     PLAN_FEW_MEMBERS,  /* fewer than N distinct nodes: there are fewer than N members */
     PLAN_FEW_ZONES,    /* two owners in one zone: there are fewer than N zones */
-    PLAN_ZONES_MISSED, /* fewer than min(N, zones) distinct zones, or a node twice: the ring broke its word */
+    PLAN_ZONES_MISSED, /* fewer than min(N, zones) distinct zones: the ring broke its word */
 };
 
 enum { PLAN_PROBLEM_COUNT = PLAN_ZONES_MISSED + 1 };

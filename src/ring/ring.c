@@ -168,7 +168,7 @@ static struct preferences preferences_new(const struct ring *ring, const struct 
 }
 
 /* Distinct zones among the owners, counted apart from the walk that should have seen to them. */
-static uint32_t count_owner_zones(const struct ring *ring, const struct member_index *owners, uint32_t count) {
+uint32_t ring_count_zones(const struct ring *ring, const struct member_index *owners, uint32_t count) {
     uint32_t zones = 0;
     for (uint32_t i = 0; i < count; i++) {
         uint32_t j = 0;
@@ -188,7 +188,7 @@ static void count_owners(struct ring *ring, const struct preferences *read, size
             ring->replica_owned[owners[i].value]++;
         }
         ring->zone_violations +=
-            count_owner_zones(ring, owners, read->owners) < (uint32_t)min_u64(read->owners, zone_count);
+            ring_count_zones(ring, owners, read->owners) < (uint32_t)min_u64(read->owners, zone_count);
     }
 }
 

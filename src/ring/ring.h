@@ -100,6 +100,8 @@ uint32_t ring_replica_count(const struct ring *ring);   /* n = min(N, members of
 uint32_t ring_configured_replica_count(const struct ring *ring);    /* N, of that placement */
 struct ring_options ring_options_at_birth(const struct ring *ring); /* what any version of its log is folded with */
 size_t ring_zone_count(const struct ring *ring);
+/* The number of distinct zones among those members. */
+uint32_t ring_count_zones(const struct ring *ring, const struct member_index *owners, uint32_t count);
 
 struct partition ring_partition_of_key(const struct ring *ring, struct view key);
 
