@@ -78,7 +78,6 @@ static void on_durable(struct shard *shard, uint64_t attempt, bool is_durable) {
 
 static bool is_equal(struct shard *shard) {
     struct equalizing *equalizing = shard->equalizing;
-    const struct storage *storage = &shard->options.storage;
     if (equalizing->state < EQUALIZING_COMPARING) {
         begin_comparing(shard);
     }
@@ -86,11 +85,7 @@ static bool is_equal(struct shard *shard) {
         exchange_hurry(shard);
     } else if (equalizing->state == EQUALIZING_COMPARING) {
         equalizing->state = EQUALIZING_SYNCING;
-        const enum storage_status status =
-            storage->barrier(storage->self, DURABILITY_SYNC, write_token(shard, on_durable, ++equalizing->attempt));
-        if (status != STORAGE_PENDING) {
-            on_durable(shard, equalizing->attempt, status == STORAGE_FOUND);
-        }
+        write_barrier(shard, DURABILITY_SYNC, on_durable, ++equalizing->attempt);
     }
     return equalizing->state == EQUALIZING_EQUAL;
 }

@@ -87,7 +87,6 @@ static uint64_t oldest_redo_label(const struct shard *shard) {
 
 static void drain(struct shard *shard, uint64_t oldest) {
     struct fence *fence = shard->fence;
-    struct storage *storage = &shard->options.storage;
     uint64_t number = shard->label->heard;
     if (fence->draining != 0 || fence->drained == number || shard->label->durable < number || oldest < number ||
         oldest_redo_label(shard) < number) {
@@ -101,11 +100,7 @@ static void drain(struct shard *shard, uint64_t oldest) {
     }
     fence->draining = number;
     /* Hints that are gone must not come back with a crash. */
-    enum storage_status status =
-        storage->barrier(storage->self, DURABILITY_SYNC, write_token(shard, on_drain_durable, 0));
-    if (status != STORAGE_PENDING) {
-        on_drain_durable(shard, 0, status == STORAGE_FOUND);
-    }
+    write_barrier(shard, DURABILITY_SYNC, on_drain_durable, 0);
 }
 
 static void on_drain_durable(struct shard *shard, uint64_t id, bool is_durable) {

@@ -132,13 +132,8 @@ static void fill(struct shard *shard) {
 
 static void ask_barrier(struct shard *shard) {
     struct moves *moves = shard->moves;
-    struct storage *storage = &shard->options.storage;
     moves->barrier = roster_version(shard);
-    uint64_t token = write_token(shard, on_durable, ++moves->barriers);
-    enum storage_status status = storage->barrier(storage->self, DURABILITY_SYNC, token);
-    if (status != STORAGE_PENDING) {
-        on_durable(shard, moves->barriers, status == STORAGE_FOUND);
-    }
+    write_barrier(shard, DURABILITY_SYNC, on_durable, ++moves->barriers);
 }
 
 static void on_durable(struct shard *shard, uint64_t id, bool is_durable) {

@@ -29,6 +29,14 @@ uint64_t write_token(struct shard *shard, write_handler *on_written, uint64_t id
     return token_of(&shard->completions, (void (*)(void))on_written, id);
 }
 
+void write_barrier(struct shard *shard, enum durability durability, write_handler *on_written, uint64_t id) {
+    const struct storage *storage = &shard->options.storage;
+    const enum storage_status status = storage->barrier(storage->self, durability, write_token(shard, on_written, id));
+    if (status != STORAGE_PENDING) {
+        on_written(shard, id, status == STORAGE_FOUND);
+    }
+}
+
 bool scan_begin(struct shard *shard, const struct scan_range *range, scan_handler *on_scanned, uint64_t id) {
     return scan_begin_matching(shard, range, (struct view){0}, on_scanned, id);
 }

@@ -20,6 +20,8 @@ struct completions {
 };
 
 uint64_t write_token(struct shard *shard, write_handler *on_written, uint64_t id);
+/* Calls the handler when all earlier writes are that durable or have failed, which may be before this returns. */
+void write_barrier(struct shard *shard, enum durability durability, write_handler *on_written, uint64_t id);
 /* Returns false if the store has failed. The handler is then not called. */
 bool scan_begin(struct shard *shard, const struct scan_range *range, scan_handler *on_scanned, uint64_t id);
 /* Its pages have only the keys that match the pattern, unless that is empty. */

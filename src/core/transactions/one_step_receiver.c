@@ -88,12 +88,7 @@ static void merge_entries(struct shard *shard, struct reception *reception) {
         reception->entries = entries;
         reception->locks = locks;
     }
-    struct storage *storage = &shard->options.storage;
-    const enum storage_status status =
-        storage->barrier(storage->self, reception->durability, write_token(shard, on_written, reception->id));
-    if (status != STORAGE_PENDING) {
-        on_written(shard, reception->id, status == STORAGE_FOUND);
-    }
+    write_barrier(shard, reception->durability, on_written, reception->id);
 }
 
 static void on_loaded(struct shard *shard, const struct parked *parked) {
