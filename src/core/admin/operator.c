@@ -363,17 +363,6 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
     buffer_release(&events);
 }
 
-static void answer_problem(struct shard *shard, const struct origin *origin, const char *problem) {
-    buffer_clear(&shard->encoded);
-    buffer_append_view(&shard->encoded, VIEW("ERR "));
-    buffer_append_view(&shard->encoded, view_of_string(problem == NULL ? "" : problem));
-    struct result result = {.outcome = problem == NULL ? OUTCOME_DONE : OUTCOME_REFUSED};
-    if (problem != NULL) {
-        result.detail = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
-    }
-    origin_answer(shard, origin, &result);
-}
-
 static void commit(struct shard *shard, struct reader *reader, const struct origin *origin) {
     bool has_digest = read_u8(reader) != 0;
     uint64_t digest = read_u64(reader);
@@ -393,18 +382,18 @@ void members_asked(struct shard *shard, const struct operation *operation, const
     } else if (question == MEMBERS_CHANGE) {
         council_asked(shard, read_bytes(&reader, reader_left(&reader)), operation->deadline_ms, origin);
     } else if (question == MEMBERS_FORCE) {
-        answer_problem(shard, origin, forced_removal_begin(shard, read_bytes(&reader, reader_left(&reader))));
+        origin_answer_problem(shard, origin, forced_removal_begin(shard, read_bytes(&reader, reader_left(&reader))));
     } else if (question == MEMBERS_STAGE) {
-        answer_problem(shard, origin, stage_add(shard, read_bytes(&reader, reader_left(&reader))));
+        origin_answer_problem(shard, origin, stage_add(shard, read_bytes(&reader, reader_left(&reader))));
     } else if (question == MEMBERS_UNSTAGE) {
         struct node_id id;
         read_into(&reader, id.bytes, sizeof(id.bytes));
-        answer_problem(shard, origin, stage_remove(shard, id));
+        origin_answer_problem(shard, origin, stage_remove(shard, id));
     } else if (question == MEMBERS_COMMIT) {
         commit(shard, &reader, origin);
     } else if (question == MEMBERS_ACKNOWLEDGE_LOSS) {
         data_loss_acknowledge(shard);
-        answer_problem(shard, origin, NULL);
+        origin_answer_problem(shard, origin, NULL);
     } else if (question == MEMBERS_SEEK) {
         seek(shard, &reader, origin);
     } else {

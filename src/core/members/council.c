@@ -287,15 +287,6 @@ static void finish_open_vote(struct shard *shard) {
     }
 }
 
-static void refuse(struct shard *shard, const struct origin *origin, const char *problem) {
-    buffer_clear(&shard->encoded);
-    buffer_append_view(&shard->encoded, VIEW("ERR "));
-    buffer_append_view(&shard->encoded, view_of_string(problem));
-    struct result result = {.outcome = OUTCOME_REFUSED};
-    result.detail = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
-    origin_answer(shard, origin, &result);
-}
-
 void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms, const struct origin *origin) {
     struct council *council = shard->council;
     struct membership asked = {0};
@@ -308,7 +299,7 @@ void council_asked(struct shard *shard, struct view events, uint32_t deadline_ms
     }
     membership_release(&asked);
     if (problem != NULL) {
-        refuse(shard, origin, problem);
+        origin_answer_problem(shard, origin, problem);
     } else if (council->is_proposing) {
         council->is_asked = true;
         council->origin = *origin;

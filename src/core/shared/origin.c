@@ -49,3 +49,14 @@ void origin_answer_because(struct shard *shard, const struct origin *origin, enu
     struct result result = {.outcome = outcome, .reason = reason, .detail = view_of_string(detail)};
     origin_answer(shard, origin, &result);
 }
+
+void origin_answer_problem(struct shard *shard, const struct origin *origin, const char *problem) {
+    buffer_clear(&shard->encoded);
+    buffer_append_view(&shard->encoded, VIEW("ERR "));
+    buffer_append_view(&shard->encoded, view_of_string(problem == NULL ? "" : problem));
+    struct result result = {.outcome = problem == NULL ? OUTCOME_DONE : OUTCOME_REFUSED};
+    if (problem != NULL) {
+        result.detail = arena_copy(&shard->scratch, buffer_view(&shard->encoded));
+    }
+    origin_answer(shard, origin, &result);
+}

@@ -66,5 +66,7 @@ void origin_answer(struct shard *shard, const struct origin *origin, const struc
 void origin_answer_outcome(struct shard *shard, const struct origin *origin, enum outcome outcome, const char *detail);
 void origin_answer_because(struct shard *shard, const struct origin *origin, enum outcome outcome, enum reason reason,
                            const char *detail);
+/* Refuses with "ERR " and the problem, or answers DONE if that is NULL. */
+void origin_answer_problem(struct shard *shard, const struct origin *origin, const char *problem);
 
 #endif
