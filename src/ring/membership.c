@@ -245,13 +245,13 @@ void membership_encode(struct buffer *buffer, const struct membership *log, uint
     }
 }
 
-static bool read_text(struct reader *reader, char *text, size_t size) {
-    struct view bytes = read_sized(reader);
-    if (bytes.size >= size || (bytes.size > 0 && memchr(bytes.data, 0, bytes.size) != NULL)) {
-        return false;
+void member_text_read(struct reader *reader, char *text, size_t size) {
+    const struct view bytes = read_sized(reader);
+    reader->failed = reader->failed || bytes.size >= size || view_find(bytes, 0) < bytes.size;
+    memset(text, 0, size);
+    if (!reader->failed) {
+        view_store(text, bytes);
     }
-    view_store(text, bytes);
-    return true;
 }
 
 static bool read_event(struct reader *reader, struct membership_event *event) {
@@ -264,9 +264,10 @@ static bool read_event(struct reader *reader, struct membership_event *event) {
     event->member.weight = membership_sets_replicas(event->kind) ? 0 : number;
     event->replica_count = membership_sets_replicas(event->kind) ? number : 0;
     read_into(reader, event->replaces.bytes, sizeof(event->replaces.bytes));
-    return read_text(reader, event->member.zone, sizeof(event->member.zone)) &&
-           read_text(reader, event->member.client_address, sizeof(event->member.client_address)) &&
-           read_text(reader, event->member.peer_address, sizeof(event->member.peer_address)) && !reader->failed;
+    member_text_read(reader, event->member.zone, sizeof(event->member.zone));
+    member_text_read(reader, event->member.client_address, sizeof(event->member.client_address));
+    member_text_read(reader, event->member.peer_address, sizeof(event->member.peer_address));
+    return !reader->failed;
 }
 
 bool membership_decode(struct view bytes, struct membership *log) {

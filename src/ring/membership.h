@@ -20,6 +20,7 @@
 #include "base/hash.h"
 #include "base/identity.h"
 #include "base/view.h"
+#include "base/codec.h"
 
 enum {
     MEMBER_ZONE_SIZE = 64,     /* bytes with the terminating zero */
@@ -71,6 +72,8 @@ enum membership_status { MEMBERSHIP_ADDED, MEMBERSHIP_KNOWN, MEMBERSHIP_INVALID 
 
 /* "host:port" or "[v6]:port", of printable characters, that fits. */
 bool member_address_is_plain(const char *address);
+/* Reads a zone or an address into a field of `size` bytes. Fails the reader if it is too long or has a zero byte. */
+void member_text_read(struct reader *reader, char *text, size_t size);
 /* `home-region none` removes a keyspace's home, so no region can have that name. */
 #define REGION_NAME_RULE                                                                                               \
     "the name of a region must be 1 to 31 lower-case letters, digits, '-' or '_', other than 'none'"

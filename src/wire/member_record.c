@@ -11,12 +11,7 @@ static void write_addresses(struct buffer *buffer, const struct member_addresses
 }
 
 static bool read_address(struct reader *reader, char *address) {
-    struct view text = read_sized(reader);
-    if (text.size >= MEMBER_ADDRESS_SIZE || view_find(text, '\0') < text.size) {
-        return false;
-    }
-    memset(address, 0, MEMBER_ADDRESS_SIZE);
-    view_store(address, text);
+    member_text_read(reader, address, MEMBER_ADDRESS_SIZE);
     return member_address_is_plain(address);
 }
 

@@ -16,15 +16,6 @@ static void write_word(struct buffer *buffer, const char *word) {
     write_sized(buffer, view_of_string(word));
 }
 
-static void read_word(struct reader *reader, char *word, size_t size) {
-    struct view bytes = read_sized(reader);
-    reader->failed = reader->failed || bytes.size >= size || view_find(bytes, 0) < bytes.size;
-    memset(word, 0, size);
-    if (!reader->failed) {
-        memcpy(word, bytes.data, bytes.size);
-    }
-}
-
 void members_write_seeker(struct buffer *buffer, const struct members_seeker *seeker) {
     write_bytes(buffer, view_of(seeker->cluster.bytes, sizeof(seeker->cluster.bytes)));
     write_bytes(buffer, view_of(seeker->proof, sizeof(seeker->proof)));
@@ -40,9 +31,9 @@ bool members_read_seeker(struct reader *reader, struct members_seeker *ret_seeke
     read_into(reader, ret_seeker->proof, sizeof(ret_seeker->proof));
     read_into(reader, ret_seeker->member.id.bytes, sizeof(ret_seeker->member.id.bytes));
     ret_seeker->member.weight = read_u32(reader);
-    read_word(reader, ret_seeker->member.zone, sizeof(ret_seeker->member.zone));
-    read_word(reader, ret_seeker->member.client_address, sizeof(ret_seeker->member.client_address));
-    read_word(reader, ret_seeker->member.peer_address, sizeof(ret_seeker->member.peer_address));
+    member_text_read(reader, ret_seeker->member.zone, sizeof(ret_seeker->member.zone));
+    member_text_read(reader, ret_seeker->member.client_address, sizeof(ret_seeker->member.client_address));
+    member_text_read(reader, ret_seeker->member.peer_address, sizeof(ret_seeker->member.peer_address));
     return reader_finished(reader);
 }
 
