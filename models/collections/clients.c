@@ -108,7 +108,8 @@ static void run_set(struct attempt *attempt, uint32_t element) {
     struct view bytes = value_of_event(attempt->history.count, element, &attempt->world->scratch);
     struct event *event = add_event(attempt, EVENT_SET, element);
     event->removed = removed;
-    event->dot = orset_set(&attempt->write, element_kind(element), name_of_element(element), bytes);
+    event->dot = orset_set_expiring(&attempt->write, element_kind(element), name_of_element(element), bytes,
+                                    (struct wall_time){0});
 }
 
 void client_take_token(struct world *world, uint32_t node, const struct workload *workload) {

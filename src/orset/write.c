@@ -187,10 +187,6 @@ static bool is_repeat(const struct orset_write *write, enum value_type kind, str
            cell_show(before, kind, name, write->set->arena, &shown) && view_equal(shown.bytes, bytes);
 }
 
-struct dot orset_set(struct orset_write *write, enum value_type kind, struct view name, struct view bytes) {
-    return orset_set_expiring(write, kind, name, bytes, (struct wall_time){0});
-}
-
 struct dot orset_set_expiring(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
                               struct wall_time expires_at) {
     struct view key = begin_adding(write, kind, name);

@@ -42,7 +42,6 @@ void orset_write_touch(struct orset_write *write, struct key_range range);
 struct update orset_delta(struct orset *set, struct key_range *touched, uint32_t count, struct dot_set applied);
 
 /* Each returns the dot that it took. Setting or incrementing an element removes the elements of other kinds. */
-struct dot orset_set(struct orset_write *write, enum value_type kind, struct view name, struct view bytes);
 /* Only a field can have an expiry time other than 0. */
 struct dot orset_set_expiring(struct orset_write *write, enum value_type kind, struct view name, struct view bytes,
                               struct wall_time expires_at);

@@ -62,10 +62,6 @@ struct metadata_doubt {
 /* The sealed record that doubts all that the shard holds. */
 void metadata_doubt_raise(struct metadata_doubt *doubt, uint32_t shard_index);
 
-static inline struct view metadata_doubt_key(const struct metadata_doubt *doubt) {
-    return view_of(doubt->key, sizeof(doubt->key));
-}
-
 struct leaf_port;
 struct store_birth;
 

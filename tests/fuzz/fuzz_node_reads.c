@@ -16,8 +16,8 @@ static void set_members(struct store *store, uint64_t actor, int step) {
     orset_command_begin(&write, now);
     for (int i = 0; i < MEMBERS; i += step) {
         double score = i * (int)actor % 7;
-        (void)orset_set(&write, VALUE_SCORE, view_of(&"abcdefghijklmnopqrstuvwxyz"[i], 1),
-                        arena_copy(&store->arena, view_of(&score, sizeof(score))));
+        (void)orset_set_expiring(&write, VALUE_SCORE, view_of(&"abcdefghijklmnopqrstuvwxyz"[i], 1),
+                                 arena_copy(&store->arena, view_of(&score, sizeof(score))), (struct wall_time){0});
     }
     orset_command_end(&write);
     (void)orset_write_end(&write);

@@ -23,7 +23,7 @@ static void write_elements(struct store *store, uint64_t actor, enum value_type 
         if (kind != VALUE_ITEM && i % 3 == 0) {
             (void)orset_increment(&write, kind, name, (struct fixed){i, 0});
         } else {
-            (void)orset_set(&write, kind, name, VIEW("12345678"));
+            (void)orset_set_expiring(&write, kind, name, VIEW("12345678"), (struct wall_time){0});
         }
     }
     orset_command_end(&write);

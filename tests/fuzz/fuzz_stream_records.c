@@ -42,7 +42,8 @@ static void fill(struct orset *set, struct reader input) {
     for (uint64_t id = 1; id <= ENTRIES + 1; id++) {
         struct orset_write write = orset_write_begin(set, (struct dot){id, 1}, now);
         orset_command_begin(&write, (struct hybrid_time){hybrid_time_of_wall(now).value + id});
-        (void)orset_set(&write, VALUE_ENTRY, stream_id_name((struct stream_id){id, 0}, set->arena), VIEW("\001f\001v"));
+        (void)orset_set_expiring(&write, VALUE_ENTRY, stream_id_name((struct stream_id){id, 0}, set->arena),
+                                 VIEW("\001f\001v"), (struct wall_time){0});
         for (int i = 0; id > ENTRIES && i < RECORDS_MAX && reader_left(&input) > 0; i++) {
             const struct view name = read_name(&input, set->arena);
             (void)orset_set_after(&write, VALUE_ENTRY, name, read_bytes(&input, read_u8(&input)),

@@ -205,7 +205,7 @@ void assert_replicas_equal(struct replica *a, struct replica *b) {
 }
 
 void replica_set(struct replica *replica, enum value_type kind, struct view name, struct view bytes) {
-    (void)orset_set(replica_begin(replica), kind, name, bytes);
+    (void)orset_set_expiring(replica_begin(replica), kind, name, bytes, (struct wall_time){0});
     replica_end(replica);
 }
 

@@ -45,7 +45,7 @@ static struct replica *filled(enum value_type kind) {
     for (uint64_t first = 0; first < element_count(); first += FILL_BATCH) {
         struct orset_write *write = replica_begin(replica);
         for (uint64_t number = first; number < first + FILL_BATCH; number++) {
-            (void)orset_set(write, kind, number_name(&name, number), VALUE);
+            (void)orset_set_expiring(write, kind, number_name(&name, number), VALUE, (struct wall_time){0});
         }
         replica_end(replica);
     }
@@ -220,7 +220,7 @@ static void add_members(struct replica *replica, uint64_t first) {
     struct number_name name;
     struct orset_write *write = replica_begin(replica);
     for (uint64_t number = first; number < first + LATER; number++) {
-        (void)orset_set(write, VALUE_MEMBER, number_name(&name, number), VALUE);
+        (void)orset_set_expiring(write, VALUE_MEMBER, number_name(&name, number), VALUE, (struct wall_time){0});
     }
     replica_end(replica);
 }

@@ -283,7 +283,7 @@ static void a_store_that_lost_something_knows_it(void **state) {
         struct view value;
         assert_int_equal(rocksdb_leaf_recovery(leaf), opening == 0 ? ROCKSDB_LEAF_MENDED : ROCKSDB_LEAF_WHOLE);
         metadata_doubt_raise(&doubt, 0);
-        assert_int_equal(leaf_read(port, LEAF_METADATA, metadata_doubt_key(&doubt), &value), LEAF_DONE);
+        assert_int_equal(leaf_read(port, LEAF_METADATA, view_of(doubt.key, sizeof(doubt.key)), &value), LEAF_DONE);
         rocksdb_leaf_close_port(port);
         assert_true(rocksdb_leaf_close(leaf));
     }

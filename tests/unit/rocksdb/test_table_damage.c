@@ -110,7 +110,7 @@ static bool is_in_doubt(struct rocksdb_leaf *leaf) {
     struct metadata_doubt doubt;
     struct view value;
     metadata_doubt_raise(&doubt, 0);
-    bool is_told = leaf_read(port, LEAF_METADATA, metadata_doubt_key(&doubt), &value) == LEAF_DONE;
+    bool is_told = leaf_read(port, LEAF_METADATA, view_of(doubt.key, sizeof(doubt.key)), &value) == LEAF_DONE;
     rocksdb_leaf_close_port(port);
     return is_told;
 }
