@@ -430,19 +430,3 @@ bool gossip_record(const struct gossip *gossip, struct member_index member, stru
     *ret_record = record_of(seat);
     return true;
 }
-
-void gossip_check(const struct gossip *gossip) {
-    struct digest hash = {0};
-    uint32_t members = 0;
-    for (uint32_t index = 0; index < gossip->seat_count; index++) {
-        const struct gossip_seat *seat = &gossip->seats[index];
-        ENSURE(seat->is_member || seat->stamp.generation == 0);
-        ENSURE(list_node_linked(&seat->recent) == (seat->stamp.generation > 0));
-        ENSURE(!seat->is_member || find(gossip, seat->id) == seat);
-        hash_replace(&hash, seat->id, (struct gossip_stamp){0}, seat->stamp);
-        members += seat->is_member ? 1 : 0;
-    }
-    ENSURE(members == gossip->member_count);
-    ENSURE(digest_equal(hash, gossip->hash));
-    ENSURE(!has_own(gossip) || gossip->seats[gossip->self.value].stamp.generation == gossip->generation);
-}

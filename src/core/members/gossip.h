@@ -114,7 +114,4 @@ void gossip_tick(struct gossip *gossip, struct instant now);
 void gossip_receive(struct gossip *gossip, struct member_index from, const struct gossip_word *word,
                     struct instant now);
 
-/* Asserts what must hold between steps; walks the whole table. */
-void gossip_check(const struct gossip *gossip);
-
 #endif

@@ -284,3 +284,31 @@ void gossip_world_check(const struct gossip_world *world) {
         gossip_check(&world->nodes[index].gossip);
     }
 }
+
+static void add_record_hash(struct digest *sum, const struct gossip_seat *seat) {
+    uint64_t words[] = {0, 0, htole64(seat->stamp.generation), htole64(seat->stamp.counter)};
+    memcpy(words, seat->id.bytes, sizeof(seat->id.bytes));
+    const struct digest hash = hash128(view_of(words, sizeof(words)));
+    sum->low += hash.low;
+    sum->high += hash.high;
+}
+
+void gossip_check(const struct gossip *gossip) {
+    struct digest hash = {0};
+    uint32_t members = 0;
+    for (uint32_t index = 0; index < gossip->seat_count; index++) {
+        const struct gossip_seat *seat = &gossip->seats[index];
+        ENSURE(seat->is_member || seat->stamp.generation == 0);
+        ENSURE(list_node_linked(&seat->recent) == (seat->stamp.generation > 0));
+        ENSURE(!seat->is_member ||
+               map_first(&gossip->by_id, hash64(view_of(&seat->id, sizeof(seat->id)), 0)) == &seat->by_id);
+        if (seat->stamp.generation > 0) {
+            add_record_hash(&hash, seat);
+        }
+        members += seat->is_member ? 1 : 0;
+    }
+    ENSURE(members == gossip->member_count);
+    ENSURE(digest_equal(hash, gossip->hash));
+    const uint64_t own = gossip->seats[gossip->self.value].stamp.generation;
+    ENSURE(own == 0 || own == gossip->generation);
+}

@@ -57,4 +57,7 @@ uint32_t gossip_world_at_version(const struct gossip_world *world, uint64_t vers
 bool gossip_world_agrees(const struct gossip_world *world); /* all that are up hold the same */
 void gossip_world_check(const struct gossip_world *world);
 
+/* Asserts what must hold between steps; walks the whole table. */
+void gossip_check(const struct gossip *gossip);
+
 #endif
