@@ -146,11 +146,6 @@ void frame_reader_release(struct frame_reader *reader) {
 
 /* Ends what the last answer lent out. */
 static void take_back(struct frame_reader *reader) {
-    if (reader->partial_lent) {
-        buffer_clear(&reader->partial);
-        buffer_shrink(&reader->partial, KEPT_BYTES);
-        reader->partial_lent = false;
-    }
     if (reader->message_lent) {
         buffer_clear(&reader->message);
         buffer_shrink(&reader->message, KEPT_BYTES);
@@ -206,10 +201,11 @@ static enum frame_status take_message(const struct header *last, struct view byt
     return FRAME_READY;
 }
 
-/* A frame of a message of several, or with tagged fields: its body goes to where the whole message is to lie. */
+/* Appends the body of a frame that cannot be read in place to its message. */
 static enum frame_status next_of_message(struct frame_reader *reader, const struct header *header, struct view *input,
                                          struct frame *ret_frame) {
     struct buffer *message = &reader->message;
+    (void)buffer_reserve(message, 1); /* so that even an empty body has an address */
     move_front(input, message, reader->proved + header->body_bytes - buffer_size(message));
     if (buffer_size(message) < reader->proved + header->body_bytes) {
         return FRAME_MORE;
@@ -262,16 +258,7 @@ static enum frame_status next_frame(struct frame_reader *reader, struct view *in
     if (!next_header(reader, input, &header, &status)) {
         return status;
     }
-    if (reader->continues || header.flags != 0) {
-        return next_of_message(reader, &header, input, ret_frame);
-    }
-    bytes = FRAME_HEADER_BYTES + (size_t)header.body_bytes;
-    move_front(input, &reader->partial, bytes - buffer_size(&reader->partial));
-    if (buffer_size(&reader->partial) < bytes) {
-        return FRAME_MORE;
-    }
-    reader->partial_lent = true;
-    return take_single(buffer_view(&reader->partial), ret_frame);
+    return next_of_message(reader, &header, input, ret_frame);
 }
 
 enum frame_status frame_reader_next(struct frame_reader *reader, struct view *input, struct frame *ret_frame) {

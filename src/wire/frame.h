@@ -63,13 +63,11 @@ bool frame_peek(struct view *input, struct frame *ret_frame);
 /* One per stream. Holds what came of an incomplete message: memory follows the bytes that arrived, never a length that
  * was announced, and is at most about twice LIMIT_MESSAGE_BYTES. Starts as zero. */
 struct frame_reader {
-    struct buffer
-        partial; /* header and body of the frame that is not here yet as a whole; of a message's, the header */
-    struct buffer message; /* bodies of the frames of a message of several, as they come */
+    struct buffer partial; /* the header of the frame that is arriving */
+    struct buffer message; /* the bodies of its message's frames, as they come */
     size_t proved;         /* of these bytes: those of whole frames, whose checksums were right */
     uint8_t kind;          /* of that message */
     bool continues;
-    bool partial_lent;
     bool message_lent;
     bool corrupt;
 };
