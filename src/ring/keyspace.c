@@ -23,14 +23,19 @@ void keyspace_table_init(struct keyspace_table *table) {
     table->count = 1;
 }
 
-bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace) {
-    if (table->count == LIMIT_KEYSPACES || keyspace->prefix_bytes > KEYSPACE_PREFIX_SIZE) {
-        return false;
-    }
+static struct keyspace *find(struct keyspace_table *table, struct view prefix) {
     for (size_t i = 0; i < table->count; i++) {
-        if (view_equal(keyspace_prefix(&table->keyspaces[i]), keyspace_prefix(keyspace))) {
-            return false;
+        if (view_equal(keyspace_prefix(&table->keyspaces[i]), prefix)) {
+            return &table->keyspaces[i];
         }
+    }
+    return NULL;
+}
+
+bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace) {
+    if (table->count == LIMIT_KEYSPACES || keyspace->prefix_bytes > KEYSPACE_PREFIX_SIZE ||
+        find(table, keyspace_prefix(keyspace)) != NULL) {
+        return false;
     }
     table->keyspaces[table->count++] = *keyspace;
     return true;
@@ -297,15 +302,6 @@ bool keyspace_change_decode(struct view bytes, struct keyspace_change *ret_chang
     }
     *ret_change = change;
     return true;
-}
-
-static struct keyspace *find(struct keyspace_table *table, struct view prefix) {
-    for (size_t i = 0; i < table->count; i++) {
-        if (view_equal(keyspace_prefix(&table->keyspaces[i]), prefix)) {
-            return &table->keyspaces[i];
-        }
-    }
-    return NULL;
 }
 
 static void take_number(uint8_t *number, uint8_t said) {
