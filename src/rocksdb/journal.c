@@ -206,13 +206,18 @@ static bool is_open(const struct journal_volume *volume) {
     return volume != NULL && !atomic_load(&volume->is_ended);
 }
 
+/* A large value gets a volume of its own size, so the number of volumes does not limit their memory. */
 static bool is_holding(const struct journal *journal) {
-    return journal->drains == 0 && instant_now().ns < journal->holds_until.ns;
+    return journal->drains == 0 && instant_now().ns < journal->holds_until.ns &&
+           atomic_load(&journal->memory_bytes) <= (journal->options.held_max + 1) * journal->options.volume_bytes;
 }
 
 void journal_hold_flushes(struct journal *journal, struct instant until) {
     pthread_mutex_lock(&journal->mutex);
     journal->holds_until = until;
+    if (journal->held > 0) {
+        pthread_cond_broadcast(&journal->changed);
+    }
     pthread_mutex_unlock(&journal->mutex);
 }
 

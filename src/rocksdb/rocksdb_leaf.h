@@ -100,7 +100,7 @@ bool rocksdb_leaf_pass_damage(struct rocksdb_leaf *leaf, enum leaf_family family
 bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf);
 
 /* Looks how much room the disk has. Every so often, from any thread that may wait for a disk. */
-void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf);
+void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short);
 /* Merging tables may have failed, which no write notices: then the leaf has failed. Likewise. */
 void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf);
 /* Starts a flush or a compaction if many records were deleted. The thread that will close the leaf calls this every few

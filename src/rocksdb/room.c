@@ -52,7 +52,7 @@ bool room_is_available(const char *folder, uint64_t bytes) {
     return is_available;
 }
 
-void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf) {
+void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short) {
     struct statvfs disk;
     if (statvfs(leaf->path, &disk) != 0) {
         return;
@@ -65,6 +65,10 @@ void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf) {
         reserve + rocksdb_leaf_sum(leaf, "rocksdb.cur-size-all-mem-tables") + atomic_load(&leaf->journal.memory_bytes);
     bool is_full = left < (was_full ? wanted + reserve / 2 : wanted);
     atomic_store(&leaf->is_full, is_full);
+    /* Held segments must never be the reason for refusing writes. Each needs room for itself and for its tables. */
+    if (memory_is_short || left < wanted + (uint64_t)leaf->options.held_segments * leaf->options.write_buffer_bytes) {
+        journal_hold_flushes(&leaf->journal, (struct instant){0});
+    }
     if (is_full && !was_full) {
         journal_end_volume(&leaf->journal); /* its tables are smaller than the segment */
     }

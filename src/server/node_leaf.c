@@ -192,12 +192,12 @@ enum node_leaf_state node_leaf_state(const struct node_leaf *leaf) {
                                                   : NODE_LEAF_OK;
 }
 
-void node_leaf_look(struct node_leaf *leaf) {
+void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
     enum { LOOKS_PER_RECLAIM = 25 }; /* five seconds */
     if (leaf->rocksdb == NULL) {
         return;
     }
-    rocksdb_leaf_look_for_room(leaf->rocksdb);
+    rocksdb_leaf_look_for_room(leaf->rocksdb, memory_is_short);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
     if (clock_now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
         rocksdb_leaf_resume_compactions(leaf->rocksdb);

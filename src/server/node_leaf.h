@@ -22,7 +22,7 @@ enum node_leaf_state { NODE_LEAF_OK, NODE_LEAF_FULL, NODE_LEAF_FAILED };
 enum node_leaf_state node_leaf_state(const struct node_leaf *leaf);
 
 /* Checks the free space and for errors, every so often, from a thread that may wait for a disk. */
-void node_leaf_look(struct node_leaf *leaf);
+void node_leaf_look(struct node_leaf *leaf, bool memory_is_short);
 /* NULL, or why the node should start again: that will mend it. */
 const char *node_leaf_wants_start(const struct node_leaf *leaf);
 /* Damage to a file was found since the leaf was opened. Reopening the leaf repairs it. */

@@ -611,7 +611,7 @@ static void wait_for_end(struct stage *stage) {
     const char *why = NULL;
     while (signal_number <= 0 && why == NULL) {
         signal_number = next_signal(stage);
-        node_leaf_look(leaf);
+        node_leaf_look(leaf, atomic_load(&stage->node.memory_is_short));
         self_check_poll(stage->node.self_check);
         why = node_leaf_wants_start(leaf);
         if (stage->node.certificates != NULL) {

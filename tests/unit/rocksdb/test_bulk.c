@@ -4,6 +4,8 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -165,12 +167,43 @@ static void held_flushes_take_bounded_memory_and_yield_to_a_drain(void **state) 
     folder_remove(&rig.folder);
 }
 
+static void await_log_within(struct rig *rig, size_t bytes) {
+    for (int ms = 0; atomic_load(&rig->leaf->journal.memory_bytes) > bytes; ms++) {
+        assert_true(ms < 60000);
+        usleep(1000);
+    }
+}
+
+static void large_values_and_short_memory_end_a_hold(void **state) {
+    (void)state;
+    struct rig rig;
+    folder_make_in_memory(&rig.folder);
+    open_rig(&rig);
+    struct journal *journal = &rig.leaf->journal;
+    const size_t held_bytes_max = (journal->options.held_max + 1) * journal->options.volume_bytes;
+    void *large = calloc(held_bytes_max, 1);
+    journal_hold_flushes(journal, (struct instant){UINT64_MAX});
+    leaf_put(rig.port, IN_LOG, view_of(large, held_bytes_max), DURABILITY_NONE, 1);
+    assert_int_equal(leaf_await(rig.port).status, LEAF_DONE);
+    free(large);
+    fill_segments(&rig, 'b', 1);
+    await_log_within(&rig, held_bytes_max);
+
+    fill_segments(&rig, 'b', 3);
+    assert_true(atomic_load(&journal->memory_bytes) > journal->options.volume_bytes);
+    rocksdb_leaf_look_for_room(rig.leaf, true);
+    await_log_within(&rig, journal->options.volume_bytes);
+    close_rig(&rig);
+    folder_remove(&rig.folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_ingestion_leaves_out_every_key_of_the_tables_and_the_log),
         cmocka_unit_test(the_log_does_not_bring_back_a_dropped_key),
         cmocka_unit_test(tables_reach_the_last_level_while_clients_write),
         cmocka_unit_test(held_flushes_take_bounded_memory_and_yield_to_a_drain),
+        cmocka_unit_test(large_values_and_short_memory_end_a_hold),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
