@@ -136,9 +136,12 @@ static void socket_write(struct socket *socket) {
         socket->other = socket_new(&socket->dialed[shard], SOCKET_OPEN);
         socket->other->other = socket;
     }
-    for (struct view rest = buffer_view(output); frame_peek(&rest, &frame);) {
+    struct frame_reader reader = {0};
+    for (struct view rest = buffer_view(output); frame_reader_next(&reader, &rest, &frame) == FRAME_READY;) {
         world.counts.messages++;
     }
+    ENSURE(!reader.corrupt);
+    frame_reader_release(&reader);
     world.counts.writes++;
     buffer_append_view(&socket->other->input, buffer_view(output));
     buffer_clear(output);
