@@ -695,7 +695,8 @@ static void loop_init_handles(struct loop *loop) {
     loop->wake.data = loop;
     (void)uv_prepare_start(&loop->prepare, on_prepare);
     (void)uv_check_start(&loop->check, on_check);
-    (void)uv_timer_start(&loop->housekeeping, on_housekeeping, HOUSEKEEPING_MS, HOUSEKEEPING_MS);
+    /* The first round runs before any request, so that a node never answers as if it had no problems. */
+    (void)uv_timer_start(&loop->housekeeping, on_housekeeping, 0, HOUSEKEEPING_MS);
 }
 
 static struct front_driver front_driver_of(struct loop *loop) {

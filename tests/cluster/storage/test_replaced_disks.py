@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 from harness import Cluster, encode, replies, run_tests, wait_until
 
@@ -69,7 +70,11 @@ def wipe(node, whole_machine=True):
 
 
 def reports_loss(node):
-    return 'gramme_trouble{trouble="data-lost"} 1' in get(node, "/metrics")[1]
+    """By the node's first answer. Asks without a pause, to catch a wrong answer just after a start."""
+    deadline = time.monotonic() + 90
+    while not (sample := re.search(r'gramme_trouble{trouble="data-lost"} (\d)', get(node, "/metrics")[1])):
+        assert time.monotonic() < deadline, f"node {node.index} serves no metrics"
+    return sample[1] == "1"
 
 
 def wait_for_report(nodes):
@@ -157,11 +162,14 @@ def test_losing_every_replica_is_reported_until_it_is_acknowledged():
         assert ADVICE in gramme(witness, "status")[1] and ADVICE in gramme(witness, "wait-healthy")[1]
         assert ADVICE in witness.log_text()
         assert re.search(r'"troubles":\[[^]]*"data-lost"', get(witness, "/state.json")[1])
+        witness.kill()
+        witness.start()
+        assert reports_loss(witness), "a node that finds its peers at once answers before its first tick"
 
         for node in cluster.nodes:
             node.kill()
         witness.start()
-        wait_for_report([witness])
+        assert reports_loss(witness)
         away, *others = wiped
         for node in others:
             node.start()
