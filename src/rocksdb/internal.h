@@ -78,8 +78,9 @@ struct rocksdb_leaf {
 
     uint64_t errors_seen; /* of merging tables */
     atomic_bool failed;
-    atomic_bool is_full;    /* little room is left on the disk */
-    atomic_bool lacks_room; /* a write has found none */
+    atomic_bool is_full;       /* little room is left on the disk */
+    bool has_flushed_for_room; /* since `is_full` was set */
+    atomic_bool lacks_room;    /* a write has found none */
     atomic_bool flush_lacks_room;
     atomic_bool must_reopen; /* RocksDB has stopped writing (room.h) */
     atomic_bool is_behind;   /* more young tables wait to be merged than reading can bear */

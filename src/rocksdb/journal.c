@@ -208,17 +208,15 @@ static bool is_open(const struct journal_volume *volume) {
 
 /* A large value gets a volume of its own size, so the number of volumes does not limit their memory. */
 static bool is_holding(const struct journal *journal) {
-    return journal->drains == 0 && instant_now().ns < journal->holds_until.ns &&
+    return journal->drains == 0 && instant_now().ns < atomic_load(&journal->holds_until_ns) &&
            atomic_load(&journal->memory_bytes) <= (journal->options.held_max + 1) * journal->options.volume_bytes;
 }
 
 void journal_hold_flushes(struct journal *journal, struct instant until) {
-    pthread_mutex_lock(&journal->mutex);
-    journal->holds_until = until;
-    if (journal->held > 0) {
+    /* Without the mutex the flusher can miss this signal, but it checks every SPARE_MS while volumes are held. */
+    if (atomic_exchange(&journal->holds_until_ns, until.ns) > until.ns) {
         pthread_cond_broadcast(&journal->changed);
     }
-    pthread_mutex_unlock(&journal->mutex);
 }
 
 static void end_volume(struct journal *journal, struct journal_volume *volume) {
@@ -231,7 +229,7 @@ static void end_volume(struct journal *journal, struct journal_volume *volume) {
 
 static void end_newest(struct journal *journal) {
     struct journal_volume *newest = atomic_load(&journal->newest);
-    journal->holds_until = (struct instant){0};
+    atomic_store(&journal->holds_until_ns, 0);
     if (is_open(newest)) {
         end_volume(journal, newest);
     }
@@ -242,6 +240,15 @@ void journal_end_volume(struct journal *journal) {
     pthread_mutex_lock(&journal->mutex);
     end_newest(journal);
     pthread_mutex_unlock(&journal->mutex);
+}
+
+bool journal_try_end_volume(struct journal *journal) {
+    if (pthread_mutex_trylock(&journal->mutex) != 0) {
+        return false;
+    }
+    end_newest(journal);
+    pthread_mutex_unlock(&journal->mutex);
+    return true;
 }
 
 /* ---- writing ---- */

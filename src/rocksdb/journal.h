@@ -70,7 +70,7 @@ struct journal {
     uint64_t last_number;
     uint32_t waiting; /* ended volumes */
     uint32_t held;    /* how many of those do not count towards `waiting_most` */
-    struct instant holds_until;
+    _Atomic uint64_t holds_until_ns;
     size_t frame_at; /* of the frame that is being made */
     bool has_begun;  /* a volume, since it was opened */
     bool is_closing;
@@ -153,7 +153,9 @@ static inline struct journal_volume *journal_older(const struct journal_volume *
 bool journal_drain(struct journal *journal);
 /* Ends it, and doesn't wait. */
 void journal_end_volume(struct journal *journal);
-/* Keeps up to `held_max` full volumes unflushed until then, unless one of the two calls above asks for a flush. */
+/* Ends the newest volume unless a writer has the mutex, which a hung disk can make it keep. Returns whether it did. */
+bool journal_try_end_volume(struct journal *journal);
+/* Keeps up to `held_max` full volumes unflushed until then, unless a call above asks for a flush. Never waits. */
 void journal_hold_flushes(struct journal *journal, struct instant until);
 /* The oldest volume once its flush is due; waits for it; NULL when the journal closes and there is none. */
 struct journal_volume *journal_next_full(struct journal *journal);

@@ -110,7 +110,7 @@ void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf) {
     if (has_stopped_dropping && dropped * TABLE_BYTES_PER_DROPPED_MAX > objects.bytes) {
         start_compaction(leaf, LEAF_OBJECTS);
     } else if (is_quiet && unflushed > few && is_worth_compacting(all)) {
-        journal_end_volume(&leaf->journal);
+        (void)journal_try_end_volume(&leaf->journal); /* or else at the next call */
     } else if (is_quiet && (is_worth_compacting(objects) || is_worth_compacting(hints))) {
         start_compaction(leaf, is_worth_compacting(objects) ? LEAF_OBJECTS : LEAF_HINTS);
     }

@@ -69,7 +69,6 @@ void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short)
     if (memory_is_short || left < wanted + (uint64_t)leaf->options.held_segments * leaf->options.write_buffer_bytes) {
         journal_hold_flushes(&leaf->journal, (struct instant){0});
     }
-    if (is_full && !was_full) {
-        journal_end_volume(&leaf->journal); /* its tables are smaller than the segment */
-    }
+    /* A disk that has become full gets one flush, because a segment's tables are smaller than the segment. */
+    leaf->has_flushed_for_room = is_full && (leaf->has_flushed_for_room || journal_try_end_volume(&leaf->journal));
 }

@@ -5,6 +5,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -197,13 +198,69 @@ static void large_values_and_short_memory_end_a_hold(void **state) {
     folder_remove(&rig.folder);
 }
 
+/* The thread that checks for room also detects a hung disk, so it must not wait for a writer. */
+static void a_nearly_full_disk_ends_a_hold_while_a_write_hangs(void **state) {
+    (void)state;
+    struct rig rig;
+    folder_make_in_memory(&rig.folder);
+    open_rig(&rig);
+    struct journal *journal = &rig.leaf->journal;
+    journal_hold_flushes(journal, (struct instant){UINT64_MAX});
+    fill_segments(&rig, 'b', 3);
+    assert_true(atomic_load(&journal->memory_bytes) > journal->options.volume_bytes);
+
+    rig.leaf->options.held_segments = UINT32_MAX; /* no disk has room for that many */
+    pthread_mutex_lock(&journal->mutex);
+    rocksdb_leaf_look_for_room(rig.leaf, false);
+    assert_false(journal_try_end_volume(journal));
+    pthread_mutex_unlock(&journal->mutex);
+    await_log_within(&rig, journal->options.volume_bytes);
+    close_rig(&rig);
+    folder_remove(&rig.folder);
+}
+
+static void crash_during_a_hold(struct rig *rig) {
+    open_rig(rig);
+    const struct journal_options *options = &rig->leaf->journal.options;
+    journal_hold_flushes(&rig->leaf->journal, (struct instant){UINT64_MAX});
+    leaf_put(rig->port, IN_LOG, VIEW("oldest"), DURABILITY_NONE, 1);
+    (void)leaf_await(rig->port);
+    fill_segments(rig, 'b', options->waiting_most + 2);
+    leaf_put(rig->port, OUTSIDE, VIEW("newest"), DURABILITY_SYNC, 1);
+    _exit(leaf_await(rig->port).status == LEAF_DONE && count_tables_from_level(rig, 0) == 0 ? 0 : 1);
+}
+
+/* A hold leaves more segments than the WAL otherwise allows. */
+static void held_segments_are_recovered_and_flushed_after_a_crash(void **state) {
+    (void)state;
+    struct rig rig;
+    int status = -1;
+    folder_make_in_memory(&rig.folder);
+    const pid_t child = fork();
+    if (child == 0) {
+        crash_during_a_hold(&rig);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+    open_rig(&rig);
+    fill_segments(&rig, 'c', 2);
+    await_log_within(&rig, rig.leaf->journal.options.volume_bytes);
+    has(&rig, IN_LOG, "oldest");
+    has(&rig, OUTSIDE, "newest");
+    close_rig(&rig);
+    folder_remove(&rig.folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
+        /* This test forks, so it runs before RocksDB has started any thread. */
+        cmocka_unit_test(held_segments_are_recovered_and_flushed_after_a_crash),
         cmocka_unit_test(an_ingestion_leaves_out_every_key_of_the_tables_and_the_log),
         cmocka_unit_test(the_log_does_not_bring_back_a_dropped_key),
         cmocka_unit_test(tables_reach_the_last_level_while_clients_write),
         cmocka_unit_test(held_flushes_take_bounded_memory_and_yield_to_a_drain),
         cmocka_unit_test(large_values_and_short_memory_end_a_hold),
+        cmocka_unit_test(a_nearly_full_disk_ends_a_hold_while_a_write_hangs),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
