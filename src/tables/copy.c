@@ -134,6 +134,7 @@ static void unpack_piece(struct row_copy *copy, size_t target, struct row piece,
     for (struct reader rows = reader_of(unpacked); reader_left(&rows) > 0;) {
         const struct view name = read_sized(&rows);
         copy_add(copy, target, (struct row){name, read_sized(&rows)});
+        copy->has_malformed_piece |= rows.failed;
     }
     copy_add(copy, target, (struct row){piece.name, VIEW("")});
     buffer_release(&memory);

@@ -2,6 +2,7 @@
  * series of steps: a u8 `enum step` and a sized argument, which for a stored row is followed by a sized value. */
 #include "orset/read.h"
 #include "orset_store.h"
+#include "tables/copy.h"
 #include "tables/history.h"
 #include "tables/records.h"
 #include "tables/shards.h"
@@ -46,7 +47,23 @@ static void run_command(struct store *store, struct view name, struct view argum
     buffer_release(&reply);
 }
 
+/* An uncompressed piece of a backfill must be refused unless it has the bytes of every row that is made of it. */
+static void unpack_piece(struct row piece, struct arena *arena) {
+    struct copy_target target = {0};
+    struct row_copy copy = {.task = &(struct task){.arena = arena}, .targets = &target, .target_count = 1};
+    size_t bytes = 0;
+    copy_begin_merge(&copy);
+    copy.derive(&copy, 0, piece, arena);
+    for (size_t i = 0; i + 1 < target.count; i++) {
+        bytes += 1 + target.rows[i].name.size + 1 + target.rows[i].value.size;
+    }
+    ENSURE(copy.has_malformed_piece || piece.value.data[0] != 0 || bytes < piece.value.size);
+    compressor_release(&copy.compressor);
+    arena_release(&copy.memory);
+}
+
 static void decode_row(struct row row, struct arena *arena) {
+    unpack_piece(row, arena);
     (void)rows_decode(row.value, arena, &(struct row_page){0}, 1);
     (void)bucket_state_decode(row.value);
     (void)stream_record_decode(row.value);
