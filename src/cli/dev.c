@@ -290,7 +290,7 @@ const struct command command_dev = {
             "                    counters safe but needs a majority of a key's replicas. With\n"
             "                    --regions, east is then the home region of all keys.\n"
             "  --redis-mode M    standalone (default), cluster, or single for clients such\n"
-            "                    as rueidis that must see no sign of a cluster\n"
+            "                    as Redis Commander that must see no sign of a cluster\n"
             "  --shards S        shards (threads) per node (default: 1)\n"
             "  --replicas N      copies of each key (default: 3)\n"
             "  --read-quorum R   replicas that must answer a read (default: N/2+1)\n"

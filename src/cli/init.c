@@ -286,7 +286,7 @@ const struct command command_init = {
             "                   counters safe but needs a majority of a key's replicas. The\n"
             "                   first address's region is then the home region of all keys.\n"
             "  --redis-mode M   standalone (default), cluster, or single for clients such\n"
-            "                   as rueidis that must see no sign of a cluster\n"
+            "                   as Redis Commander that must see no sign of a cluster\n"
             "  --tls            use TLS even on loopback\n"
             "  --insecure       serve other machines without passwords or encryption. Anyone\n"
             "                   who can reach the ports has full access and can become a\n"
