@@ -51,12 +51,12 @@ class Moves:
             change(self.random.choice(stay), *words, "LEAVE", leaver.id)
         return self.members + [newcomer], stay + [newcomer]
 
-    def kill_one(self, nodes):
+    def kill_one(self, nodes, staying):
         node = self.random.choice(nodes)
         if not node.is_running():
             return  # it has left already
         self.use([each for each in self.members if each is not node and each.is_ready()])
-        phase = told(next(each for each in self.members if each is not node))["phase"]
+        phase = told(next(each for each in self.members if each is not node and each in staying))["phase"]
         node.kill()
         self.killed.append(phase)
         self.load_on.lives[node.index] += 1
@@ -67,7 +67,7 @@ class Moves:
         taking_part, after = self.exchange_nodes() if self.random.random() < 0.3 else self.weigh()
         for _ in range(self.random.choice((1, 1, 1, 2))):
             time.sleep(self.random.expovariate(1))
-            self.kill_one(taking_part)
+            self.kill_one(taking_part, after)
         gone = [node for node in taking_part if node not in after]
         self.members = after
         eventually(lambda: settled(after) and all(node.is_ready() for node in after), SETTLE_S, "the move is over")
