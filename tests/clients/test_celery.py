@@ -73,6 +73,8 @@ def outcome(tasks, number, result):
 
 
 def test_a_worker_works_and_goes_on_when_a_node_dies():
+    # A result unsubscribes when it is collected. That deadlocks in redis-py 6.1 if it interrupts a Pub/Sub command.
+    gc.disable()
     with harness.Cluster(3, settings={"deadline-ms": 10000}) as cluster:  # on a busy machine, too
         harness.wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
                                        for node in cluster.nodes), "the nodes have met")
