@@ -19,14 +19,15 @@
  * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO and FENCE may grow at their ends.
  *
  *      11  release 0.4.0. Releases before it are refused.
- *      12  everything that is new since release 0.4.0. Each addition has its own PROTOCOL_WITH_ name.
- *      13  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      12  release 0.5.0.
+ *      13  everything that is new since release 0.5.0. Each addition has its own PROTOCOL_WITH_ name.
+ *      14  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
     PROTOCOL_VERSION_LEAST = 11,
-    PROTOCOL_VERSION = 12,
-    PROTOCOL_VERSION_NEXT = 13,
+    PROTOCOL_VERSION = 13,
+    PROTOCOL_VERSION_NEXT = 14,
 };
 
 /* What both ends speak; 0: there is none. */
