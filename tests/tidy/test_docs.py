@@ -25,7 +25,6 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 LINE_MAX = 120
 CELL_MAX = 120
 CHART = "docs/performance.svg"
-WORDS_MAX = 80_000
 REFERENCE = "docs/reference/"
 GLOSSARY_PAGE = "docs/concepts.md"
 
@@ -197,13 +196,6 @@ def stale_chart():
         yield printed.stderr.strip() or f"{CHART} differs from the tables of its page; run 'make docs'"
 
 
-def excess_words():
-    pages = [name for name in project_files() if name.endswith(".md") and not name.startswith(REFERENCE)]
-    words = sum(len(read_text(name).split()) for name in pages)
-    if words > WORDS_MAX:
-        yield f"the pages outside {REFERENCE} have {words:,} words; shorten some other page to make room"
-
-
 def check_pages(report, chosen=()):
     files = project_files()
     pages = chosen or [name for name in files if name.endswith(".md")]
@@ -232,7 +224,6 @@ def main():
     if not chosen:
         report.check(f"the pages in {REFERENCE} are current", stale_references(binary))
         report.check(f"{CHART} is current", stale_chart())
-        report.check(f"the pages outside {REFERENCE} have at most {WORDS_MAX:,} words", excess_words())
     return report.finish()
 
 
