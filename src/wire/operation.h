@@ -100,7 +100,6 @@ enum publish_mode {
 enum redo_verb {
     REDO_STORE,
     REDO_DROP,
-    /* From PROTOCOL_WITH_ONE_STEP on: */
     REDO_WRITE,  /* stores the record and merges its deltas; `context` has the locks of its entries */
     REDO_DECIDE, /* W nodes have the record */
 };

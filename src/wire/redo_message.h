@@ -17,7 +17,6 @@
 #include "version/object.h"
 
 enum { REDO_FORMAT = 1, REDO_PIECES_MAX = 1 << 16 };
-enum { PROTOCOL_WITH_ONE_STEP = 12 };
 
 struct redo_id {
     uint64_t run; /* of the process that ran the transaction */

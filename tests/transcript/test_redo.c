@@ -7,6 +7,7 @@
 #include "replica/label.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
+#include "transactions/redo.h"
 #include "wire/catch_up_message.h"
 
 /* A keeper replays a record that it has had for this long. */
@@ -25,9 +26,7 @@ static size_t records_at(const struct rig *rig) {
 
 /* ---- the transaction ---- */
 
-static struct rig *with_both_keys_locked(uint16_t protocol) {
-    struct rig *rig = with_two_partitions();
-    rig->shard->peers[2].version = protocol;
+static struct rig *with_both_keys_locked(struct rig *rig) {
     client(rig, "MULTI");
     client(rig, "APPEND k y");
     client(rig, "APPEND j w");
@@ -40,7 +39,7 @@ static struct rig *with_both_keys_locked(uint16_t protocol) {
 
 static void a_small_commit_takes_one_step(void **state) {
     (void)state;
-    struct rig *rig = with_both_keys_locked(PROTOCOL_VERSION);
+    struct rig *rig = with_both_keys_locked(with_two_partitions());
     says(rig, "disk: write redo record", "disk: write k a1=y", "disk: write j b2=vw",
          "B: operation write-redo k, hopped", "C: operation write-redo k, hopped");
     disk_done(rig);
@@ -55,7 +54,7 @@ static void a_small_commit_takes_one_step(void **state) {
 
 static void a_lock_holder_that_fails_leads_to_two_steps(void **state) {
     (void)state;
-    struct rig *rig = with_both_keys_locked(PROTOCOL_VERSION);
+    struct rig *rig = with_both_keys_locked(with_two_partitions());
     disk_done(rig);
     rig_forget(rig);
     answer(rig, 'B', "noreplicas");
@@ -69,14 +68,16 @@ static void a_lock_holder_that_fails_leads_to_two_steps(void **state) {
     rig_free(rig);
 }
 
-/* Beside release 0.4.0, the transaction has sent its record only to A and B. */
+/* A slow replica has left many commits unanswered, so the transaction has sent its record only to A and B. */
 static struct rig *with_record_sent(void) {
-    struct rig *rig = with_both_keys_locked(PROTOCOL_WITH_ONE_STEP - 1);
+    struct rig *rig = with_two_partitions();
+    rig->shard->redos->unanswered_bytes = SIZE_MAX;
+    (void)with_both_keys_locked(rig);
     says(rig, "disk: write redo record", "B: operation store-redo k, hopped");
     return rig;
 }
 
-/* k is durable at W, and B has been sent the SETTLE of j. */
+/* k is durable at W, and B has been sent the delta of j. */
 static struct rig *with_one_key_written(void) {
     struct rig *rig = with_record_sent();
     disk_done(rig);
@@ -95,8 +96,7 @@ static void no_key_is_written_before_w_nodes_have_the_record(void **state) {
     answer(rig, 'B', "done");
     says_nothing(rig);
     disk_done(rig);
-    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation settle j append w, decided, hopped",
-         "C: put k a1=y");
+    says(rig, "disk: write k a1=y", "B: put k a1=y", "B: operation merge j, hopped", "C: put k a1=y");
     rig_free(rig);
 }
 
@@ -111,14 +111,16 @@ static void a_keeper_that_fails_is_replaced(void **state) {
     rig_free(rig);
 }
 
-static void a_settle_that_fails_is_followed_by_a_merge(void **state) {
+static void a_merge_that_fails_is_repeated(void **state) {
     (void)state;
     static const char *const failures[] = {"unchanged", "noreplicas", "indoubt", "busy"};
     for (size_t i = 0; i < sizeof(failures) / sizeof(*failures); i++) {
         struct rig *rig = with_one_key_written();
         answer(rig, 'B', failures[i]);
-        says(rig, "B: operation merge j, hopped");
-        answer(rig, 'B', "done");
+        pass_ms(rig, 200);
+        assert_true(was_said(rig, "operation merge j"));
+        assert_int_equal(records_at(rig), 1);
+        answer(rig, was_said(rig, "B: operation merge j") ? 'B' : 'C', "done");
         assert_true(was_said(rig, "disk: remove redo record"));
         assert_string_equal(last_reply(rig, 0), "[:1, :2]");
         rig_free(rig);
@@ -129,6 +131,7 @@ static void the_record_stays_until_every_delta_is_durable(void **state) {
     (void)state;
     struct rig *rig = with_one_key_written();
     peer_dies(rig, 'B');
+    pass_ms(rig, 200);
     says(rig, "C: operation merge j, hopped");
     answer(rig, 'C', "indoubt");
     pass_ms(rig, 200);
@@ -161,16 +164,17 @@ static void a_transaction_that_is_in_doubt_is_still_finished(void **state) {
     rig_free(rig);
 }
 
-static void a_failed_settle_does_not_wait_for_slower_ones(void **state) {
+static void a_refused_merge_does_not_wait_for_slower_ones(void **state) {
     (void)state;
     struct rig *rig = with_record_sent();
     disk_done(rig);
     answer(rig, 'B', "done");
     answer(rig, 'B', "stored");
+    answer(rig, 'C', "stored");
     rig_forget(rig);
-    answer(rig, 'B', "unchanged"); /* k is still waiting for the disk */
-    says(rig, "B: operation merge j, hopped");
-    answer(rig, 'B', "done");
+    answer(rig, 'B', "noreplicas"); /* k is still waiting for the disk */
+    says(rig, "C: operation merge j, hopped");
+    answer(rig, 'C', "done");
     disk_done(rig);
     assert_false(was_said(rig, "merge"));
     assert_non_null(last_reply(rig, 0));
@@ -585,7 +589,7 @@ int main(void) {
         cmocka_unit_test(a_lock_holder_that_fails_leads_to_two_steps),
         cmocka_unit_test(no_key_is_written_before_w_nodes_have_the_record),
         cmocka_unit_test(a_keeper_that_fails_is_replaced),
-        cmocka_unit_test(a_settle_that_fails_is_followed_by_a_merge),
+        cmocka_unit_test(a_merge_that_fails_is_repeated),
         cmocka_unit_test(the_record_stays_until_every_delta_is_durable),
         cmocka_unit_test(a_transaction_that_is_in_doubt_is_still_finished),
         cmocka_unit_test(a_keeper_replays_when_the_transactions_node_is_lost),
@@ -604,7 +608,7 @@ int main(void) {
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),
         cmocka_unit_test(no_part_of_the_destination_is_copied_before_it_is_durable),
-        cmocka_unit_test(a_failed_settle_does_not_wait_for_slower_ones),
+        cmocka_unit_test(a_refused_merge_does_not_wait_for_slower_ones),
         cmocka_unit_test(no_record_is_stored_when_the_locks_are_about_to_expire),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_only_copy_of_the_destination_is_lost),
     };

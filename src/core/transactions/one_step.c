@@ -44,8 +44,7 @@ struct one_step {
 /* ---- choosing the receivers ---- */
 
 static bool can_receive(struct shard *shard, struct member_index member) {
-    return peer_is_alive(shard, member) && !peer_is_impaired(shard, member) &&
-           (member_index_equal(member, shard->self) || peer_of(shard, member)->version >= PROTOCOL_WITH_ONE_STEP);
+    return peer_is_alive(shard, member) && !peer_is_impaired(shard, member);
 }
 
 /* Returns the bit of the member's shard for that key, or 0 if it cannot be a receiver. */
@@ -103,7 +102,7 @@ static void drop_reference(struct shard *shard, struct one_step *commit) {
 
 struct one_step *one_step_new(struct shard *shard, const struct redo_piece *record, struct view locks) {
     if (!redo_log_may_merge_early(record) || ring_phase(shard->ring) != RING_REST ||
-        shard->redos->unanswered_bytes > UNANSWERED_BYTES_MAX || !lanes_all_speak(shard, PROTOCOL_WITH_ONE_STEP)) {
+        shard->redos->unanswered_bytes > UNANSWERED_BYTES_MAX) {
         return NULL;
     }
     const size_t keys_max = locks.size / sizeof(struct node_id);

@@ -488,7 +488,7 @@ static void send_merges(struct shard *shard, struct redo *redo) {
     struct redo_entry entry;
     size_t bytes = 0;
     uint32_t count = 0;
-    const bool sends_locks = buffer_size(&redo->locks) > 0 && lanes_all_speak(shard, PROTOCOL_WITH_ONE_STEP);
+    const bool sends_locks = buffer_size(&redo->locks) > 0;
     while (count < MERGE_WINDOW && bytes < MERGE_WINDOW_BYTES && redo_entry_read(&reader, &entry)) {
         const struct origin origin = origin_for(redo, round->entry);
         const struct redo_lock lock = redo_lock_read(&round->locks);

@@ -18,7 +18,6 @@
 #include "wire/limit_errors.h"
 #include "transactions/lock_leases.h"
 #include "links/lane.h"
-#include "wire/intent_list.h"
 #include "links/impairment.h"
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
@@ -183,16 +182,10 @@ void transaction_commit_release(struct shard *shard, struct transaction *transac
     transaction_queue_leave(shard, &transaction->operation);
 }
 
-/* A leader of release 0.4.0 sends only its list's time, which can be long past. */
-static bool sends_present_time(const struct shard *shard, struct node_id leader) {
-    struct member_index member;
-    return ring_find_member(shard->ring, leader, &member) &&
-           (member_index_equal(member, shard->self) || shard->peers[member.value].version >= PROTOCOL_WITH_REWINDS);
-}
-
 /* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
 void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
                                   const struct held_message *held, const struct result *result) {
+    (void)shard;
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
     key->commit = (struct key_commit){
         .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
@@ -201,8 +194,7 @@ void transaction_commit_note_lock(const struct shard *shard, struct transaction_
     };
     struct transaction *transaction = key->transaction;
     if (transaction->run == NULL && result->judged_at_ms != 0) {
-        const bool replaces_own = !transaction->commit.has_leaders_time && sends_present_time(shard, held->holder);
-        if (replaces_own || result->judged_at_ms > transaction->chance.wall.ms) {
+        if (!transaction->commit.has_leaders_time || result->judged_at_ms > transaction->chance.wall.ms) {
             transaction->chance.wall.ms = result->judged_at_ms;
         }
         transaction->commit.has_leaders_time = true;
@@ -534,10 +526,9 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
 }
 
 /* A commit in one slot has a record only because it publishes. Its keys must still reach each replica together. */
-static bool needs_batches(const struct shard *shard, const struct transaction *transaction) {
+static bool needs_batches(const struct transaction *transaction) {
     return transaction->transfer != NULL || transaction_converts(transaction) ||
-           (transaction->key_count > 1 && size_of(transaction) == WRITES_ONE_BATCH) ||
-           !lanes_all_speak(shard, PROTOCOL_WITH_ONE_STEP);
+           (transaction->key_count > 1 && size_of(transaction) == WRITES_ONE_BATCH);
 }
 
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
@@ -566,7 +557,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     transaction->is_asking = true;
     if (transaction_commit_has_record(transaction)) {
         const struct origin origin = await_record(shard, transaction, STAGE_STORING);
-        if (needs_batches(shard, transaction)) {
+        if (needs_batches(transaction)) {
             commit->next = list_first(&transaction->keys);
         } else {
             redo_allow_one_step(shard, commit->redo);

@@ -10,8 +10,7 @@
  *                  INSTALLING -----+                            the destination of a transfer
  *
  * A small commit writes its keys while it is STORING (one_step.h). SETTLING, in which the lock holders apply the
- * operations again, is only for one batch that publishes, for transfers and conversions, and for clusters with a
- * member that runs release 0.4.0.
+ * operations again, is only for one batch that publishes, and for transfers and conversions.
  *
  * A transaction's messages are published while it still has its locks, so that they are in the order of the commits.
  * That must be after it is decided, so one that writes and publishes always has a record.
