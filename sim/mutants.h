@@ -140,7 +140,6 @@
     X(DELIVERY_BY_NUMBER, "delivery-by-number", "an outbox entry names its target by bucket number")                   \
     X(GROWTH_KEEPS_FORMAT, "growth-keeps-format", "a table that grows has the format of release 0.4.0")                \
     X(HISTORY_KEEPS_FORMAT, "history-keeps-format", "a table with history has an older format")                        \
-    X(HISTORY_BEFORE_UPGRADE, "history-before-upgrade", "recovery begins while a member writes no history")            \
     X(HISTORY_NEVER_TRIMMED, "history-never-trimmed", "history outlives the recovery period")                          \
     X(HISTORY_TRUSTS_CLOCK, "history-trusts-clock", "one fast clock dates a write in the future")                      \
     X(EXPIRY_LEAVES_NO_HISTORY, "expiry-leaves-no-history", "a deletion by TTL cannot be undone")                      \
@@ -151,7 +150,6 @@
     X(RESTORE_SKIPS_INDEXES, "restore-skips-indexes", "a restored table has empty global indexes")                     \
     X(RESTORE_KEEPS_TTL, "restore-keeps-ttl", "restored items expire again")                                           \
     X(UNDO_IGNORES_SPLIT, "undo-ignores-split", "a moved item's change is undone in its former bucket")                \
-    X(GROWS_BEFORE_UPGRADE, "grows-before-upgrade", "a table grows while a member cannot split it")                    \
     X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
     X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
@@ -241,7 +239,6 @@
     X(FLUSH_TAKES_OLD, "flush-takes-old", "what arrives from below the floor of a flush is stored")                    \
     X(FLUSH_TAKES_ALL, "flush-takes-all", "a flush of one database empties the others too")                            \
     X(FLUSH_OF_OTHERS, "flush-of-others", "what arrives is held to the floor of the first database, not of its own")   \
-    X(PROTOCOL_UNHEEDED, "protocol-unheeded", "a link is spoken to in a protocol that its other end does not know")    \
     X(JOINT_WRITES_ONE, "joint-writes-one", "while partitions move, writes need a quorum of the old owners alone")     \
     X(COMMIT_UNFILLED, "commit-unfilled", "reads go by the new owners before these were filled")                       \
     X(INGEST_OVERWRITES, "ingest-overwrites", "an ingestion replaces keys that the replica has")                       \

@@ -1,4 +1,4 @@
-/* A rolling upgrade. Every first member begins with the protocol of release 0.4.0. Each node has a time from which it
+/* A rolling upgrade. Every first member begins with the protocol of release 0.5.0. Each node has a time from which it
  * starts with the current protocol, and is restarted soon after that unless a fault has restarted it. No node goes
  * back, and nodes that join are upgraded already. */
 #ifndef GRAMME_SIM_UPGRADES_H

@@ -144,17 +144,3 @@ bool core_coordinates(const struct shard *shard, struct partition partition) {
 bool core_is_shard_of(const struct shard *shard, struct partition partition) {
     return shard_of_partition(shard, partition) == shard->options.shard_index;
 }
-
-bool core_all_support(const struct shard *shard, uint16_t protocol) {
-    return lanes_all_speak(shard, protocol);
-}
-
-bool core_all_known_to_support(const struct shard *shard, uint16_t protocol) {
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        if (!member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
-            shard->peers[member.value].version < protocol) {
-            return false;
-        }
-    }
-    return shard_protocol(shard) >= protocol;
-}

@@ -329,10 +329,6 @@ bool core_find_coordinator(const struct shard *shard, struct partition partition
 bool core_coordinates(const struct shard *shard, struct partition partition);
 /* Whether this shard, and not another of its node, handles the partition. */
 bool core_is_shard_of(const struct shard *shard, struct partition partition);
-/* Whether every member supports that version of the protocol between nodes. The first assumes so of a member that this
- * shard has not met since it started. Use the second before storing anything that an older release cannot read. */
-bool core_all_support(const struct shard *shard, uint16_t protocol);
-bool core_all_known_to_support(const struct shard *shard, uint16_t protocol);
 /* When linearizable keys last lost a majority of their replicas, or 0. Each key may then have gone back to an earlier
  * state. Every such loss raises the value, whatever the clocks say. */
 uint64_t core_majority_lost_ms(const struct shard *shard);

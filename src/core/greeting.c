@@ -88,7 +88,7 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
         return "the peer belongs to another cluster (cluster-id differs)";
     }
     if (hello->version < PROTOCOL_VERSION_LEAST) {
-        return "the peer runs a release before 0.4.0: upgrade all nodes to 0.4.0 first, or stop them all and then "
+        return "the peer runs a release before 0.5.0: upgrade all nodes to 0.5.0 first, or stop them all and then "
                "upgrade";
     }
     if (common_version(shard, hello) == 0) {

@@ -44,8 +44,7 @@ void script_copy_tick(struct front *front) {
         return;
     }
     const uint32_t peers = count_usable_peers(core);
-    if (copy->state == SCRIPT_COPY_IDLE && peers > copy->nodes_asked &&
-        core_all_support(core, PROTOCOL_WITH_LOADED_TEXTS)) {
+    if (copy->state == SCRIPT_COPY_IDLE && peers > copy->nodes_asked) {
         *copy = (struct script_copy){
             .state = SCRIPT_COPY_HAS_MORE, .nodes_asked = peers, .client = {.self = front, .complete = take_page}};
     }

@@ -34,10 +34,6 @@ static const struct member *self_of(const struct joining *joining) {
 
 /* ---- asking ---- */
 
-static bool is_error(const struct resp_reply *reply, struct view beginning) {
-    return reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, beginning);
-}
-
 bool joining_seek(struct client *client, const struct token_secrets *secrets, const struct member *self,
                   const struct buffer *users, const struct resp_reply **ret_reply) {
     struct members_seeker seeker = {.cluster = secrets->cluster, .member = *self};
@@ -70,16 +66,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(users_hash),
     };
     const size_t last = sizeof(request) / sizeof(request[0]) - 1;
-    bool is_answered = client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
-    /* Release 0.4.0 does not take the suffix of the last word, and earlier releases do not take that word. */
-    if (is_answered && is_error(*ret_reply, VIEW("ERR a node id, zone or address is too long")) && users != NULL) {
-        request[last].size = NODE_ID_TEXT_SIZE - 1;
-        return client_ask(client, request, last + 1, TIMEOUT_MS, ret_reply);
-    }
-    if (is_answered && is_error(*ret_reply, VIEW("ERR wrong number of arguments"))) {
-        return client_ask(client, request, last, TIMEOUT_MS, ret_reply);
-    }
-    return is_answered;
+    return client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
 }
 
 /* ---- what was answered ---- */

@@ -15,9 +15,7 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 
-/* Release 0.4.0 ignores WANTS_LIMIT, and does not send it, because it cannot split a batch that is too large. A token
- * implies the limit without that flag, so that the digest of the actions is the same in every release. Release 0.4.0
- * ignores WANTS_OUTBOX too, and could not read the longer reply. */
+/* A token implies the limit without WANTS_LIMIT, so that the digest of the actions is the same in every release. */
 enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
 

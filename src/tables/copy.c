@@ -4,7 +4,6 @@
 #include "items/text.h"
 #include "tables/catalogue.h"
 
-enum { PROTOCOL_WITH_COPIES = 12 };
 /* A wave has one operation for each of a few buckets. Clients of these buckets wait for it, so it is small. */
 enum { WAVE_BUCKETS = 8, STEP_ROWS = 256, STEP_BYTES = 48 * 1024 };
 /* Sorting more would stall the shard. */
@@ -37,9 +36,9 @@ static bool has_succeeded(const struct submission *step) {
 /* Returns whether all steps have succeeded. Their results are in the wave's arena. */
 static bool run_wave(struct task *task, struct wave *wave, const struct read_visitor *visitor) {
     struct arena *lasting = task->arena;
-    bool is_done = core_all_support(task->scheduler->core, PROTOCOL_WITH_COPIES);
+    bool is_done = true;
     task->arena = &wave->arena;
-    task_visit_reads(task, wave->steps, is_done ? wave->count : 0, visitor);
+    task_visit_reads(task, wave->steps, wave->count, visitor);
     task->arena = lasting;
     for (size_t i = 0; i < wave->count; i++) {
         is_done = is_done && has_succeeded(&wave->steps[i]);

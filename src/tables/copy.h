@@ -53,7 +53,7 @@ struct row_copy {
     bool has_malformed_piece;
 };
 
-/* These three return false after a failure, or while a member runs release 0.4.0, which leaves no markers. */
+/* These three return false after a failure. */
 bool copy_open(const struct row_copy *copy);
 bool copy_close(const struct row_copy *copy);
 /* Advances the sources, with names in the task's arena. After a failure, the copy must not be used again. */

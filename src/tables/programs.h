@@ -81,12 +81,12 @@ void actions_run(const struct program_call *call, struct delivered_marks *marks)
 /* The values are sent. */
 enum upkeep_scope {
     UPKEEP_ALL,
-    UPKEEP_ADOPTS,   /* the bucket takes the schema's version, and does nothing else */
-    UPKEEP_DELIVERS, /* it deletes no expired items */
-    UPKEEP_CONFIRMS, /* it also leaves a few delivered entries in place. Release 0.4.0 takes it for UPKEEP_DELIVERS */
-    UPKEEP_BUILDS,   /* it only records the progress of a backfill */
+    UPKEEP_ADOPTS,      /* the bucket takes the schema's version, and does nothing else */
+    UPKEEP_DELIVERS,    /* it deletes no expired items */
+    UPKEEP_CONFIRMS,    /* it also leaves a few delivered entries in place */
+    UPKEEP_BUILDS,      /* it only records the progress of a backfill */
     UPKEEP_RAISES_TIME, /* it only raises the time of its history */
-    UPKEEP_NOTES,       /* like UPKEEP_CONFIRMS, but returns no outbox. Release 0.4.0 takes it for UPKEEP_DELIVERS */
+    UPKEEP_NOTES,       /* like UPKEEP_CONFIRMS, but returns no outbox */
 };
 
 struct upkeep_request {
@@ -159,7 +159,7 @@ struct row_swap {
     struct view value;
 };
 
-/* All rows change, or none does. Release 0.4.0 takes only one. */
+/* All rows change, or none does. */
 enum bucket_status program_swap_rows(const struct program_call *call, struct view key, const struct row_swap *swaps,
                                      size_t count);
 struct operation swap_operation(struct view key, const struct row_swap *swaps, size_t count, struct arena *arena);

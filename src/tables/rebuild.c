@@ -3,15 +3,12 @@
 #include "base/numbers.h"
 #include "tables/directory.h"
 
-enum { PROTOCOL_WITH_REBUILDS = 12 };
-
 uint64_t table_first_version(const struct shard *core) {
     return (core_majority_lost_ms(core) << VERSION_COUNTER_BITS) + 1;
 }
 
 uint64_t table_rebuild_version(const struct shard *core) {
-    return core_majority_lost_ms(core) > 0 && core_all_support(core, PROTOCOL_WITH_REBUILDS) ? table_first_version(core)
-                                                                                             : 0;
+    return core_majority_lost_ms(core) > 0 ? table_first_version(core) : 0;
 }
 
 bool table_needs_rebuild(const struct shard *core, const struct table *table) {

@@ -9,7 +9,6 @@ enum { LOCAL_INDEXES_MAX = 5, GLOBAL_INDEXES_MAX = 20, INDEXES_MAX = 1 + LOCAL_I
 enum { BUCKETS_DEFAULT = 64, BUCKETS_MAX = 1024 };
 /* Only a global index can have more than one attribute in its partition key or in its sort key. */
 enum { KEY_PARTS_MAX = 4, KEYS_MAX = 2 * KEY_PARTS_MAX };
-enum { PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS = 12, PROTOCOL_WITH_SPLITS = 12, PROTOCOL_WITH_HISTORY = 12 };
 
 /* The values of these enums are stored. */
 enum index_kind { INDEX_PRIMARY, INDEX_LOCAL, INDEX_GLOBAL };

@@ -11,10 +11,7 @@ enum filling_message_kind {
     MESSAGE_PARCEL = 93, /* some of it */
 };
 
-/* From this version on, `partition` can also name the range of a partition's tree nodes, whose records are sent as they
- * are, and a SYNC_REQUEST can have `bootstrap_keys`. */
-enum { PROTOCOL_WITH_INGESTION = 12 };
-
+/* `partition` can also name the range of a partition's tree nodes, whose records are sent as they are. */
 struct message_fill {
     struct partition partition;
     uint64_t pull; /* the asker's number of it, echoed */

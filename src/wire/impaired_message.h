@@ -1,11 +1,11 @@
-/* A shard repeats this while its node is impaired (links/impairment.h). Release 0.4.0 skips it. */
+/* A shard repeats this while its node is impaired (links/impairment.h). */
 #ifndef GRAMME_WIRE_IMPAIRED_MESSAGE_H
 #define GRAMME_WIRE_IMPAIRED_MESSAGE_H
 
 #include "base/codec.h"
 #include "wire/frame.h"
 
-enum { MESSAGE_IMPAIRED = 27, PROTOCOL_WITH_IMPAIRMENT = 12 };
+enum { MESSAGE_IMPAIRED = 27 };
 
 static inline void message_encode_impaired(struct buffer *buffer, uint16_t lasts_ms) {
     const size_t frame = frame_begin(buffer, MESSAGE_IMPAIRED);

@@ -35,7 +35,7 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report) {
     return true;
 }
 
-/* Gossip passes a record on unchanged, so its tagged fields are its own tail. Release 0.4.0 ignores that. */
+/* Gossip passes a record on unchanged, so its tagged fields are its own tail. */
 enum record_tag { RECORD_MAJORITY_LOSS = 1, RECORD_IS_CATCHING_UP = 2, RECORD_COPIED_MIB = 3 };
 
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {

@@ -38,7 +38,7 @@ struct members_found {
     struct digest keyspaces;
     bool is_staged;     /* it may be a member any moment */
     struct view events; /* the whole log, as membership_encode() writes it; borrowed */
-    /* Where members are now, as addresses_list_add() writes it. Sent only on request: release 0.4.0 rejects it. */
+    /* Where members are now, as addresses_list_add() writes it. Sent only on request. */
     struct view addresses;
 };
 /* That request is a suffix of SEEK's last word, because a client that has not logged in may send only ten words. */

@@ -109,10 +109,6 @@ void message_encode_ping(struct buffer *buffer, enum message_kind kind, const st
     size_t frame = frame_begin(buffer, (uint8_t)kind);
     write_u64(buffer, message->wall.ms);
     write_u64(buffer, message->now.ns);
-    if (version < PROTOCOL_WITH_TAGS) {
-        frame_end(buffer, frame);
-        return;
-    }
     const size_t fields = buffer_size(buffer);
     tagged_write_number(buffer, PING_ECHO, message->echo.ns);
     tagged_write_number(buffer, PING_KNOWS_MEDIAN, message->knows_median ? 1 : 0);

@@ -18,14 +18,13 @@
  * in its HELLO, and a connection uses the newest that both support. A node skips messages of an unknown kind, and
  * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO and FENCE may grow at their ends.
  *
- *      11  release 0.4.0. Releases before it are refused.
- *      12  release 0.5.0.
+ *      12  release 0.5.0. Releases before it are refused.
  *      13  everything that is new since release 0.5.0. Each addition has its own PROTOCOL_WITH_ name.
  *      14  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
-    PROTOCOL_VERSION_LEAST = 11,
+    PROTOCOL_VERSION_LEAST = 12,
     PROTOCOL_VERSION = 13,
     PROTOCOL_VERSION_NEXT = 14,
 };
@@ -95,8 +94,8 @@ enum { HELLO_MAGIC = 0x314d5247 }; /* "GRM1" */
 struct message_ping {
     struct wall_time wall;
     struct instant now;
-    struct instant echo; /* in a PONG, the `now` of its PING; from PROTOCOL_WITH_TAGS on */
-    /* From then on too: whether the sender has compared its clock with two others, and what it adds to `wall`. */
+    struct instant echo; /* in a PONG, the `now` of its PING */
+    /* Whether the sender has compared its clock with two others, and what it adds to `wall`. */
     bool knows_median;
     int64_t correction_ms;
     uint32_t requests; /* that the sender has under way; from PROTOCOL_VERSION_NEXT on */
@@ -124,8 +123,6 @@ struct message_put {
     struct view key;
     struct view object; /* canonical encoding */
 };
-
-enum { PROTOCOL_WITH_EARLY_ANSWERS = 12 };
 
 enum answer_status {
     ANSWER_STORED = 0,  /* PUT: as durable as the keyspace asks */

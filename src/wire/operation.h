@@ -176,7 +176,7 @@ struct operation {
         } lock;
         struct {
             /* Of a PUT or an EXPIRE of a linearizable key: unless this is 0, the leader adds it to its own time, and
-             * ignores `expires_at_ms`. Release 0.4.0 ignores this field instead. */
+             * ignores `expires_at_ms`. */
             uint64_t duration_ms;
         } ttl;
         struct {

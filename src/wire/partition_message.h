@@ -5,8 +5,6 @@
 #include "wire/message.h"
 #include "wire/frame.h"
 
-enum { PROTOCOL_WITH_MISSED_WRITES = 12 };
-
 enum partition_message_kind {
     MESSAGE_HANDED_OVER = 17, /* the former coordinator has finished its writes (coordinator/handover.h) */
     MESSAGE_MISSED = 153,     /* in place of a write that a coordinator leaves out (replica/missed_writes.h) */

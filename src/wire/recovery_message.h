@@ -19,8 +19,6 @@ enum recovery_message_kind {
     MESSAGE_MAJORITY_NEWS = 124,
 };
 
-enum { PROTOCOL_WITH_REFILLING_STATE = 12 };
-
 enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST };
 
 enum replica_state {

@@ -32,7 +32,7 @@ enum script_kind {
     SCRIPT_BY_HASH,  /* EVALSHA: the text is the hash, followed by the script if the coordinator has asked for it */
 };
 
-enum { PROGRAM_NUMBERS = 16, PROTOCOL_WITH_SCRIPT_HASHES = 12 };
+enum { PROGRAM_NUMBERS = 16 };
 
 #define NO_SCRIPT_ERROR "NOSCRIPT No matching script. Please use EVAL."
 

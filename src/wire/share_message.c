@@ -62,7 +62,7 @@ bool share_next(struct reader *answer, struct share *ret_share) {
 }
 
 /* One byte: 0 where there is no key, 1 of a string, else the kind of its elements, none of which is 1. */
-/* A copy with gaps is followed by a deletion of its key at time 0, which release 0.4.0 takes for an older copy. */
+/* A copy with gaps is followed by a deletion of its key at time 0. */
 void share_write_key(struct buffer *entries, const struct share_key *key) {
     write_u64(entries, key->time);
     write_u8(entries, !key->is_shown ? 0 : key->kind == VALUE_STRING ? 1 : (uint8_t)key->kind);

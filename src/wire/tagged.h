@@ -9,9 +9,6 @@
 
 #include "base/codec.h"
 
-/* Release 0.4.0 closes a connection on which a frame has tagged fields. */
-enum { PROTOCOL_WITH_TAGS = 12 };
-
 void tagged_write(struct buffer *buffer, uint64_t tag, struct view value);
 /* The value is a varint. */
 void tagged_write_number(struct buffer *buffer, uint64_t tag, uint64_t number);

@@ -38,8 +38,6 @@ enum thread_question {
     THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
 };
 
-enum { PROTOCOL_WITH_LOADED_TEXTS = 12 };
-
 /* Reads the next shard's answer. Returns false after the last. */
 static inline bool threads_read(struct reader *answers, struct view *ret_answer) {
     if (reader_left(answers) == 0 || answers->failed) {

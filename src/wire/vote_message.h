@@ -37,7 +37,7 @@ struct vote {
     enum vote_kind kind;
     struct partition partition;
     uint64_t id;           /* of the ballot */
-    struct wall_time wall; /* only release 0.4.0 reads it */
+    struct wall_time wall; /* no receiver reads it */
     bool is_in_sync;
     bool has_promise;
     bool has_list;

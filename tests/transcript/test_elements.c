@@ -1,17 +1,6 @@
 /* How a write of a collection travels: the change alone, to those who hold what was changed. */
 #include "core_harness.h"
 
-static void a_change_is_taken_by_who_holds_what_it_changed(void **state) {
-    (void)state;
-    struct rig *rig = rig_new((struct rig_options){0});
-    disk_holds(rig, "k", "b1=x & c1=y");
-    peer_changes(rig, 'B', "k", "b1=x & c1=y", "b2=z");
-    says(rig, "disk: write k b2=z & c1=y", "B: same");
-    disk_done(rig);
-    says(rig, "B: stored");
-    rig_free(rig);
-}
-
 /* Here c2 never came, which had replaced c1. Were the change taken, c1 would be shown once b2 is removed. */
 static void who_holds_anything_else_wants_the_whole(void **state) {
     (void)state;
@@ -118,7 +107,6 @@ static void who_waits_for_the_key_is_not_tried_at_once(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_change_is_taken_by_who_holds_what_it_changed),
         cmocka_unit_test(who_holds_anything_else_wants_the_whole),
         cmocka_unit_test(who_has_the_same_was_read_and_takes_the_change_at_once),
         cmocka_unit_test(an_owner_that_missed_a_write_gets_the_confirmed_delta),

@@ -85,11 +85,9 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 /* ---- rewinds ---- */
 
-/* A member that is down may still run release 0.4.0. It could neither vote nor lead here until it is upgraded. */
 bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list) {
     return list->time.ms > expiry_time_plausible_clock(shard).ms + STANDSTILL_MS_MAX &&
-           list->rewind_count < REWINDS_MAX && lanes_all_speak(shard, PROTOCOL_WITH_REWINDS) &&
-           !MUTANT(TIME_STAYS_AHEAD);
+           list->rewind_count < REWINDS_MAX && !MUTANT(TIME_STAYS_AHEAD);
 }
 
 /* The hybrid clock covers keys that were written before their keyspace became linearizable. */

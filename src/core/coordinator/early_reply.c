@@ -22,8 +22,7 @@ static bool needs_one_answer(const struct quorum *quorum) {
 /* The PUT must leave at once by the connection that brought the operation, whose id is valid only there. */
 struct participant *early_reply_candidate(struct shard *shard, struct request *request, size_t object_bytes) {
     const struct source *sender = &request->origin.source;
-    const bool is_suitable = sender->lane != NULL && request->write.round == 1 &&
-                             sender->lane->peer->version >= PROTOCOL_WITH_EARLY_ANSWERS && source_is_heard(sender) &&
+    const bool is_suitable = sender->lane != NULL && request->write.round == 1 && source_is_heard(sender) &&
                              object_bytes < BULK_BYTES && !unsynced_batches_have(shard, request->operation.key) &&
                              has_bare_result(shard, request) && needs_one_answer(&request->quorum);
     return is_suitable ? quorum_find(&request->quorum, sender->lane->peer->member) : NULL;

@@ -122,7 +122,7 @@ static void mark_impaired(struct shard *shard, struct peer *peer, uint32_t lasts
 
 void impairment_greet(struct shard *shard, struct link *link) {
     const uint64_t until_ns = peer_of(shard, shard->self)->impaired_until.ns;
-    if (until_ns > shard_now(shard).ns && !link->lane->is_bulk && link->version >= PROTOCOL_WITH_IMPAIRMENT &&
+    if (until_ns > shard_now(shard).ns && !link->lane->is_bulk &&
         ring_is_local(shard->ring, link->lane->peer->member) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_wake(shard, link);
         message_encode_impaired(&link->output, (uint16_t)((until_ns - shard_now(shard).ns) / NS_PER_MS));
@@ -165,7 +165,6 @@ static void observe(struct impairment *impairment, uint64_t second, const char *
     }
 }
 
-/* A member of release 0.4.0 would go on sending its reads to this node, and expect them to wait for commits there. */
 void impairment_tick(struct shard *shard) {
     struct impairment *impairment = shard->impairment;
     if (ring_replica_count(shard->ring) < 3 || shard->options.is_never_impaired) {
@@ -174,8 +173,7 @@ void impairment_tick(struct shard *shard) {
     }
     observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
     const bool is_lasting = shard->load.disk_is_full || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
-    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting &&
-        lanes_all_speak(shard, PROTOCOL_WITH_IMPAIRMENT) && announce(shard, impairment->symptom)) {
+    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting && announce(shard, impairment->symptom)) {
         for (uint32_t index = 0; index < shard->options.shard_count; index++) {
             if (index != shard->options.shard_index) {
                 message_encode_impaired(mail_output(shard, index), ANNOUNCEMENT_LASTS_MS);

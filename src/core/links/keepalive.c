@@ -59,7 +59,7 @@ bool keepalive_needs_ping(const struct shard *shard, const struct link *link) {
     const bool peer_will_ping = is_first(shard, link) && is_local(shard, link); /* it may not watch other links */
     return shard_has_elapsed(shard, link->last_sent, quiet_ms) ||
            (!peer_will_ping && link->pinged_at.ns == 0 && shard_has_elapsed(shard, link->last_heard, quiet_ms)) ||
-           ((link->pings_open == 0 || (!link->silent && link->version >= PROTOCOL_WITH_TAGS)) &&
+           ((link->pings_open == 0 || !link->silent) &&
             shard_has_elapsed(shard, link->probe_at, is_local(shard, link) ? 0 : REMOTE_PROBE_MS));
 }
 

@@ -528,12 +528,12 @@ static void link_say_ping(struct shard *shard, struct link *link, enum message_k
     ping.knows_median = shard->median_clock.source == MEDIAN_COMPUTED;
     ping.correction_ms = (int64_t)shard_wall(shard).ms - (int64_t)shard->machine_wall.ms;
     link_wake(shard, link);
-    message_encode_ping(&link->output, kind, &ping, MUTANT(PROTOCOL_UNHEEDED) ? shard_protocol(shard) : link->version);
+    message_encode_ping(&link->output, kind, &ping, link->version);
 }
 
 bool link_take_ping(struct shard *shard, struct link *link, const struct frame *frame) {
     struct message_ping ping;
-    if (!message_decode_ping(frame, &ping) || (frame->tagged.size > 0 && link->version < PROTOCOL_WITH_TAGS)) {
+    if (!message_decode_ping(frame, &ping)) {
         shard_trace_peer(shard, TRACE_REFUSED, link->lane->peer->member,
                          "received a ping that does not match the negotiated protocol version");
         link_abandon(shard, link, "protocol version mismatch");

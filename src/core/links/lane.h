@@ -72,7 +72,7 @@ struct peer {
     struct release release; /* from its last HELLO */
     struct peer_health health;
     uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
-    uint64_t echo_ns;       /* the latest round trip; from PROTOCOL_WITH_TAGS on */
+    uint64_t echo_ns;       /* the latest round trip */
     struct instant echoed;
     struct instant impaired_until; /* links/impairment.h; 0: it is not. This node has one too */
     uint64_t bytes_received;

@@ -157,7 +157,7 @@ static void pull_next(struct shard *shard, struct pull *pull) {
         }
         if (choose_source(shard, partition, &source)) {
             *pull = (struct pull){.peer = source, .peer_run = peer_of(shard, source)->run, .alarm.ring = advance};
-            pull->phase = peer_of(shard, source)->version >= PROTOCOL_WITH_INGESTION ? PULL_NODES : PULL_KEYS;
+            pull->phase = PULL_NODES;
             ingestion_init(&pull->ingestion, partition, shard_wall(shard), &pull->alarm);
             filled->state = FILLING_COMING;
             filling->next = (partition.value + 1u) % partitions;
@@ -300,13 +300,12 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
 
 static void serve(struct shard *shard, struct alarm *alarm) {
     struct fill_request *request = CONTAINER_OF(alarm, struct fill_request, alarm);
-    /* Release 0.4.0 merges each batch in one step, so it gets small ones. */
-    const uint32_t pages = peer_of(shard, request->peer)->version >= PROTOCOL_WITH_INGESTION ? 4 : 1;
+    enum { PAGES_PER_BATCH = 4 };
     const struct scan_range range = {STORAGE_OBJECTS,
                                      request->fill.partition,
                                      request->fill.place_from,
                                      UINT64_MAX,
-                                     pages * shard->options.scan_records,
+                                     PAGES_PER_BATCH * shard->options.scan_records,
                                      FILLING_SCAN_BYTES};
     if (!may_serve(shard, request) || !scan_begin(shard, &range, on_scanned, (uintptr_t)request)) {
         on_scanned(shard, &(struct scan_page){.id = (uintptr_t)request, .status = STORAGE_ERROR});

@@ -225,8 +225,8 @@ static void forget_peer_states(struct shard *shard, const struct lane *lane) {
     }
 }
 
-static bool tells_refilling(const struct shard *shard, const struct link *link) {
-    return shard->has_leaders && !shard->recovery->majorities.is_idle && link->version >= PROTOCOL_WITH_REFILLING_STATE;
+static bool tells_refilling(const struct shard *shard) {
+    return shard->has_leaders && !shard->recovery->majorities.is_idle;
 }
 
 static void tell_states(struct shard *shard, struct link *link) {
@@ -237,7 +237,7 @@ static void tell_states(struct shard *shard, struct link *link) {
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct replica_state_entry entry = {{(uint16_t)index}, (enum replica_state)shard->recovery->states[index]};
         if (entry.state == REPLICA_COMPLETE && shard->recovery->majorities.of[index].is_refilling &&
-            tells_refilling(shard, link)) {
+            tells_refilling(shard)) {
             entry.state = REPLICA_REFILLING;
         }
         if (entry.state != REPLICA_COMPLETE && is_for_lane(shard, link->lane, entry.partition) &&
@@ -277,7 +277,7 @@ void recovery_link_up(struct shard *shard, struct link *link) {
     }
     if (shard->recovery->has_untold_changes) {
         recovery_tell_changes(shard);
-    } else if (shard->recovery->incomplete_count > 0 || expects_list || tells_refilling(shard, link)) {
+    } else if (shard->recovery->incomplete_count > 0 || expects_list || tells_refilling(shard)) {
         tell_states(shard, link);
     }
 }

@@ -101,8 +101,7 @@ void sync_requests_clear(struct shard *shard) {
 
 static uint64_t bootstrap_keys(struct shard *shard, const struct sync_request *request) {
     const struct hash_tree *tree = trees_known(shard, request->partition);
-    const bool may_bootstrap = tree != NULL && !filling_is_over(shard, request->partition) &&
-                               peer_of(shard, request->peer)->version >= PROTOCOL_WITH_INGESTION;
+    const bool may_bootstrap = tree != NULL && !filling_is_over(shard, request->partition);
     return may_bootstrap ? 2 * trees_all_keys(tree) + HASH_TREE_SEGMENTS : 0;
 }
 

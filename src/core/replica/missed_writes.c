@@ -70,9 +70,6 @@ void missed_writes_note(struct shard *shard, struct partition partition) {
 }
 
 void missed_writes_notify(struct shard *shard, struct partition partition, struct member_index replica) {
-    if (peer_of(shard, replica)->version < PROTOCOL_WITH_MISSED_WRITES) {
-        return;
-    }
     struct buffer *output = lane_output_even_silent(shard, replica, partition);
     if (output != NULL) {
         message_encode_partition(output, MESSAGE_MISSED, partition);

@@ -216,14 +216,6 @@ static bool has_other_base(struct shard *shard, const struct message_put *put, c
            !digest_equal(put->before, replica_digest(shard, copy->record.object_bytes));
 }
 
-/* Release 0.4.0 can send a delta of elements as values. It covers only what it replaces directly, so a copy that has
- * missed a write must reject it. A delta that arrives twice must not be rejected. */
-static bool is_change_of_another(struct shard *shard, const struct message_put *put, const struct copy *copy,
-                                 const struct object *incoming) {
-    struct object merged;
-    return has_other_base(shard, put, copy) && replica_merged(shard, put->key, copy, incoming, &merged);
-}
-
 /* A proposal that arrives twice must get the same answer twice, or its coordinator could apply a stored command again.
  * The second merge can rewrite this replica's tree nodes, so only the state that replicas share shows whether it is
  * new. */
@@ -250,7 +242,7 @@ static bool rejects_proposal(struct shard *shard, const struct source *source, c
 static bool answers_before_fsync(const struct shard *shard, const struct source *source,
                                  const struct message_put *put) {
     return (put->flags & PUT_CHANGE) != 0 && source->lane != NULL && !source->is_shipment &&
-           source->lane->peer->version >= PROTOCOL_WITH_EARLY_ANSWERS && put_durability(shard, put) == DURABILITY_SYNC;
+           put_durability(shard, put) == DURABILITY_SYNC;
 }
 
 /* `is_admitted`: there is room for the group that it belongs to. */
@@ -394,8 +386,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
         replica_park_message(shard, put.key, replica_on_put, source, buffer_view(&shard->encoded));
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
-    } else if (has_part ? is_old_delta || rejects_proposal(shard, source, &put, &copy, &merge)
-                        : is_change_of_another(shard, &put, &copy, &incoming)) {
+    } else if (is_old_delta || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
     } else if (has_part) {
         shard->replica->puts++;

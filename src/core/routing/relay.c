@@ -15,7 +15,6 @@
 #include "wire/group_message.h"
 #include "wire/two_phase_message.h"
 #include "coordinator/attached_copy.h"
-#include "wire/tagged.h"
 
 enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
 
@@ -197,7 +196,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
         .sent = shard_now(shard),
         .operation = operation,
     };
-    if (!relay->by_mail && shard->peers[relay->target.value].version >= PROTOCOL_WITH_TAGS) {
+    if (!relay->by_mail) {
         attached_copy_add(shard, relay->partition, &message);
     }
     message_encode_operation(output, &message);

@@ -14,14 +14,13 @@
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
 #include "coordinator/coordinator_state.h"
-#include "wire/tagged.h"
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
     if (output != NULL) {
         struct message_result message = {.request = origin->token, .result = *result};
         const struct lane *lane = origin->source.lane;
-        if (result->carries_floors && (lane == NULL || lane->peer->version >= PROTOCOL_WITH_TAGS)) {
+        if (result->carries_floors) {
             message.flushed = &shard->floor.of;
         }
         message_encode_result(output, &message);

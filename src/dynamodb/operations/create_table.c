@@ -39,7 +39,7 @@ void read_billing(struct fields fields, struct table *table) {
 static void read_bucket_count(struct api_call *call, struct table *table) {
     const struct attribute tag = attribute_get(table->tags, BUCKETS_TAG);
     if (!attribute_exists(tag) && call->tables->new_tables_grow) {
-        table->grows = core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_SPLITS);
+        table->grows = true;
     }
     uint64_t count = table->grows ? 1 : BUCKETS_DEFAULT;
     if (!table->grows && attribute_exists(tag) &&

@@ -8,14 +8,6 @@
 /* Some SDKs drop the fraction of a second. A time that is this close to the recovery period counts as its edge. */
 enum { TOLERANCE_US = 1000 * 1000 };
 
-static bool require_upgrade(struct api_call *call) {
-    return core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_HISTORY) ||
-           MUTANT(HISTORY_BEFORE_UPGRADE) ||
-           api_fail(call, API_BACKUPS_UNAVAILABLE,
-                    VIEW("Backups and recovery work only once every member runs a release after 0.4.0; finish the "
-                         "upgrade, and start any member that is down"));
-}
-
 /* ---- the recovery period ---- */
 
 static uint64_t rounded_up_ms(uint64_t time_us) {
@@ -66,7 +58,7 @@ static void edit_recovery(struct api_call *call, struct table *table) {
     const int64_t period =
         field_integer(recovery, "RecoveryPeriodInDays", OPTIONAL, BETWEEN(1, RECOVERY_DAYS_MAX), RECOVERY_DAYS_MAX);
     const uint32_t days = field_bool(recovery, "PointInTimeRecoveryEnabled", false) ? (uint32_t)period : 0;
-    if (table->recovery_days > 0 || (days > 0 && require_upgrade(call))) {
+    if (table->recovery_days > 0 || days > 0) {
         table->recovery_days = days;
         history_note_change(table);
     }
@@ -165,9 +157,7 @@ static bool check_source(struct api_call *call, const struct table *source) {
     if (table_follows_loss(source)) {
         return api_fail(call, API_TABLE_IN_USE, VIEW("The source is being rebuilt after a loss of data; retry later"));
     }
-    if (source->origin.source.size > 0 || source->history_epoch != 0 || require_upgrade(call)) {
-        (void)read_period(call, source);
-    }
+    (void)read_period(call, source);
     return call_is_valid(call);
 }
 

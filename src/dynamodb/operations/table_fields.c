@@ -111,11 +111,6 @@ void read_key_schema(struct fields fields, struct definitions definitions, struc
         key->type = definition != NULL ? definition->type : ATTRIBUTE_MISSING;
         are_defined = are_defined && definition != NULL;
     }
-    if (index_has_multi_attribute_key(index) &&
-        !core_all_known_to_support(call->task.scheduler->core, PROTOCOL_WITH_MULTI_ATTRIBUTE_KEYS)) {
-        (void)api_check(call, VIEW("A key of an index can have several attributes only once every member runs a "
-                                   "release after 0.4.0; finish the upgrade, and start any member that is down"));
-    }
     if (!are_defined) {
         (void)api_check(call,
                         FORMAT(call->arena,
@@ -247,13 +242,8 @@ void read_tags(struct fields fields, enum presence presence, struct table *table
     if (attribute_count(table->tags) > TAGS_MAX) {
         (void)api_check(fields.call, VIEW(INVALID_PARAMETER "A table can have at most 50 tags"));
     }
-    if (!table->grows && view_equal(attribute_get(table->tags, BUCKETS_TAG).bytes, VIEW("auto"))) {
+    if (view_equal(attribute_get(table->tags, BUCKETS_TAG).bytes, VIEW("auto"))) {
         table->grows = true;
-        if (!core_all_known_to_support(fields.call->task.scheduler->core, PROTOCOL_WITH_SPLITS) &&
-            !MUTANT(GROWS_BEFORE_UPGRADE)) {
-            (void)api_check(fields.call, VIEW("A table can grow only once every member runs a release after 0.4.0; "
-                                              "finish the upgrade, and start any member that is down"));
-        }
     }
 }
 

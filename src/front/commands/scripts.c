@@ -159,8 +159,7 @@ static bool may_send_hash(const struct call *call, struct view text, const struc
     enum { TEXT_BYTES_MIN = 512 };
     const struct shard *core = call->front->port.core;
     return text.size >= TEXT_BYTES_MIN && calls_by_name(call) && plan->route == TRANSACTION_FORWARDED &&
-           plan->operation.value.size <= 2 * text.size && core != NULL &&
-           core_all_support(core, PROTOCOL_WITH_SCRIPT_HASHES);
+           plan->operation.value.size <= 2 * text.size && core != NULL;
 }
 
 /* Writes the error if the script does not compile. Scripts run in other Lua states, so this one is kept small. */

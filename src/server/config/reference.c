@@ -179,8 +179,7 @@ static const struct description network[] = {
              "the permission for ten minutes."},
     {"dynamodb-tables-grow",
      .text = "With `yes`, a new table without the tag `gramme:buckets` starts with one bucket, which splits as the "
-             "table grows. The shards of its stream then close and have children. A table still gets 64 fixed buckets "
-             "while any member may run release 0.4.0. Use the same value on all nodes."},
+             "table grows. The shards of its stream then close and have children. Use the same value on all nodes."},
     {"dynamodb-encrypted-disks",
      .text = "Declares that you have encrypted the disks of all nodes, for example with LUKS. Gramme neither encrypts "
              "nor checks them. Only with `yes-i-know` does `DescribeTable` report `SSEDescription`, for tables with an "

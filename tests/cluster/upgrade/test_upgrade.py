@@ -20,7 +20,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 13 if binary == NEXT else 12
+    return 14 if binary == NEXT else 13
 
 
 def check_links(cluster):

@@ -87,7 +87,7 @@ def upgrade_under_load(cluster, protocol, steps, local_nodes, *home):
         wait_until(lambda node=node: shoppers[0].is_complete_at(node), "every region has all orders")
         assert shoppers[1].is_complete_at(node)
         log = node.log_text()
-        assert f"protocol={protocol}" in log and "protocol=12" in log, log
+        assert f"protocol={protocol}" in log and "protocol=13" in log, log
         assert "level=error" not in log and "corrupt frame" not in log and "negotiated protocol" not in log, log
     print(f"{sum(len(worker.paid) for worker in workers)} transfers and "
           f"{sum(len(shopper.acknowledged) for shopper in shoppers)} orders were acknowledged")

@@ -113,7 +113,7 @@ def test_a_node_that_upgrades_alone_is_refused_and_can_go_back():
             assert node.stop() == 0
             node.binary = BINARY
             node.start()
-            eventually(lambda log=node.log_text: "upgrade all nodes to 0.4.0 first" in log(), 30, "the cause is logged")
+            eventually(lambda log=node.log_text: "upgrade all nodes to 0.5.0 first" in log(), 30, "the cause is logged")
             restart(node, OLD)
             assert contents(node, "paged") == wanted
 

@@ -1,40 +1,27 @@
-"""A rolling upgrade from the real release 0.4.0, whose program GRAMME_0_4_0 names. `make upgrading` builds it."""
+"""Upgrades from the real release 0.4.0, whose program GRAMME_0_4_0 names. `make upgrading` builds it."""
 
 import os
-import shutil
 import sys
 from unittest import mock
 
 import harness
-from backup.test_backup import Folder, address, gramme
 from harness import BINARY, Cluster, run_tests
 from support.dynamodb_client import Client, canonical, item
-from upgrade.under_load import SETTINGS, upgrade_one_region_with_a_rollback, upgrade_two_regions
+from upgrade.full_stop import upgrade_by_a_full_stop
+from upgrade.under_load import SETTINGS, upgrade_under_load
 
 OLD = os.environ["GRAMME_0_4_0"]
-PROTOCOL = 11
+NEIGHBOUR = os.environ["GRAMME_0_5_0"]
 
 
-def test_one_region_with_a_rollback():
-    upgrade_one_region_with_a_rollback(OLD, PROTOCOL)
+def test_single_nodes_are_refused_and_a_stopped_cluster_upgrades():
+    upgrade_by_a_full_stop(OLD)
 
 
-def test_two_regions():
-    upgrade_two_regions(OLD, PROTOCOL)
-
-
-def test_an_empty_node_asks_a_seed_of_the_other_release():
-    for seed_binary, node_binary in ((OLD, BINARY), (BINARY, OLD)):
-        with mock.patch.object(harness, "BINARY", OLD), Cluster(2, settings=SETTINGS) as cluster:
-            seed, node = cluster.nodes
-            seed.ask("SET", "kept", "value")
-            assert seed.stop() == 0 and node.stop() == 0
-            shutil.rmtree(node.folder)
-            cluster.write_config(node, {}, [seed])
-            seed.binary, node.binary = seed_binary, node_binary
-            cluster.start()
-            cluster.wait_in_sync()
-            assert node.ask("GET", "kept") == b"value"
+def test_a_rolling_upgrade_through_0_5_0():
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(3, settings=SETTINGS, dynamodb=True) as cluster:
+        steps = [(node, program) for program in (NEIGHBOUR, BINARY) for node in cluster.nodes]
+        upgrade_under_load(cluster, 11, steps, cluster.nodes)
 
 
 def test_old_iterators_work_while_the_table_grows():
@@ -61,28 +48,6 @@ def test_old_iterators_work_while_the_table_grows():
         assert not all("NextShardIterator" in page for page in pages), "the split has closed a shard"
         new.put_all("logged", items[20:])
         assert canonical(new.replay_stream("logged")) == canonical(items)
-
-
-def test_a_rollback_after_recovery_and_an_export():
-    with Folder() as folder, Cluster(1, settings=SETTINGS, dynamodb=True) as cluster:
-        node = cluster.nodes[0]
-        items = [item(id=number) for number in range(30)]
-        new = Client(node)
-        new.create("orders", ["id"], {"id": "N"}, buckets=2)
-        for is_enabled, written in ((True, items[:10]), (False, items[10:20])):
-            new.UpdateContinuousBackups(TableName="orders",
-                                        PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": is_enabled})
-            new.put_all("orders", written)
-        assert gramme("export", f"{folder}/s3", "--table", "orders", address(cluster)).returncode == 0
-        assert new.ListBackups(BackupType="ALL")["BackupSummaries"] == []
-        assert node.stop() == 0
-        node.binary = OLD
-        node.start()
-        cluster.wait_ready(30, [node])
-        old = Client(node)
-        old.put_all("orders", items[20:])
-        assert old.ListTables()["TableNames"] == ["orders"]
-        assert canonical(old.items("Scan", TableName="orders")) == canonical(items)
 
 
 if __name__ == "__main__":

@@ -59,12 +59,11 @@ static void fields_that_are_longer_than_their_message_are_corrupt(void **state) 
     frame_reader_release(&reader);
 }
 
-static void a_ping_has_its_fields_only_if_the_peer_can_skip_them(void **state) {
+static void a_ping_has_its_fields_in_every_version(void **state) {
     (void)state;
     const struct message_ping sent = {
         .wall = {1000}, .now = {2}, .echo = {3}, .knows_median = true, .correction_ms = -4};
     for (int version = PROTOCOL_VERSION_LEAST; version <= PROTOCOL_VERSION_NEXT; version++) {
-        const bool has_fields = version >= PROTOCOL_WITH_TAGS;
         struct frame_reader reader = {0};
         struct buffer frames = {0};
         struct frame frame;
@@ -73,8 +72,8 @@ static void a_ping_has_its_fields_only_if_the_peer_can_skip_them(void **state) {
         assert_int_equal(read_first(&reader, &frames, &frame), FRAME_READY);
         assert_true(message_decode_ping(&frame, &ping));
         assert_int_equal(ping.now.ns, 2);
-        assert_int_equal(ping.echo.ns, has_fields ? 3 : 0);
-        assert_true(ping.knows_median == has_fields && ping.correction_ms == (has_fields ? -4 : 0));
+        assert_int_equal(ping.echo.ns, 3);
+        assert_true(ping.knows_median && ping.correction_ms == -4);
         buffer_release(&frames);
         frame_reader_release(&reader);
     }
@@ -127,7 +126,7 @@ int main(void) {
         cmocka_unit_test(fields_are_found_among_unknown_ones),
         cmocka_unit_test(fields_can_cross_the_end_of_a_frame),
         cmocka_unit_test(fields_that_are_longer_than_their_message_are_corrupt),
-        cmocka_unit_test(a_ping_has_its_fields_only_if_the_peer_can_skip_them),
+        cmocka_unit_test(a_ping_has_its_fields_in_every_version),
         cmocka_unit_test(flush_timestamps_leave_the_body_of_a_result_unchanged),
         cmocka_unit_test(a_member_record_skips_unknown_fields),
     };
