@@ -302,6 +302,7 @@ struct member_view {
     bool is_suspect;
     bool is_dead;
     bool is_entry_candidate; /* it could become the entry node */
+    uint16_t protocol;       /* of the last connection to it; 0: there has been none */
 };
 
 /* The node of this region that clients with a single address should use (members/entry_node.h). */

@@ -77,6 +77,7 @@ void front_free(struct front *front) {
     resp_parser_release(&front->lookahead);
     buffer_release(&front->line);
     buffer_release(&front->sentinel.asked_names);
+    buffer_release(&front->sentinel.asking_hosts);
     buffer_release(&front->sentinel.members);
     buffer_release(&front->report.entries);
     struct pool memory = front->memory;

@@ -1,7 +1,6 @@
 #include "front/node_names.h"
 
-struct node_address node_address_parse(const char *text, uint32_t port_offset) {
-    struct view whole = view_of_string(text);
+struct node_address node_address_split(struct view whole) {
     size_t colon = whole.size;
     while (colon > 0 && whole.data[colon - 1] != ':') {
         colon--;
@@ -12,8 +11,14 @@ struct node_address node_address_parse(const char *text, uint32_t port_offset) {
     }
     uint64_t port = 0;
     if (view_to_uint64(view_slice(whole, colon, whole.size - colon), &port)) {
-        address.port = port + port_offset;
+        address.port = port;
     }
+    return address;
+}
+
+struct node_address node_address_parse(const char *text, uint32_t port_offset) {
+    struct node_address address = node_address_split(view_of_string(text));
+    address.port += address.port != 0 ? port_offset : 0;
     return address;
 }
 

@@ -10,7 +10,8 @@ struct node_address {
     uint64_t port;
 };
 
-/* Takes "host:port" or "[v6]:port", which the configuration has checked. */
+/* Takes "host:port" or "[v6]:port". */
+struct node_address node_address_split(struct view whole);
 struct node_address node_address_parse(const char *text, uint32_t port_offset);
 
 enum { NODE_NAME_BYTES = 40 };

@@ -13,12 +13,12 @@ enum { ANNOUNCEMENT_DELAY_MS = 500 };
 
 /* ---- names ---- */
 
-static bool has_configured_names(const struct front *front) {
+bool sentinel_has_configured_names(const struct front *front) {
     return front->options.sentinel_names[0] != '\0';
 }
 
 struct view sentinel_configured_names(const struct front *front) {
-    return has_configured_names(front) ? view_of_string(front->options.sentinel_names) : VIEW("mymaster");
+    return sentinel_has_configured_names(front) ? view_of_string(front->options.sentinel_names) : VIEW("mymaster");
 }
 
 bool sentinel_next_name(struct view *names, struct view *ret_name) {
@@ -69,7 +69,7 @@ void sentinel_remember_name(struct front *front, struct view name) {
 }
 
 bool sentinel_is_in_use(const struct front *front) {
-    return has_configured_names(front) || buffer_size(&front->sentinel.asked_names) > 0;
+    return sentinel_has_configured_names(front) || buffer_size(&front->sentinel.asked_names) > 0;
 }
 
 /* ---- announcements ---- */

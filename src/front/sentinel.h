@@ -22,7 +22,8 @@ struct announced_node {
 };
 
 struct sentinel {
-    struct buffer asked_names; /* each with a comma after it, the latest last */
+    struct buffer asked_names;  /* each with a comma after it, the latest last */
+    struct buffer asking_hosts; /* a u64 hash of each, the latest first (sentinel_clients.h) */
     struct announced_node master;
     struct buffer members; /* a struct announced_node for each member */
 };
@@ -30,6 +31,7 @@ struct sentinel {
 enum sentinel_role sentinel_role_of(const struct shard *core, struct member_index member);
 /* Whether names are configured, or a client has asked a node of the region for a master or its replicas. */
 bool sentinel_is_in_use(const struct front *front);
+bool sentinel_has_configured_names(const struct front *front);
 /* The setting `sentinel-names`, or its default. */
 struct view sentinel_configured_names(const struct front *front);
 /* Takes the next name off a list with commas. Returns false after the last. */

@@ -8,6 +8,7 @@
 #include "front/latency.h"
 #include "front/lookup.h"
 #include "front/monitors.h"
+#include "front/sentinel_clients.h"
 #include "wire/listing_message.h"
 
 /* ---- asking ---- */
@@ -189,7 +190,7 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
         write_u64(answer, unblock(front, &question, &(struct turn){now, wall, arena}));
         break;
     case THREAD_MASTER_NAME:
-        sentinel_remember_name(front, read_bytes(&question, reader_left(&question)));
+        sentinel_clients_take_report(front, read_bytes(&question, reader_left(&question)));
         break;
     case THREAD_SETTING:
         while (reader_left(&question) > 0 && !question.failed) {

@@ -33,7 +33,7 @@ enum thread_question {
     THREAD_LONG_FUNCTION,  /* commands/functions.h */
     THREAD_LIBRARY_WANTED, /* likewise */
     THREAD_COMMITS,        /* a commit_poll; the shard answers, not its front (queries/commit_polls.h) */
-    THREAD_MASTER_NAME,    /* a name that a Sentinel client has asked for (front/sentinel.h) */
+    THREAD_MASTER_NAME,    /* what a Sentinel client has asked for (front/sentinel_clients.h) */
     THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
     THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
 };

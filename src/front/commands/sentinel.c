@@ -3,6 +3,8 @@
 #include "front/sentinel.h"
 
 #include "front/node_names.h"
+#include "front/sentinel_clients.h"
+#include "front/session.h"
 #include "front/table_parts.h"
 #include "front/threads.h"
 
@@ -126,8 +128,8 @@ static void list_all_but(const struct shard *core, struct member_index omitted, 
 /* ---- the master ---- */
 
 static struct view shared_name(const struct pending *pending) {
-    const struct view question = blob_view(&pending->extra);
-    return view_slice(question, 1, question.size - 1);
+    struct view report = view_from(blob_view(&pending->extra), 1);
+    return view_take_until(&report, ' ');
 }
 
 /* These three reply even if some threads have not learned the name. */
@@ -157,8 +159,8 @@ static void finish_replicas(struct answer *answer) {
 static void share_name(struct call *call, const struct pending_kind *kind) {
     struct buffer *question = &call->front->encoding;
     buffer_clear(question);
-    write_u8(question, THREAD_MASTER_NAME);
-    buffer_append_view(question, sentinel_name_is_plain(call->arguments[2]) ? call->arguments[2] : VIEW("mymaster"));
+    const struct view name = sentinel_name_is_plain(call->arguments[2]) ? call->arguments[2] : VIEW("mymaster");
+    sentinel_clients_write_report(call->front, name, session_address(call->session), question);
     call_ask_all_threads(call, kind, SHARE_NAME_MS, buffer_view(question));
 }
 
@@ -220,7 +222,8 @@ static void run_check_quorum(struct call *call) {
  * role to learn whether a node accepts writes, so INFO and HELLO always report a master. */
 static void run_role(struct call *call) {
     const struct shard *core = call->front->port.core;
-    const bool follows_sentinel = sentinel_is_in_use(call->front) && !call->session->redirects;
+    const bool follows_sentinel =
+        !call->session->redirects && sentinel_clients_include(call->front, session_address(call->session));
     const enum sentinel_role role =
         follows_sentinel ? sentinel_role_of(core, core_cluster(core).self) : SENTINEL_UNLISTED;
     if (role == SENTINEL_REPLICA || role == SENTINEL_REPLICA_DOWN) {
@@ -240,7 +243,7 @@ static void run_role(struct call *call) {
 }
 
 #define ANY_NAME     "Accepts any name."
-#define ALL_OTHERS   "Lists the region's other nodes. Their `ROLE` is `slave`, but they accept writes too."
+#define ALL_OTHERS   "Lists the region's other nodes. They accept writes too."
 #define SENTINEL_ROW SETUP_FLAGS, GROUP_CONNECTION, NO_KEYS, NULL
 
 static const struct command sentinel_table[] = {
@@ -268,8 +271,8 @@ static const struct command sentinel_rows[] = {
      UNDOCUMENTED, PARENT_OF(sentinel_table)},
     {"role", run_role, 1, SETUP_FLAGS | COMMAND_FAST | COMMAND_ACL_ADMIN, GROUP_SERVER, NO_KEYS, NULL, "2.8.12",
      "Reports the role that Sentinel clients expect of this node", COST_CONSTANT,
-     "Every node is a `master` until the region has [Sentinel clients](../guide/sentinel.md#reading-from-replicas). "
-     "All but the entry node then report `slave` on their ordinary port, and still accept writes.",
+     "Reports `master`. To the hosts of [Sentinel clients](../guide/sentinel.md#reading-from-replicas), all but the "
+     "entry node report `slave` on their ordinary port, and still accept writes.",
      LEAF},
 };
 

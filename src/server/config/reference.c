@@ -208,7 +208,8 @@ static const struct description network[] = {
              "[Compatibility](../guide/compatibility.md#the-reported-mode)."},
     {"sentinel-names", .syntax = "sentinel-names NAME[,NAME...]", .default_text = "`mymaster`",
      .text = "The master names that `SENTINEL MASTERS` lists and that `+switch-master` always announces. Add the names "
-             "that your [Sentinel clients](../guide/sentinel.md) use, on all nodes."},
+             "that your [Sentinel clients](../guide/sentinel.md) use, on all nodes. With this setting, `ROLE` is "
+             "`slave` for all clients, except on the entry node."},
     {"ordering",
      .text =
          "How closely the [order of commands](../guarantees.md#like-one-redis-server) follows one Redis server. `bulk` "
