@@ -1,5 +1,6 @@
 #include "tables/growth.h"
 
+#include "items/text.h"
 #include "base/mutant.h"
 #include "ring/regions.h"
 #include "tables/history.h"
@@ -103,6 +104,27 @@ struct bucket_size *buckets_measure(struct task *task, const struct table *table
 static bool may_split(const struct table *table) {
     const struct attribute tag = attribute_get(table->tags, BUCKETS_TAG);
     return table->grows && (!attribute_exists(tag) || view_equal(tag.bytes, VIEW("auto")));
+}
+
+struct view table_layout(const struct table *table, struct arena *arena) {
+    return may_split(table) ? VIEW("auto") : text_of_integer(arena, table_buckets(table));
+}
+
+bool table_set_layout(struct table *table, struct view layout) {
+    const bool grows = view_equal(layout, VIEW("auto"));
+    uint64_t count = 1;
+    if (!grows && (!view_to_uint64(layout, &count) || count < 1 || count > BUCKETS_MAX)) {
+        return false;
+    }
+    table->grows = grows;
+    table->bucket_count = (uint32_t)count;
+    return true;
+}
+
+void growth_inherit_stop(struct table *table, const struct table *source, struct arena *arena) {
+    if (source->grows && !may_split(source)) {
+        table->tags = attribute_map_with(table->tags, BUCKETS_TAG, attribute_get(source->tags, BUCKETS_TAG), arena);
+    }
 }
 
 bool growth_has_new_rules(const struct table *old, const struct table *new) {

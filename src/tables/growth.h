@@ -22,6 +22,13 @@ struct bucket_size {
 struct bucket_size *buckets_measure(struct task *task, const struct table *table, const struct table_index *index,
                                     const uint32_t *runs);
 
+/* A *layout* is `auto` or a number of fixed buckets, as in BUCKETS_TAG. */
+struct view table_layout(const struct table *table, struct arena *arena);
+/* For a table that has yet to be created. Returns false, and changes nothing, if the layout is invalid. */
+bool table_set_layout(struct table *table, struct view layout);
+/* A restored table gets no tags, except the one that has stopped the growth of its source. */
+void growth_inherit_stop(struct table *table, const struct table *source, struct arena *arena);
+
 /* Whether a change of the tags can make buckets split. */
 bool growth_has_new_rules(const struct table *old, const struct table *new);
 

@@ -2,6 +2,7 @@
 
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
+#include "tables/growth.h"
 
 static bool index_comes_after_items(const struct table_index *index) {
     return index_is_live_global(index) && index->added_in != 0;
@@ -85,6 +86,9 @@ const char *definition_create(struct remote *remote, const struct table *table, 
     write_indexes(&json, VIEW("LocalSecondaryIndexes"), &initial, INDEX_LOCAL, arena);
     write_indexes(&json, VIEW("GlobalSecondaryIndexes"), &initial, INDEX_GLOBAL, arena);
     write_tags(&json, table);
+    if (table->bucket_count > 0) {
+        json_text(&json, VIEW("GrammeLayout"), table_layout(table, arena));
+    }
     write_settings_request(&json, table, table_primary(table), arena);
     return change(remote, "CreateTable", &json, arena);
 }

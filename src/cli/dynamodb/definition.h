@@ -5,7 +5,7 @@
 
 #include "cli/dynamodb/requests.h"
 
-/* Leaves out what the other steps add. */
+/* Leaves out what the other steps add. With a `bucket_count` of 0, the table gets the cluster's default layout. */
 const char *definition_create(struct remote *remote, const struct table *table, struct arena *arena);
 const char *definition_enable_ttl(struct remote *remote, const struct table *table, struct arena *arena);
 /* Builds the global indexes that were added to an existing table. Call it after writing the items: an older item may

@@ -36,18 +36,17 @@ void read_billing(struct fields fields, struct table *table) {
     }
 }
 
-static void read_bucket_count(struct api_call *call, struct table *table) {
+/* Restores and imports pass the original's layout in a field that DynamoDB lacks. A valid tag overrides it. */
+static void read_layout(struct api_call *call, struct table *table) {
     const struct attribute tag = attribute_get(table->tags, BUCKETS_TAG);
-    if (!attribute_exists(tag) && call->tables->new_tables_grow) {
-        table->grows = true;
+    const struct view original = field_string(fields_of(call), "GrammeLayout", OPTIONAL, AT_LEAST(1));
+    if (!attribute_exists(tag) && original.size == 0) {
+        table->grows = call->tables->new_tables_grow;
+        table->bucket_count = table->grows ? 1 : BUCKETS_DEFAULT;
+    } else if (!table_set_layout(table, tag.bytes) && !table_set_layout(table, original)) {
+        (void)api_check(call, FORMAT(call->arena, INVALID_PARAMETER "% must be a number from 1 to 1024, or auto",
+                                     original.size > 0 ? VIEW("GrammeLayout") : VIEW("The tag gramme:buckets")));
     }
-    uint64_t count = table->grows ? 1 : BUCKETS_DEFAULT;
-    if (!table->grows && attribute_exists(tag) &&
-        (!view_to_uint64(tag.bytes, &count) || count < 1 || count > BUCKETS_MAX)) {
-        (void)api_check(call,
-                        VIEW(INVALID_PARAMETER "The tag gramme:buckets must be a number from 1 to 1024, or auto"));
-    }
-    table->bucket_count = (uint32_t)count;
 }
 
 static bool read_table(struct api_call *call, struct table *table) {
@@ -68,7 +67,7 @@ static bool read_table(struct api_call *call, struct table *table) {
     (void)read_stream(fields, &table->stream);
     (void)read_settings(fields, table);
     read_tags(fields, OPTIONAL, table);
-    read_bucket_count(call, table);
+    read_layout(call, table);
     if (definitions_of_table(table, call->arena).count != definitions.count) {
         (void)api_check(call, table->index_count == 1
                                   ? VIEW(INVALID_PARAMETER

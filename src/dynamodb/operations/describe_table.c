@@ -244,6 +244,9 @@ void write_table_description(struct api_call *call, struct view name, const stru
     if (!table_is_provisioned(table)) {
         json_as_is(output, VIEW("BillingModeSummary"), VIEW("{\"BillingMode\":\"PAY_PER_REQUEST\"}"));
     }
+    if (field_bool(fields_of(call), "GrammeBuckets", false)) {
+        json_text(output, VIEW("GrammeLayout"), table_layout(table, call->arena));
+    }
     write_stream(call, VIEW("StreamSpecification"), table);
     if (table->origin.source.size > 0) {
         write_restore_summary(call, table);

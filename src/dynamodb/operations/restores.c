@@ -3,6 +3,7 @@
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
+#include "tables/growth.h"
 #include "tables/rebuild.h"
 
 /* Some SDKs drop the fraction of a second. A time that is this close to the recovery period counts as its edge. */
@@ -240,6 +241,7 @@ static bool restore(struct api_call *call, struct view name, struct table *sourc
         read_billing(overrides, table);
     }
     table->echoed = model->echoed;
+    growth_inherit_stop(table, model, call->arena);
     (void)read_settings(overrides, table);
     add_indexes(overrides, INDEX_LOCAL, model, table);
     const uint32_t first_global = table->index_count;
