@@ -100,6 +100,7 @@ static const char *const shared_settings[] = {
     "previous-cluster-secret",
     "dynamodb-secret",
     "dynamodb-tables-grow",
+    "dynamodb-strict-transaction-size",
     "tls-clients",
     "tls-auth-clients",
     "tls-auth-clients-user",

@@ -273,6 +273,10 @@ void service_let_new_tables_grow(struct service *service, bool grow) {
     service->tables.new_tables_grow = grow;
 }
 
+void service_limit_stored_bytes(struct service *service, bool limits) {
+    service->tables.notes.limits_stored_bytes = limits;
+}
+
 void service_observe(struct service *service, call_observer *observe, void *self) {
     service->observe = observe;
     service->observer = self;

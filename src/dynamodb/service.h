@@ -77,6 +77,7 @@ struct api_caller {
 struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks);
 void service_free(struct service *service);
 void service_let_new_tables_grow(struct service *service, bool grow);
+void service_limit_stored_bytes(struct service *service, bool limits);
 
 /* Copies what it needs of the request. Returns NULL if it has replied already. */
 struct api_call *service_call(struct service *service, const struct api_request *request,

@@ -28,6 +28,7 @@ struct dynamodb_options {
     table_change_logger *log_change; /* may be NULL */
     bool has_encrypted_disks;        /* as the operator has declared */
     bool new_tables_grow;
+    bool limits_stored_bytes; /* of a transaction */
 };
 
 /* The front's options need nothing that the core's have too. The assembly must not move afterwards. */

@@ -104,7 +104,8 @@ struct config {
     char listen_dynamodb[MEMBER_ADDRESS_SIZE]; /* empty: the DynamoDB API is off */
     uint32_t dynamodb_port;                    /* of that address */
     bool has_encrypted_disks;
-    int new_tables_grow; /* 0 or 1 */
+    int new_tables_grow;         /* 0 or 1 */
+    int strict_transaction_size; /* 0 or 1 */
     struct secret dynamodb_secret;
     bool has_dynamodb_secret;
     char dynamodb_cors_origins[CONFIG_PATH_SIZE]; /* separated by commas */

@@ -42,6 +42,7 @@ struct dynamodb_options dynamodb_options_of(struct loop *loop) {
         .serves = config->listen_dynamodb[0] != '\0',
         .has_encrypted_disks = config->has_encrypted_disks,
         .new_tables_grow = config->new_tables_grow != 0,
+        .limits_stored_bytes = config->strict_transaction_size != 0,
         .log_change = log_table_change,
         .driver = {.self = loop,
                    .wake = driver_wake,

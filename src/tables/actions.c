@@ -18,6 +18,8 @@
 /* A token implies the limit without WANTS_LIMIT, so that the digest of the actions is the same in every release. */
 enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
+/* How many copies of its items a run holds in memory. */
+enum { COPIES = 3 };
 
 static struct view bucket_key_of(const struct action *action, struct arena *arena) {
     const struct table_index *primary = table_primary(action->table);
@@ -141,7 +143,7 @@ struct run {
     size_t count;
     struct bucket **buckets;
     size_t bucket_count;
-    bool is_limited;
+    bool limits_stored_bytes;
     bool wants_outbox;
     size_t item_bytes;
     bool has_changes;
@@ -179,7 +181,6 @@ static bool decode(struct run *run) {
                                 .table = tables[table],
                                 .wants_old = (wants & WANTS_OLD) != 0,
                                 .wants_new = (wants & WANTS_NEW) != 0};
-        run->is_limited = run->token.size > 0 || (wants & WANTS_LIMIT) != 0;
         run->wants_outbox = (wants & WANTS_OUTBOX) != 0;
         action.item = attribute_read(&reader);
         action.condition = expression_read(&reader, arena);
@@ -290,6 +291,32 @@ static bool assign_bucket(struct run *run, struct step *first) {
     return writes;
 }
 
+/* A short update or a deletion of a large item can write far more than its request has. An item that has yet to be read
+ * counts with the largest size. */
+static bool reserve_memory(const struct run *run) {
+    size_t bytes = 0;
+    for (const struct step *step = run->steps; step < run->steps + run->count; step++) {
+        const struct action *action = &step->action;
+        const size_t size = step->is_evaluated ? action->result.size : ITEM_BYTES_MAX;
+        bytes += size * (action->kind < ACTION_CHECK ? 1 + actions_derived_rows(action->table) : 1);
+    }
+    return execution_reserve(run->call->execution, bytes);
+}
+
+/* Returns false if the run has been refused, or must wait for memory before it reads more. */
+static bool admit_large_items(const struct run *run) {
+    struct execution *execution = run->call->execution;
+    if (run->limits_stored_bytes) {
+        return execution_refuse(execution, REASON_LIMIT, VIEW("ERR " ACTIONS_TOO_LARGE));
+    }
+    if (COPIES * run->item_bytes > execution_free_bytes(execution)) {
+        return execution_refuse(
+            execution, REASON_LIMIT,
+            VIEW("ERR The stored items exceed a third of script-memory-limit; use fewer items at a time"));
+    }
+    return reserve_memory(run);
+}
+
 /* Evaluates `first` and the next few steps of its bucket, so that a run that is too large ends before it reads all. */
 static enum bucket_status evaluate_from(struct run *run, struct step *first) {
     const struct program_call *call = run->call;
@@ -319,26 +346,15 @@ static enum bucket_status evaluate_from(struct run *run, struct step *first) {
         steps[i]->is_evaluated = true;
         run->item_bytes += result->verdict == ACTION_SUCCEEDS ? result->size : attribute_item_size(result->old);
     }
-    if (run->is_limited && run->item_bytes > ACTIONS_BYTES_MAX) {
-        (void)execution_refuse(call->execution, REASON_LIMIT, VIEW("ERR " ACTIONS_TOO_LARGE));
+    if (status == BUCKET_DONE && run->item_bytes > ACTIONS_BYTES_MAX && !admit_large_items(run)) {
         return BUCKET_BROKEN;
     }
     return status == BUCKET_DONE && may_throttle && bucket_is_throttled(first->bucket) ? BUCKET_THROTTLED : status;
 }
 
-/* A short update or a deletion of a large item can write far more than its request has. */
-static bool reserve_memory(const struct run *run) {
-    size_t bytes = 0;
-    for (const struct step *step = run->steps; step < run->steps + run->count; step++) {
-        const struct action *action = &step->action;
-        bytes += action->result.size * (action->kind < ACTION_CHECK ? 1 + actions_derived_rows(action->table) : 1);
-    }
-    return execution_reserve(run->call->execution, bytes);
-}
-
 /* Indexes and the stream multiply the items. A bucket's rows must fit into one intent of the core. */
 static enum bucket_status change_items(struct run *run) {
-    enum { BUCKET_BYTES_MAX = 30 * 1024 * 1024, COPIES = 3 };
+    enum { BUCKET_BYTES_MAX = 30 * 1024 * 1024 };
     struct execution *execution = run->call->execution;
     size_t bytes = 0;
     history_share_time(run->buckets, run->bucket_count);
@@ -349,8 +365,7 @@ static enum bucket_status change_items(struct run *run) {
         const size_t after = buffer_size(&step->bucket->changes);
         bytes += after - before;
         run->has_changes = bytes > 0;
-        if (run->is_limited && run->count > 1 &&
-            (after > BUCKET_BYTES_MAX || COPIES * bytes > execution_free_bytes(execution))) {
+        if (run->count > 1 && (after > BUCKET_BYTES_MAX || COPIES * bytes > execution_free_bytes(execution))) {
             (void)execution_refuse(execution, REASON_LIMIT,
                                    VIEW("ERR With their index rows and stream records, the items exceed a third of "
                                         "script-memory-limit, or 30 MiB in one bucket; write fewer items at a time"));
@@ -383,8 +398,8 @@ static void close_bucket(const struct run *run, struct bucket *bucket, bool writ
     }
 }
 
-void actions_run(const struct program_call *call, struct delivered_marks *marks) {
-    struct run run = {.call = call};
+void actions_run(const struct program_call *call, struct delivered_marks *marks, bool limits_stored_bytes) {
+    struct run run = {.call = call, .limits_stored_bytes = limits_stored_bytes};
     if (!decode(&run)) {
         program_refuse_malformed(call);
         return;

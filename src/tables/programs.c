@@ -232,7 +232,7 @@ static void run(void *self, const struct program_call *call) {
     switch ((enum table_program)call->message->kind) {
     case PROGRAM_ACTIONS:
         ++*runs;
-        actions_run(call, &notes->marks);
+        actions_run(call, &notes->marks, notes->limits_stored_bytes);
         break;
     case PROGRAM_UPKEEP:
         upkeep_run(call, &notes->marks);

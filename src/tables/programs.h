@@ -17,6 +17,7 @@ struct program_notes {
     uint32_t
         runs[LOAD_SLOTS]; /* since the last sweep. A bucket that shares its slot may split earlier than it needs to */
     uint8_t busy_sweeps[LOAD_SLOTS]; /* in a row */
+    bool limits_stored_bytes;        /* dynamodb-strict-transaction-size */
 };
 
 static inline size_t load_slot(struct view bucket_key) {
@@ -36,7 +37,7 @@ static inline enum bucket_status program_status(struct view reply) {
 
 /* ---- actions: they all take effect, or none does (actions.c) ---- */
 
-/* The bytes are those of all items, as they are stored or as they would be. More are refused with REASON_LIMIT. */
+/* DynamoDB's limits on a transaction. */
 enum { ACTIONS_MAX = 100, ACTIONS_BYTES_MAX = 4 * 1024 * 1024 };
 
 #define ACTIONS_TOO_LARGE "Transaction request cannot be larger than 4 MB"
@@ -74,7 +75,9 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
 uint32_t actions_derived_rows(const struct table *table);
 /* For BUCKET_DONE and BUCKET_REJECTED. Returns false if the reply is malformed. */
 bool actions_take_reply(struct action *const *actions, size_t count, struct view reply);
-void actions_run(const struct program_call *call, struct delivered_marks *marks);
+/* Items that do not fit into memory are refused with REASON_LIMIT. With `limits_stored_bytes`, so are those that exceed
+ * ACTIONS_BYTES_MAX together, as they are stored or as they would be. */
+void actions_run(const struct program_call *call, struct delivered_marks *marks, bool limits_stored_bytes);
 
 /* ---- upkeep: one step of a bucket's background work (upkeep.c) ---- */
 

@@ -185,6 +185,11 @@ static const struct description network[] = {
              "nor checks them. Only with `yes-i-know` does `DescribeTable` report `SSEDescription`, for tables with an "
              "`SSESpecification`. The KMS key in it is never used. Use the same value on all nodes. Terraform asks KMS "
              "about such tables, so point its `kms` endpoint at Gramme too."},
+    {"dynamodb-strict-transaction-size",
+     .text =
+         "With `yes`, the stored items that a transaction reads, checks, changes or deletes count towards its limit "
+         "of 4 MB. Use it to test a program that must also run on DynamoDB. With `no`, only the items in the "
+         "request count, and the stored ones must fit into memory. Use the same value on all nodes."},
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
              "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "

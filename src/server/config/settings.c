@@ -353,6 +353,7 @@ static const struct setting settings[] = {
      .place = {PLACE(config.dynamodb_cors_origins)}},
     {"dynamodb-encrypted-disks", YES(config.has_encrypted_disks)},
     {"dynamodb-tables-grow", CHOICE(config.new_tables_grow, switch_names, 0)},
+    {"dynamodb-strict-transaction-size", CHOICE(config.strict_transaction_size, switch_names, 0)},
     {"dynamodb-secret", SECRET(config.dynamodb_secret)},
     {"unix-socket", PATH(config.unix_socket)},
     {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 0)},

@@ -21,8 +21,8 @@ SIGNATURE = ("AWS4-HMAC-SHA256 Credential=any/20260101/local/dynamodb/aws4_reque
 
 
 @contextlib.contextmanager
-def bounded_node():
-    with Cluster(1, settings=SETTINGS, dynamodb=True) as cluster:
+def bounded_node(settings=()):
+    with Cluster(1, settings=SETTINGS | dict(settings), dynamodb=True) as cluster:
         yield cluster.nodes[0]
         peak = peak_mib_of(cluster.nodes[0])
         print(f"     peak {peak} MiB")
@@ -58,6 +58,10 @@ def buckets(count):
     return [{"Key": "gramme:buckets", "Value": str(count)}]
 
 
+def exceeds_memory(reply):
+    return reply["__type"].endswith("ValidationException") and "script-memory-limit" in reply["message"]
+
+
 def test_stacks_take_no_huge_pages():
     with mock.patch.dict(os.environ, MALLOC_CONF="thp:always"), bounded_node() as node:
         create(node, "small")
@@ -73,7 +77,7 @@ def test_short_updates_of_large_items_wait_for_memory():
             put(node, "files", [item(number, shop="a", text=TEXT)])
         assert send_at_once(node, "UpdateItem", [increment(n) for n in range(32)]) == [{}] * 32
         status, reply = attempt(node, "TransactWriteItems", TransactItems=[{"Update": increment(n)} for n in range(32)])
-        assert status == 400 and reply["__type"].endswith("ValidationException") and "4 MB" in reply["message"], reply
+        assert status == 400 and exceeds_memory(reply), reply
         for number in range(32):
             found = call(node, "GetItem", TableName="files", Key=item(number), ProjectionExpression="n")
             assert found == {"Item": {"n": {"N": "1"}}}
@@ -81,7 +85,7 @@ def test_short_updates_of_large_items_wait_for_memory():
 
 
 def test_large_items_in_one_bucket():
-    with bounded_node() as node:
+    with bounded_node({"dynamodb-strict-transaction-size": "yes"}) as node:
         create(node, "files", Tags=buckets(1))
         put(node, "files", [item(n, text=TEXT) for n in range(16)])
         keys = [item(n) for n in range(16)]
@@ -93,6 +97,29 @@ def test_large_items_in_one_bucket():
         assert attempt(node, "TransactGetItems", TransactItems=gets[:11])[1]["__type"].endswith("ValidationException")
         call(node, "BatchWriteItem", RequestItems={"files": [{"DeleteRequest": {"Key": key}} for key in keys]})
         assert describe(node, "files")["ItemCount"] == 0, "the limit of a transaction does not apply to a batch"
+
+
+def actions(kind, count, **fields):
+    return {"TransactItems": [{kind: {"TableName": "files", "Key": item(n), **fields}} for n in range(count)]}
+
+
+def test_short_transactions_on_large_items_are_limited_only_by_memory():
+    for count in 1, 64:
+        with bounded_node() as node:
+            create(node, "files", Tags=buckets(count))
+            for number in range(100):
+                put(node, "files", [item(number, text=TEXT)])
+            updates = {"TransactItems": [{"Update": increment(n)} for n in range(20)]}
+            checks = actions("ConditionCheck", 40, ConditionExpression="attribute_exists(id)")
+            assert send_at_once(node, "TransactWriteItems", [updates, checks] * 4) == [{}] * 8
+            gets = actions("Get", 20, ProjectionExpression="n")
+            assert send_at_once(node, "TransactGetItems", [gets] * 16) == [
+                {"Responses": [{"Item": {"n": {"N": "4"}}}] * 20}] * 16
+            assert all(map(exceeds_memory, send_at_once(node, "TransactWriteItems", [actions("Delete", 100)] * 8)))
+            call(node, "TransactWriteItems", **actions("Delete", 20), ClientRequestToken="once")
+            call(node, "ExecuteTransaction",
+                 TransactStatements=[{"Statement": f"DELETE FROM files WHERE id = '{n}'"} for n in range(20, 40)])
+            assert describe(node, "files")["ItemCount"] == 60
 
 
 if __name__ == "__main__":
