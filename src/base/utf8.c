@@ -46,3 +46,31 @@ size_t utf8_store(uint8_t to[UTF8_BYTES_MAX], uint32_t character) {
     to[0] = (uint8_t)(first_bits[size] | character);
     return size;
 }
+
+/* Characters that show as a blank, or as nothing at all. */
+static bool is_special_blank(uint32_t character) {
+    switch (character) {
+    case 0x0085:
+    case 0x00a0:
+    case 0x00ad:
+    case 0x1680:
+    case 0x2028:
+    case 0x2029:
+    case 0x202f:
+    case 0x205f:
+    case 0x2060:
+    case 0x3000:
+    case 0xfeff:
+        return true;
+    default:
+        return character >= 0x2000 && character <= 0x200f;
+    }
+}
+
+size_t blank_size(struct view text) {
+    size_t size = 1;
+    if (text.size == 0 || text.data[0] == ' ' || text.data[0] == '\t') {
+        return text.size == 0 ? 0 : 1;
+    }
+    return is_special_blank(utf8_first(text, &size)) ? size : 0;
+}

@@ -12,5 +12,7 @@ uint32_t utf8_first(struct view bytes, size_t *ret_size);
 bool utf8_is_valid(struct view bytes);
 /* Encodes the character, and returns its size. */
 size_t utf8_store(uint8_t to[UTF8_BYTES_MAX], uint32_t character);
+/* The size of the first character if that is a blank of any kind, or else 0. */
+size_t blank_size(struct view text);
 
 #endif

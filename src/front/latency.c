@@ -1,5 +1,6 @@
 #include "front/latency.h"
 
+#include "base/units.h"
 #include "front/call.h"
 
 struct slow_entry {
@@ -121,12 +122,12 @@ void latency_tell_slow(const struct front *front, struct buffer *text) {
 /* ---- settings ---- */
 
 const struct latency_bounds latency_settings[LATENCY_SETTINGS] = {
-    [LATENCY_SLOW_US] = {"slowlog-log-slower-than", -1, INT64_MAX, NULL},
-    [LATENCY_SLOW_MOST] = {"slowlog-max-len", 0, SLOW_MOST, NULL},
-    [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX, NULL},
-    [LATENCY_SCRIPT_MS] = {"busy-reply-threshold", 0, INT32_MAX, "lua-time-limit"},
-    [LATENCY_TRACKED_KEYS] = {"tracking-table-max-keys", 0, INT32_MAX, NULL},
-    [LATENCY_BOOTSTRAP_RATE] = {"bootstrap-rate-limit", 0, INT64_MAX, NULL},
+    [LATENCY_SLOW_US] = {"slowlog-log-slower-than", -1, INT64_MAX, .unit_us = UNIT_US},
+    [LATENCY_SLOW_MOST] = {"slowlog-max-len", 0, SLOW_MOST, .other_name = NULL},
+    [LATENCY_THRESHOLD_MS] = {"latency-monitor-threshold", 0, INT32_MAX, .unit_us = UNIT_MS},
+    [LATENCY_SCRIPT_MS] = {"busy-reply-threshold", 0, INT32_MAX, "lua-time-limit", .unit_us = UNIT_MS},
+    [LATENCY_TRACKED_KEYS] = {"tracking-table-max-keys", 0, INT32_MAX, .other_name = NULL},
+    [LATENCY_BOOTSTRAP_RATE] = {"bootstrap-rate-limit", 0, INT64_MAX, .is_size = true},
 };
 
 int64_t latency_get(const struct front *front, enum latency_setting setting) {

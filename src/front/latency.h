@@ -95,6 +95,8 @@ struct latency_bounds {
     int64_t least;
     int64_t most;
     const char *other_name; /* or NULL */
+    uint32_t unit_us;       /* of a time; otherwise 0 */
+    bool is_size;
 };
 
 extern const struct latency_bounds latency_settings[LATENCY_SETTINGS];

@@ -1,5 +1,6 @@
 /* What a node tells of its settings, its clock and its cluster: CONFIG, TIME, CLUSTER. INFO is in info.c. */
 #include "base/pattern.h"
+#include "base/units.h"
 #include "front/commands/commands.h"
 #include "front/commands/keyspaces.h"
 #include "front/latency.h"
@@ -92,6 +93,19 @@ static unsigned find_live(struct view name) {
         i++;
     }
     return i;
+}
+
+/* Accepts the units of the configuration file. */
+static bool read_live_value(const struct latency_bounds *setting, struct view text, int64_t *ret_number) {
+    uint64_t number;
+    const bool is_quantity = setting->is_size
+                                 ? size_from_text(text, &number)
+                                 : setting->unit_us != 0 && duration_from_text(text, setting->unit_us, &number);
+    if (!is_quantity || number > INT64_MAX) {
+        return view_to_int64(text, ret_number);
+    }
+    *ret_number = (int64_t)number;
+    return true;
 }
 
 struct wanted_setting {
@@ -232,7 +246,7 @@ void run_config_set(struct call *call) {
             return;
         }
         const struct latency_bounds *bounds = &latency_settings[setting];
-        bool is_number = view_to_int64(call->arguments[i + 1], &number);
+        bool is_number = read_live_value(bounds, call->arguments[i + 1], &number);
         if ((seen & 1U << setting) != 0) {
             CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed (possibly related to argument '"),
                           view_of_string(bounds->name), VIEW("') - duplicate parameter"));

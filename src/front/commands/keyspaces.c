@@ -1,6 +1,7 @@
 /* GRAMME.KEYSPACES and GRAMME.KEYSPACE: the table of keyspaces, told and changed on the whole cluster. */
 #include "front/commands/keyspaces.h"
 
+#include "base/units.h"
 #include "front/commands/commands.h"
 #include "ring/keyspace_name.h"
 
@@ -36,7 +37,8 @@ static bool read_choice(struct call *call, size_t argument, const struct view *c
     return false;
 }
 
-/* With Redis' units, in which only those that end in b are powers of 1024. */
+/* With Redis' units, in which only those that end in b are powers of 1024. The other forms of the configuration
+ * file, such as 1.5gb and 2GiB, work too. */
 static bool read_bytes_setting(struct view text, uint64_t *ret_bytes) {
     static const struct {
         char name[3];
@@ -54,7 +56,7 @@ static bool read_bytes_setting(struct view text, uint64_t *ret_bytes) {
             return true;
         }
     }
-    return false;
+    return size_from_text(text, ret_bytes) && *ret_bytes <= INT64_MAX;
 }
 
 bool is_budget_setting(struct view name) {

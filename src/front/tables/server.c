@@ -21,6 +21,7 @@ static const struct command config_table[] = {
      COST_CONSTANT,
      "Changes `busy-reply-threshold`, `slowlog-log-slower-than`, `slowlog-max-len`, `latency-monitor-threshold`, "
      "`bootstrap-rate-limit` and `tracking-table-max-keys` until the node stops. "
+     "Sizes and times may have units, such as `10mb` or `2s`. "
      "Setting `tls-cert-file`, `tls-key-file` or `tls-ca-cert-file` to its current value reloads the certificates. "
      "`maxmemory` and `maxmemory-policy` change the default keyspace on all nodes, for good. "
      "`notify-keyspace-events` changes on all nodes too. "

@@ -1,22 +1,13 @@
-/* Numbers with units, as people write them: in any case, with or without a blank between. */
+/* The sizes in a configuration file. */
 #ifndef GRAMME_SERVER_CONFIG_QUANTITIES_H
 #define GRAMME_SERVER_CONFIG_QUANTITIES_H
 
-#include "base/view.h"
-
-/* Bytes, alone or with b, k, m, g or t. The forms kb, Ki and KiB all mean 1024 bytes. */
-bool size_from_text(struct view text, uint64_t *ret_bytes);
+#include "base/units.h"
 
 #define SIZE_BYTES_MAX (UINT64_C(1) << 42)
 enum { SIZE_TEXT_BYTES = 24 };
 
 /* Formats a size in the largest of kb, mb and gb that divides it, such as "256mb". */
 void size_to_text(uint64_t bytes, char ret_text[SIZE_TEXT_BYTES]);
-
-/* Microseconds in the units that a time may have. */
-enum { UNIT_US = 1, UNIT_MS = 1000, UNIT_S = 1000 * 1000 };
-
-/* In that unit, which is meant where none is told; false when it isn't a whole number of them. */
-bool duration_from_text(struct view text, uint64_t unit_us, uint64_t *ret);
 
 #endif

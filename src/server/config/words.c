@@ -9,34 +9,6 @@ static bool is_plain_blank(uint8_t byte) {
     return byte == ' ' || byte == '\t';
 }
 
-/* Characters that show as a blank, or as nothing at all. */
-static bool is_special_blank(uint32_t character) {
-    switch (character) {
-    case 0x0085:
-    case 0x00a0:
-    case 0x00ad:
-    case 0x1680:
-    case 0x2028:
-    case 0x2029:
-    case 0x202f:
-    case 0x205f:
-    case 0x2060:
-    case 0x3000:
-    case 0xfeff:
-        return true;
-    default:
-        return character >= 0x2000 && character <= 0x200f;
-    }
-}
-
-size_t blank_size(struct view text) {
-    size_t size = 1;
-    if (text.size == 0 || is_plain_blank(text.data[0])) {
-        return text.size == 0 ? 0 : 1;
-    }
-    return is_special_blank(utf8_first(text, &size)) ? size : 0;
-}
-
 static enum quote quote_at(struct view text, size_t *ret_size) {
     static const uint16_t singles[] = {'\'', '`', 0x00b4, 0x2018, 0x2019, 0x201a, 0x201b, 0x2039, 0x203a};
     static const uint16_t doubles[] = {'"', 0x00ab, 0x00bb, 0x201c, 0x201d, 0x201e, 0x201f};

@@ -32,8 +32,6 @@ enum words_status words_split(struct view line, enum words_style style, struct w
 /* Without quotes of any kind and special blanks around it. */
 struct view word_strip(struct view word);
 bool word_begins_with_quote(struct view word);
-/* The size of the blank, of any kind, with which it begins; 0 when with none. */
-size_t blank_size(struct view text);
 /* Without regard to case, and to how long a dash is. `name` is ASCII in lower case. */
 bool word_is(struct view word, const char *name);
 
