@@ -102,6 +102,11 @@ static bool apply_token(struct api_call *call, struct view token, struct select_
            api_check(call, VIEW("Invalid NextToken"));
 }
 
+static bool read_page(struct api_call *call, const struct select_plan *plan, struct range_page *page) {
+    return plan->merge.count > 0 ? range_merge_read_page(call, &plan->merge, plan->ranges, plan->count, page)
+                                 : ranges_read_page(call, plan->ranges, plan->count, page);
+}
+
 static void run_select(struct api_call *call, const struct statement *statement) {
     const struct fields fields = fields_of(call);
     const struct view token = field_string(fields, "NextToken", OPTIONAL, BETWEEN(1, NEXT_TOKEN_BYTES_MAX));
@@ -115,7 +120,7 @@ static void run_select(struct api_call *call, const struct statement *statement)
     struct select_plan plan = select_plan_make(statement, &read, call->arena);
     struct range_page page = {0};
     if (!check_plan(call, statement, &read, &plan) || !apply_token(call, token, &plan) ||
-        !ranges_read_page(call, plan.ranges, plan.count, &page)) {
+        !read_page(call, &plan, &page)) {
         return;
     }
     json_begin(&call->output, VIEW("Items"), '[');

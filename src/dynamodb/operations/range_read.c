@@ -107,8 +107,8 @@ bool range_start_after(struct range_read *read, struct attribute key, struct are
 
 /* ---- reading ---- */
 
-static void take_rows(struct api_call *call, const struct range_read *read, struct row_page rows,
-                      struct range_page *page) {
+void range_take_rows(struct api_call *call, const struct range_read *read, struct row_page rows,
+                     struct range_page *page) {
     for (uint32_t i = 0; i < rows.count && !attribute_exists(page->last); i++) {
         const struct attribute item = item_of_row(rows.rows[i].value);
         page->bytes += attribute_item_size(
@@ -149,12 +149,9 @@ static struct result take_part(struct api_call *call, const struct range_read *r
     return result;
 }
 
-/* Reads `count` ranges of one bucket, or one range in `window` buckets. They share the bytes of a page, so that a wrong
- * guess about their sizes wastes little. */
-static struct submission *read_window(struct api_call *call, const struct range_read *read, size_t count,
-                                      const struct range_page *page, uint32_t window) {
-    const uint64_t wanted = read->limit - page->scanned;
-    const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window / count;
+/* Reads `count` ranges of one bucket, or one range in `window` buckets. The two limits apply to each of them. */
+static struct submission *read_buckets(struct api_call *call, const struct range_read *read, size_t count,
+                                       uint64_t wanted, size_t bytes, uint32_t window) {
     struct row_range ranges[RANGES_PER_READ + 1];
     for (size_t i = 0; i < count; i++) {
         ranges[i] = (struct row_range){.first = read[i].first,
@@ -181,6 +178,13 @@ static struct submission *read_window(struct api_call *call, const struct range_
     return reads;
 }
 
+/* The ranges or buckets share the bytes of a page, so that a wrong guess about their sizes wastes little. */
+static struct submission *read_window(struct api_call *call, const struct range_read *read, size_t count,
+                                      const struct range_page *page, uint32_t window) {
+    const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window / count;
+    return read_buckets(call, read, count, read->limit - page->scanned, bytes, window);
+}
+
 /* Each window is wider than the last, as long as the buckets turn out small. */
 bool range_read_page(struct api_call *call, const struct range_read *whole, struct range_page *page) {
     struct range_read read = *whole;
@@ -195,7 +199,7 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
             if (!api_check_result(call, &result)) {
                 return false;
             }
-            take_rows(call, &read, rows, page);
+            range_take_rows(call, &read, rows, page);
             if (rows.count > 0 && rows.count < rows.total) {
                 continue_after(&read, rows.rows[rows.count - 1].name, call->arena);
                 window = 1;
@@ -205,6 +209,20 @@ bool range_read_page(struct api_call *call, const struct range_read *whole, stru
         }
     }
     call_count_read(call, read.table, read.index, page->bytes - bytes_before, read.is_consistent ? 2 : 1);
+    return true;
+}
+
+bool range_read_ahead(struct api_call *call, struct range_read *read, size_t shares, struct row_page *ret_rows) {
+    const struct submission *submission = read_buckets(call, read, 1, read->limit, PAGE_BYTES / shares + 1, 1);
+    const struct result result = take_part(call, read, submission, ret_rows, 1);
+    if (!api_check_result(call, &result)) {
+        return false;
+    }
+    if (ret_rows->count > 0 && ret_rows->count < ret_rows->total) {
+        continue_after(read, ret_rows->rows[ret_rows->count - 1].name, call->arena);
+    } else {
+        read->first = read->end;
+    }
     return true;
 }
 
@@ -258,7 +276,7 @@ static bool read_together(struct api_call *call, const struct range_read *ranges
         if (is_cut_short(&ranges[i], rows[i], page)) {
             works = range_read_page(call, &ranges[i], page);
         } else {
-            take_rows(call, &ranges[i], rows[i], page);
+            range_take_rows(call, &ranges[i], rows[i], page);
             call_count_read(call, ranges->table, ranges->index, page->bytes - bytes_before,
                             ranges->is_consistent ? 2 : 1);
         }

@@ -13,13 +13,18 @@ struct range_read {
     uint64_t end_hash;
     struct view first; /* the names of rows */
     struct view end;
-    uint64_t footprint;     /* of its one partition key, or 0 */
-    size_t partition_bytes; /* how much of `first` stands for that partition key, or 0 */
+    uint64_t footprint;                    /* of its one partition key, or 0 */
+    size_t partition_bytes;                /* how much of `first` stands for that partition key, or 0 */
+    const struct attribute *partition_key; /* its values; only a merge (range_merge.h) needs them */
     bool is_backwards;
     bool is_consistent;
     uint64_t limit; /* on the items that are read */
     const struct expression *filter;
 };
+
+static inline bool range_is_empty(const struct range_read *read) {
+    return view_compare(read->first, read->end) >= 0;
+}
 
 struct range_page {
     struct attribute *items; /* that have passed the filter; those of a local index are whole */
@@ -49,6 +54,12 @@ bool range_start_after(struct range_read *read, struct attribute key, struct are
 bool range_read_page(struct api_call *call, const struct range_read *read, struct range_page *page);
 /* Like range_read_page() for each range in turn, but neighbours with one partition key share a read. */
 bool ranges_read_page(struct api_call *call, const struct range_read *ranges, size_t count, struct range_page *page);
+
+/* The two halves of a read, for a caller that interleaves ranges. The first reads about one of `shares` parts of a page
+ * from a range of one partition key, and narrows the range to what is left. It returns false if the call has failed. */
+bool range_read_ahead(struct api_call *call, struct range_read *read, size_t shares, struct row_page *ret_rows);
+void range_take_rows(struct api_call *call, const struct range_read *read, struct row_page rows,
+                     struct range_page *page);
 
 /* Adds the parts of a condition that AND joins. */
 void conjuncts_add(struct expression *series, struct expression *condition, struct arena *arena);

@@ -152,7 +152,7 @@ static struct key_range *ranges_of(struct planner *planner, struct expression *w
         struct key_range *range = &ranges[*ret_count];
         *range = (struct key_range){.planner = planner, .read = *read};
         has_keys = set_range(range, alternatives->operands[i], &scratch);
-        *ret_count += view_compare(range->read.first, range->read.end) < 0 ? 1 : 0;
+        *ret_count += range_is_empty(&range->read) ? 0 : 1;
         arena_reset(&scratch);
     }
     arena_release(&scratch);
@@ -171,8 +171,8 @@ static bool key_varies(const struct key_range *ranges, size_t count, uint32_t pl
     return false;
 }
 
-/* Sets the directions, and returns the problem if the index cannot give the order. As in DynamoDB, the partition key
- * comes first wherever its term stands. A sort key has one direction, which is kept at its first attribute. */
+/* Sets the directions, and returns the problem if the index cannot give the order. A sort key has one direction, which
+ * is kept at its first attribute. */
 static struct view choose_order(struct planner *planner, const struct statement *statement,
                                 const struct key_range *ranges, size_t count) {
     const struct table_index *index = planner->index;
@@ -213,6 +213,26 @@ static struct view choose_order(struct planner *planner, const struct statement 
         }
     }
     return VIEW("");
+}
+
+/* Ranges must be merged if a term of the sort key comes before one of the partition key. Attributes with only one value
+ * do not count. choose_order() has checked the terms. */
+static struct merge_order choose_merge(const struct table_index *index, const struct statement *statement,
+                                       const struct key_range *ranges, size_t count) {
+    struct merge_order order = {0};
+    bool is_listed[KEYS_MAX] = {false};
+    bool has_sort_term = false;
+    bool interleaves = false;
+    for (size_t i = 0; i < statement->order_count; i++) {
+        const uint32_t place = index_key_place(index, statement->order[i].name);
+        if (!is_listed[place] && key_varies(ranges, count, place)) {
+            order.terms[order.count++] = (struct merge_term){place, statement->order[i].is_descending};
+            has_sort_term = has_sort_term || place >= index->partition_key_count;
+            interleaves = interleaves || (has_sort_term && place < index->partition_key_count);
+        }
+        is_listed[place] = true;
+    }
+    return interleaves ? order : (struct merge_order){0};
 }
 
 static int compare_ranges(const void *first, const void *second) {
@@ -260,14 +280,34 @@ struct select_plan select_plan_make(const struct statement *statement, const str
         return plan;
     }
     plan.problem = choose_order(&planner, statement, ranges, count);
+    if (plan.problem.size > 0) {
+        return plan;
+    }
+    plan.merge = choose_merge(index, statement, ranges, count);
     for (size_t i = 0; i < count; i++) {
         ranges[i].read.is_backwards = planner.is_descending[index->partition_key_count];
     }
     ranges = sort_stable(ranges, count, sizeof(*ranges), compare_ranges, arena);
     for (size_t i = 0; i < count; i++) {
+        ranges[i].read.partition_key = ranges[i].values;
         add_range(&plan, &ranges[i].read);
     }
     return plan;
+}
+
+static bool start_merge_after(struct select_plan *plan, struct attribute key, struct view name, struct arena *arena) {
+    const size_t count = plan->count;
+    bool has_partition = false;
+    plan->count = 0;
+    for (size_t i = 0; i < count; i++) {
+        struct range_read range = plan->ranges[i];
+        has_partition = has_partition || view_starts_with(name, view_slice(range.first, 0, range.partition_bytes));
+        range_merge_start_after(&plan->merge, &range, key, arena);
+        if (!range_is_empty(&range)) {
+            plan->ranges[plan->count++] = range;
+        }
+    }
+    return has_partition;
 }
 
 /* The key need not be within a range, because a node of release 0.4.0 reads the items between the ranges too. */
@@ -276,6 +316,9 @@ bool select_plan_start_after(struct select_plan *plan, struct attribute key, str
         plan->count > 0 ? row_of_item(plan->ranges->table, plan->ranges->index, key, arena) : VIEW("");
     if (name.size == 0) {
         return false;
+    }
+    if (plan->merge.count > 0) {
+        return start_merge_after(plan, key, name, arena);
     }
     const struct view end = row_prefix_end(name, arena);
     bool is_in_partition = false;

@@ -6,12 +6,13 @@
 #ifndef GRAMME_DYNAMODB_OPERATIONS_SELECT_PLAN_H
 #define GRAMME_DYNAMODB_OPERATIONS_SELECT_PLAN_H
 
-#include "dynamodb/operations/range_read.h"
+#include "dynamodb/operations/range_merge.h"
 #include "items/statement.h"
 
 struct select_plan {
-    struct range_read *ranges; /* in the order of the result, and without overlaps */
+    struct range_read *ranges; /* without overlaps, and in the order of the result unless they are merged */
     size_t count;
+    struct merge_order merge; /* without terms if the ranges are read one after the other */
     bool is_scan;
     struct view problem; /* why the index cannot give that order, or empty */
 };

@@ -155,7 +155,19 @@ int field_choice(struct fields fields, const char *name, enum presence presence,
     return -1;
 }
 
-/* Some clients write every number with a fraction. */
+/* Some clients write every number as a float, such as 1.0E3. The fraction is dropped. */
+static bool integer_from_json(struct view text, struct arena *arena, int64_t *ret_integer) {
+    uint8_t digits[NUMBER_TEXT_BYTES_MAX];
+    struct view number;
+    if (view_find(text, 'e') < text.size || view_find(text, 'E') < text.size) {
+        if (number_parse(text, arena, &number) != NULL) {
+            return false;
+        }
+        text = number_text(number, digits);
+    }
+    return view_to_int64(view_slice(text, 0, view_find(text, '.')), ret_integer);
+}
+
 int64_t field_integer(struct fields fields, const char *name, enum presence presence, struct bounds bounds,
                       int64_t absent) {
     const struct json_value *json = field_of_kind(fields, name, presence, JSON_IS_NUMBER);
@@ -163,7 +175,7 @@ int64_t field_integer(struct fields fields, const char *name, enum presence pres
     if (json == NULL) {
         return absent;
     }
-    if (!view_to_int64(view_slice(json->text, 0, view_find(json->text, '.')), &number)) {
+    if (!integer_from_json(json->text, fields.call->arena, &number)) {
         (void)api_fail(fields.call, API_SERIALIZATION,
                        FORMAT(fields.call->arena, "Expected an integer at %", json->name));
         return absent;

@@ -7,7 +7,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, run_tests_on, wait_until
-from support.dynamodb_client import Client, index, item, typed
+from support.dynamodb_client import ApiError, Client, index, item, typed
 
 COMPARISONS = {"=": operator.eq, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
 
@@ -70,6 +70,9 @@ def test_only_the_named_keys_are_read(cluster):
             limit = rng.choice([1, 3, 7])
             found = list(pages(client, statement, Limit=limit))
             assert sum(found, []) == wanted and all(len(page) == limit for page in found[:-1]), statement
+            statement = statement.partition("ORDER BY")[0] + f"ORDER BY sk {sk_order}, pk {pk_order}"
+            wanted.sort(key=lambda each: [typed(key) for key in keys].index(each["sk"]), reverse=sk_order == "DESC")
+            assert selected(client, statement, Limit=limit) == wanted, statement
 
 
 def test_filters_long_lists_and_tokens(cluster):
@@ -98,6 +101,9 @@ def test_a_range_can_exceed_its_share_of_a_page(cluster):
         statement = f"SELECT sk FROM large WHERE pk = 'a' AND (sk < 3 OR sk IN [6, 7, 9, 10]) ORDER BY sk {order}"
         assert selected(client, statement, ConsistentRead=is_consistent) == [
             item(sk=key) for key in sorted([0, 1, 2, 6, 7, 9], reverse=order == "DESC")]
+        statement = f"SELECT pk, sk FROM large WHERE pk IN ['a', 'b', 'c'] ORDER BY sk {order}, pk"
+        assert selected(client, statement, ConsistentRead=is_consistent) == [
+            item(pk=pk, sk=sk) for sk in sorted(range(10), reverse=order == "DESC") for pk in "abc"]
 
 
 def test_a_consistent_select_of_one_partition_key_sees_whole_transactions(cluster):
@@ -130,6 +136,12 @@ def test_an_index_with_several_key_attributes(cluster):
                       "p IN [0, 1] AND q IN [0, 1] AND r = 1 AND s > 0 ORDER BY p DESC, q": [11, 15, 3, 7]}.items():
         page = next(pages(client, f"SELECT id FROM wide.four WHERE {rest}", Limit=len(ids)))
         assert page == [item(id=number) for number in ids], rest
+    for names, descending in itertools.product(["rspq", "rpsq", "rpqs", "prsq", "prqs"], ["", "p", "qrs", "rs"]):
+        order = ", ".join(name + " DESC" * (name in descending) for name in names)
+        ids = sorted(range(16), key=lambda n: [(n >> "srqp".index(name) & 1) ^ (name in descending) for name in names])
+        statement = f"SELECT id FROM wide.four WHERE p IN [0, 1] AND q IN [0, 1] ORDER BY {order}"
+        for limit in 1, 5:
+            assert selected(client, statement, Limit=limit) == [item(id=number) for number in ids], order
     assert len(selected(client, "SELECT id FROM wide.four WHERE p = 0 AND price IS MISSING")) == 8
     keyed = "FROM wide.four WHERE p = 0 AND q = 0"
     for order in "s", "s, r", "r, s DESC":
@@ -150,6 +162,29 @@ def test_the_grammar(cluster):
     for rest in "/* WHERE pk = 'a'", "/*/", "# note", "WHERE v IS NOTHING":
         assert "well formed" in refusal(client, f"SELECT * FROM grammar {rest}")
     assert "Syntax error" in client.error_of("Scan", TableName="grammar", ProjectionExpression="v -- note").message
+
+
+def test_a_merge_holds_a_bounded_number_of_large_items(cluster):
+    client = Client(cluster.nodes[0])
+    client.create("broad", ["pk", "sk"], {"pk": "N", "sk": "N"})
+    client.put_all("broad", [item(pk=number, sk=-number, text="x" * 400_000) for number in range(64)])
+    statement = "SELECT pk FROM broad WHERE pk IN {} ORDER BY sk, pk"
+    assert next(pages(client, statement.format(list(range(50))), Limit=2)) == [item(pk=49), item(pk=48)]
+    assert "24 MiB" in refusal(client, statement.format(list(range(64))))
+
+
+def test_an_integer_may_have_an_exponent(cluster):
+    def count(limit):
+        try:
+            return client.send("Scan", b'{"TableName": "floats", "Limit": %s}' % limit.encode())["Count"]
+        except ApiError as error:
+            return error.name
+
+    client = grid(cluster, "floats", range(10))
+    for limit, wanted in {"1.0E3": 30, "1.2e+1": 12, "2E1": 20, "250.0e-2": 2, "7.9": 7, "0.5e1": 5,
+                          "5.0e-1": "ValidationException", "-1.0e1": "ValidationException",
+                          "1.0e19": "SerializationException", "1.0e999": "SerializationException"}.items():
+        assert count(limit) == wanted, limit
 
 
 if __name__ == "__main__":
