@@ -8,16 +8,18 @@
  *
  * In most runs the table grows, with buckets of a few items. A pager scans it and its indexes, and must find each of
  * the items that nobody changes exactly once. Half of the runs also take backups (table_backups.h). */
+#include "base/numbers.h"
 #include "sim/ambush.h"
 #include "sim/features/table_backups.h"
 #include "sim/features/table_model.h"
 #include "sim/line_client.h"
+#include "sim/recent_faults.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 enum { HALF = 500000, WRITERS = 4, TABLE_BUCKETS_MAX = 4, PARTITION_KEYS = 11, NAME_SIZE = 256, RECOVERY_S = 40 };
-enum { TOKEN_LIFE_MS = 10 * 60 * 1000, SHARDS_MAX = 100 };
+enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITERATOR_LIFE_MS = 15 * 60 * 1000, SHARDS_MAX = 100 };
 
 #define TABLE               "'TableName':'shop'"
 #define KEY                 "'pk':{'S':'p%u'},'sk':{'N':'%u'}"
@@ -59,6 +61,7 @@ enum tenant_step { TENANT_CREATES, TENANT_FINDS_NOTHING, TENANT_PUTS, TENANT_FIN
 struct stream_position {
     char shard_id[NAME_SIZE];
     char iterator[NAME_SIZE]; /* empty: it has expired */
+    uint64_t issued_ms;       /* the earliest time that the iterator can carry */
     char sequence[NAME_SIZE]; /* of the last record that was read */
     const struct stream_position *parent;
     bool has_ended;
@@ -78,8 +81,9 @@ struct shop {
 
     struct api_client reader;
     uint32_t shard_count;
-    bool needs_shards; /* a shard has ended since the stream was described */
-    uint32_t shard;    /* that the reader asks for */
+    struct clock_range stream_clocks; /* all times that the nodes have used since ask_stream() */
+    bool needs_shards;                /* a shard has ended since the stream was described */
+    uint32_t shard;                   /* that the reader asks for */
     char arn[NAME_SIZE];
     struct stream_position positions[SHARDS_MAX];
 
@@ -314,14 +318,32 @@ static bool is_readable(const struct stream_position *position) {
     return !position->has_ended && (position->parent == NULL || position->parent->has_ended);
 }
 
+static void note_stream_clocks(struct shop *shop) {
+    const struct clock_range now = corrected_clocks(&shop->run->cluster);
+    shop->stream_clocks.slowest_ms = min_u64(shop->stream_clocks.slowest_ms, now.slowest_ms);
+    shop->stream_clocks.fastest_ms = max_u64(shop->stream_clocks.fastest_ms, now.fastest_ms);
+}
+
+/* An iterator may expire only if some clock is now far ahead of one at the time when it was issued. */
+static void check_expiry(struct shop *shop, const struct stream_position *position) {
+    if (position->iterator[0] != '\0' && shop->stream_clocks.fastest_ms > position->issued_ms + ITERATOR_LIFE_MS) {
+        shop->run->result->excuses.granted[EXCUSE_CLOCKS_JUMPED]++;
+    } else {
+        feature_run_fail(shop->run,
+                         "dynamodb: an iterator has expired, although no clock has jumped since it was issued");
+    }
+}
+
 /* Takes the reply to ask_stream(), and returns false if the shard has no more records. */
 static bool replay(struct shop *shop, const struct json_value *reply) {
     struct stream_position *position = &shop->positions[shop->shard];
     const struct json_value *records = json_at(reply, "Records");
     const struct json_value *error = json_at(reply, "__type");
+    note_stream_clocks(shop);
     if (error != NULL) {
-        shop->run->result->excuses.granted[EXCUSE_CLOCKS_JUMPED] +=
-            view_equal(error->text, VIEW("com.amazonaws.dynamodb.v20120810#ExpiredIteratorException")) ? 1 : 0;
+        if (view_ends_with(error->text, VIEW("#ExpiredIteratorException"))) {
+            check_expiry(shop, position);
+        }
         position->iterator[0] = '\0';
         return true;
     }
@@ -330,6 +352,7 @@ static bool replay(struct shop *shop, const struct json_value *reply) {
         add_shards(shop, shards);
         return !position->has_ended;
     }
+    position->issued_ms = shop->stream_clocks.slowest_ms;
     if (records == NULL) {
         keep_text(shop, json_at(reply, "ShardIterator"), position->iterator);
         return reply != NULL;
@@ -350,6 +373,7 @@ static bool replay(struct shop *shop, const struct json_value *reply) {
 
 static void ask_stream(struct shop *shop, struct api_client *client, uint32_t limit) {
     const struct stream_position *position = &shop->positions[shop->shard];
+    shop->stream_clocks = corrected_clocks(&shop->run->cluster);
     if (shop->needs_shards) {
         api_client_write(client, "DescribeStream", "{'StreamArn':'%s'}", shop->arn);
         return;
@@ -364,10 +388,6 @@ static void ask_stream(struct shop *shop, struct api_client *client, uint32_t li
                      position->sequence);
 }
 
-static const char *expected_stream_error(const struct shop *shop) {
-    return shop->run->nemesis.fired[FAULT_FAR_CLOCK] > 0 ? "ExpiredIteratorException" : "";
-}
-
 static void reader_ask(struct api_client *client) {
     struct shop *shop = CONTAINER_OF(client, struct shop, reader);
     shop->shard = draw_below(shop, shop->shard_count);
@@ -378,7 +398,7 @@ static void reader_ask(struct api_client *client) {
 
 static void reader_take(struct api_client *client, const struct api_answer *answer) {
     struct shop *shop = CONTAINER_OF(client, struct shop, reader);
-    api_client_expect(client, answer, expected_stream_error(shop));
+    api_client_expect(client, answer, "ExpiredIteratorException");
     if (answer->outcome <= CALL_REJECTED) {
         (void)replay(shop, answer->json);
     }
@@ -527,7 +547,7 @@ static void clerk_ask(struct api_client *client) {
 
 static void clerk_take(struct api_client *client, const struct api_answer *answer) {
     struct shop *shop = CONTAINER_OF(client, struct shop, clerk);
-    api_client_expect(client, answer, expected_stream_error(shop));
+    api_client_expect(client, answer, "ExpiredIteratorException");
     if (answer->outcome <= CALL_REJECTED) {
         (void)json_value_parse(arena_copy(&shop->model.arena, answer->text), SIZE_MAX, &shop->model.arena,
                                &shop->clerk_reply);
@@ -780,7 +800,9 @@ static void excuse_repeated_transfers(struct shop *shop) {
 }
 
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
-    (void)run;
+    if (run->cluster.has_had_far_clock) {
+        note_stream_clocks(state);
+    }
     excuse_repeated_transfers(state);
     ambush_watch(&((struct shop *)state)->ambush, node, record);
 }
