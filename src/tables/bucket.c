@@ -323,6 +323,8 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
     }
     const struct view row =
         row_of_item(table, table_primary(table), attribute_exists(new) ? new : old, bucket->call->memory);
+    ENSURE(table->version == bucket->state.version && !hash_has_moved(&bucket->state, row_hash(row)));
+    ENSURE((bucket->change_us != 0) == (table->history_epoch != 0));
     rows_add_change(&bucket->changes, row, new.bytes);
     if (bucket->change_us != 0 && !(has_expired && MUTANT(EXPIRY_LEAVES_NO_HISTORY))) {
         history_add(bucket, row, old);

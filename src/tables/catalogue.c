@@ -2,6 +2,7 @@
 
 #include "base/heap.h"
 #include "ring/regions.h"
+#include "tables/invariants.h"
 #include "tables/rebuild.h"
 
 /* It must be far shorter than the life of the markers of a deleted table. */
@@ -276,6 +277,7 @@ struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task,
     for (size_t i = 0; i < count; i++) {
         swap.operation.flags |= frees_space(&swaps[i], task->arena) ? OPERATION_ALLOWS_OOM : 0U;
     }
+    catalogue_check_swaps(swaps, count, task->arena);
     task_submit(task, &swap, 1);
     const bool is_done = swap.result.outcome == OUTCOME_DONE && program_status(swap.result.object) == BUCKET_DONE;
     for (size_t i = 0; i < count; i++) {

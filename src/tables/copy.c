@@ -88,6 +88,7 @@ bool copy_close(const struct row_copy *copy) {
 /* ---- scanning ---- */
 
 void copy_add(struct row_copy *copy, size_t target, struct row row) {
+    ENSURE(target < copy->target_count);
     struct copy_target *to = &copy->targets[target];
     to->rows = arena_grow(&copy->memory, to->rows, to->count, sizeof(*to->rows));
     to->rows[to->count++] = (struct row){arena_copy(&copy->memory, row.name), arena_copy(&copy->memory, row.value)};

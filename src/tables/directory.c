@@ -1,5 +1,7 @@
 #include "tables/directory.h"
 
+#include "base/ensure.h"
+
 static struct view splits_of(const struct table *table, const struct table_index *index) {
     return index->kind == INDEX_LOCAL ? table_primary(table)->splits : index->splits;
 }
@@ -25,6 +27,7 @@ struct bucket_range directory_find(const struct table *table, const struct table
             range.end = pivot;
         }
     }
+    ENSURE(range.first <= hash && hash < range.end);
     return range;
 }
 

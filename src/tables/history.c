@@ -89,6 +89,7 @@ void history_share_time(struct bucket *const *buckets, size_t count) {
 void history_add(struct bucket *bucket, struct view item_row, struct attribute old) {
     struct bucket_history *history = &bucket->state.history;
     struct arena *arena = bucket->call->memory;
+    ENSURE(history->epoch == bucket->table->history_epoch && bucket->change_us >= history->time_us);
     const struct view name =
         FORMAT(arena, "%%", row_of_pair(ROW_HISTORY, history->epoch, bucket->change_us, arena), item_row);
     const struct view value = FORMAT(arena, "%%", ROW_PRESENT, old.bytes);
@@ -118,6 +119,7 @@ bool history_trim(struct bucket *bucket) {
     page = bucket_read_page(bucket, rows_of_kind(ROW_HISTORY, STEP_ROWS, bucket->call->memory));
     for (uint32_t i = 0; i < page.count && history_due_ms(bucket->table, page.rows[i]) <= bucket->call->wall.ms; i++) {
         const struct row row = page.rows[i];
+        ENSURE(bucket->table->snapshot_count == 0 || row_number(row.name, 0) != history->epoch);
         const uint64_t bytes = row.name.size + row.value.size;
         rows_add_change(&bucket->changes, row.name, VIEW(""));
         history->bytes -= bytes < history->bytes ? bytes : history->bytes;

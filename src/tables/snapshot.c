@@ -131,6 +131,7 @@ static void measure_backup(struct task *task, struct table *table) {
 }
 
 struct result snapshot_advance(struct tables *tables, struct task *task, struct table *table) {
+    ENSURE(table_needs_source(table));
     const struct view before = table_encode(table, task->arena);
     struct table *source = NULL;
     task_renew(task);

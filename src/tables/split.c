@@ -94,6 +94,7 @@ static bool take_dirty_rows(struct bucket *parent, struct bucket *child) {
 /* Returns whether the child has all rows now. */
 static bool copy_rows(struct bucket *parent, struct bucket *child, struct split split) {
     struct bucket_state *state = &parent->state;
+    ENSURE(!hash_has_moved(state, split.pivot));
     if (state->split.id != split.id) {
         state->split = (struct split){0};
         if (!take_dirty_rows(parent, NULL)) { /* of a split that the catalogue has lost */
@@ -131,6 +132,7 @@ static void inherit_state(const struct bucket *parent, struct bucket *child) {
 static enum bucket_status hand_over(struct bucket *parent, struct bucket *child, struct view definition) {
     struct arena *arena = parent->call->memory;
     const struct split split = parent->state.split;
+    ENSURE(view_equal(parent->state.copied_until, HASHED_END));
     struct table *table = table_decode(definition, arena);
     if (table == NULL || !directory_add(table, &table->indexes[table->plan_index], split, arena)) {
         return BUCKET_REJECTED;

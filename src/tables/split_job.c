@@ -95,6 +95,7 @@ static struct result copy_and_hand_over(struct tables *tables, struct task *task
     if (result.outcome != OUTCOME_DONE || !await_replicas(task, step.child_key, AWAIT_ALL)) {
         return growth_cancel_if_misplaced(tables, task, table) ? outdated : postponed;
     }
+    ENSURE(!table_is_changing(table));
     step.command = SPLIT_HAND_OVER;
     step.argument = table_encode(table, task->arena);
     return run_steps(task, step, LAST_STEPS);
