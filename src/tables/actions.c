@@ -18,8 +18,8 @@
 /* A token implies the limit without WANTS_LIMIT, so that the digest of the actions is the same in every release. */
 enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
-/* How many copies of its items a run holds in memory. */
-enum { COPIES = 3 };
+/* How many copies of its items a run holds in memory, and how many of its writes the node holds until they are stored. */
+enum { COPIES = 3, STORED_COPIES = 12 };
 
 static struct view bucket_key_of(const struct action *action, struct arena *arena) {
     const struct table_index *primary = table_primary(action->table);
@@ -369,6 +369,12 @@ static enum bucket_status change_items(struct run *run) {
             (void)execution_refuse(execution, REASON_LIMIT,
                                    VIEW("ERR With their index rows and stream records, the items exceed a third of "
                                         "script-memory-limit, or 30 MiB in one bucket; write fewer items at a time"));
+            return BUCKET_BROKEN;
+        }
+        if (run->item_bytes > ACTIONS_BYTES_MAX && STORED_COPIES * bytes > execution_free_bytes(execution)) {
+            (void)execution_refuse(execution, REASON_LIMIT,
+                                   VIEW("ERR A transaction on more than 4 MB of items may write only a twelfth of "
+                                        "script-memory-limit; write fewer items at a time"));
             return BUCKET_BROKEN;
         }
     }

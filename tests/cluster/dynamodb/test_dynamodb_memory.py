@@ -109,13 +109,13 @@ def test_short_transactions_on_large_items_are_limited_only_by_memory():
             create(node, "files", Tags=buckets(count))
             for number in range(100):
                 put(node, "files", [item(number, text=TEXT)])
-            updates = {"TransactItems": [{"Update": increment(n)} for n in range(20)]}
+            updates = {"TransactItems": [{"Update": increment(n)} for n in range(12)]}
             checks = actions("ConditionCheck", 40, ConditionExpression="attribute_exists(id)")
             assert send_at_once(node, "TransactWriteItems", [updates, checks] * 4) == [{}] * 8
-            gets = actions("Get", 20, ProjectionExpression="n")
+            gets = actions("Get", 12, ProjectionExpression="n")
             assert send_at_once(node, "TransactGetItems", [gets] * 16) == [
-                {"Responses": [{"Item": {"n": {"N": "4"}}}] * 20}] * 16
-            assert all(map(exceeds_memory, send_at_once(node, "TransactWriteItems", [actions("Delete", 100)] * 8)))
+                {"Responses": [{"Item": {"n": {"N": "4"}}}] * 12}] * 16
+            assert all(map(exceeds_memory, send_at_once(node, "TransactWriteItems", [actions("Delete", 100)] * 4)))
             call(node, "TransactWriteItems", **actions("Delete", 20), ClientRequestToken="once")
             call(node, "ExecuteTransaction",
                  TransactStatements=[{"Statement": f"DELETE FROM files WHERE id = '{n}'"} for n in range(20, 40)])
