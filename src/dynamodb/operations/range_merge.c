@@ -58,7 +58,7 @@ struct cursor {
     struct range_read rest;            /* of the range that the rows are from */
     const struct range_read *next;
     const struct range_read *end;
-    size_t taken_bytes;
+    size_t taken_bytes; /* from that range */
 };
 
 struct merge {
@@ -97,6 +97,12 @@ static void enqueue(struct merge *merge, struct cursor *cursor) {
     merge->queue[low] = cursor;
 }
 
+static void count_range(struct api_call *call, struct cursor *cursor) {
+    const struct range_read *range = &cursor->rest;
+    call_count_read(call, range->table, range->index, cursor->taken_bytes, range->is_consistent ? 2 : 1);
+    cursor->taken_bytes = 0;
+}
+
 /* Queues the cursor unless it has reached its end. Returns false if the call has failed. */
 static bool advance(struct merge *merge, struct cursor *cursor) {
     while (cursor->rows.count == 0) {
@@ -104,6 +110,7 @@ static bool advance(struct merge *merge, struct cursor *cursor) {
             if (cursor->next == cursor->end) {
                 return true;
             }
+            count_range(merge->call, cursor);
             cursor->rest = *cursor->next++;
         }
         if (!range_read_ahead(merge->call, &cursor->rest, merge->count, &cursor->rows)) {
@@ -153,8 +160,7 @@ bool range_merge_read_page(struct api_call *call, const struct merge_order *orde
         works = attribute_exists(page->last) || advance(&merge, cursor);
     }
     for (size_t i = 0; i < merge.count && works; i++) {
-        call_count_read(call, ranges->table, ranges->index, merge.cursors[i].taken_bytes,
-                        ranges->is_consistent ? 2 : 1);
+        count_range(call, &merge.cursors[i]);
     }
     return works;
 }
