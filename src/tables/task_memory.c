@@ -153,6 +153,7 @@ static bool may_read(const struct scheduler *scheduler) {
 }
 
 bool submission_reserve(struct submission *submission) {
+    ENSURE(!submission->has_reservation);
     struct task *task = submission->task;
     const struct memory_needs needs = submission->needs;
     if (needs.result_bytes > 0 && !task_memory_may_grow(task, needs.result_bytes)) {
