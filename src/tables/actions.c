@@ -15,10 +15,12 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 
-/* A token implies the limit without WANTS_LIMIT, so that the digest of the actions is the same in every release. */
+/* Only release 0.5.0 reads WANTS_LIMIT, and bounds no memory without it. A token implies that flag,
+ * so that the digest of the actions is the same in every release. */
 enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
-/* How many copies of its items a run holds in memory, and how many of its writes the node holds until they are stored. */
+/* How many copies of its items a run holds in memory, and how many of its writes the node holds until they are stored.
+ */
 enum { COPIES = 3, STORED_COPIES = 12 };
 
 static struct view bucket_key_of(const struct action *action, struct arena *arena) {

@@ -122,5 +122,14 @@ def test_short_transactions_on_large_items_are_limited_only_by_memory():
             assert describe(node, "files")["ItemCount"] == 60
 
 
+def test_any_node_can_delete_large_items_of_a_table_with_a_stream():
+    with Cluster(3, settings={**SETTINGS, "replicas": 3, "memory-limit": "512mb"}) as cluster:
+        create(cluster.nodes[0], "files", Tags=buckets(4), StreamSpecification=STREAM)
+        for node in cluster.nodes:
+            put(node, "files", [item(n, text=TEXT[:300000]) for n in range(15)])
+            call(node, "TransactWriteItems", **actions("Delete", 100))
+            assert call(node, "Scan", TableName="files", ConsistentRead=True)["Count"] == 0
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))
