@@ -496,6 +496,11 @@ static void shard_launch(struct node *node, struct sim_shard *shard, const struc
     world_schedule(node->cluster->world, &shard->tick, 0);
 }
 
+/* A cluster whose nodes change their protocol at every start counts as founded by the oldest release. */
+static uint16_t stored_cluster_version(const struct node *node, const struct store_birth *birth) {
+    return node->cluster->mixes_protocols ? 0 : (uint16_t)birth->cluster_version;
+}
+
 static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
     struct cluster *cluster = node->cluster;
     const struct store_birth *birth = start->birth;
@@ -520,6 +525,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .secrets = cluster->secrets,
         .seed = rng_next(&cluster->rng),
         .protocol = node->protocol,
+        .cluster_version = stored_cluster_version(node, birth),
         .run = node->run,
         .clock_floor = MUTANT(CLOCK_BELOW_BOUND) ? (struct hybrid_time){0} : birth->clock_floor,
         .lineage = birth->lineage,

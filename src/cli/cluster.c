@@ -61,6 +61,7 @@ static const struct subcommand subcommands[] = {
     {.name = "ring", .run = cluster_ring},
     {.name = "check", .run = cluster_check},
     {.name = "acknowledge-loss", .run = cluster_acknowledge_loss},
+    {.name = "finish-upgrade", .run = cluster_finish_upgrade},
     {.name = "join", .words = {"NODE"}, .run = cluster_join, .among = AMONG_WAITING},
     {.name = "leave", .words = {"NODE"}, .run = cluster_leave, .among = AMONG_MEMBERS},
     {.name = "replace",
@@ -209,6 +210,7 @@ __extension__ const struct command command_cluster = {
                  "       gramme cluster commit DIGEST [--json] [HOST:PORT]\n"
                  "       gramme cluster remove-lost [--confirm DIGEST] [--json] [HOST:PORT]\n"
                  "       gramme cluster drain | acknowledge-loss [--json] [HOST:PORT]\n"
+                 "       gramme cluster finish-upgrade [--json] [HOST:PORT]\n"
                  "       gramme cluster wait-healthy [--timeout S] [--local] [--json] [HOST:PORT]",
     .summary = "show the cluster's health, and add or remove members",
     .help = "HOST:PORT is the client address of any member. The default is the node that the\n"
@@ -232,6 +234,11 @@ __extension__ const struct command command_cluster = {
             "                    With --local, wait only for the region of HOST:PORT.\n"
             "  acknowledge-loss  clear the findings data-lost and majority-lost.\n"
             "                    To get the data back, restore a backup.\n"
+            "\n"
+            "After every member runs the new release:\n"
+            "\n"
+            "  finish-upgrade    raise the cluster version. The cluster then refuses older\n"
+            "                    releases, and can no longer be rolled back.\n"
             "\n"
             "To change the membership, first stage one or more changes:\n"
             "\n"

@@ -27,6 +27,7 @@ int cluster_ring(const struct cluster_call *call);
 int cluster_check(const struct cluster_call *call);
 /* cluster_acknowledge.c */
 int cluster_acknowledge_loss(const struct cluster_call *call);
+int cluster_finish_upgrade(const struct cluster_call *call);
 /* cluster_drain.c */
 int cluster_drain(const struct cluster_call *call);
 /* cluster_plan.c */

@@ -200,6 +200,17 @@ static void print_waiting(const struct cluster_state *state, const json_t *node)
     }
 }
 
+/* A node of release 0.5.0 reports no cluster version. */
+static void print_cluster_version(const struct cluster_state *state) {
+    const unsigned long long version = cluster_number(state->status, "cluster-version");
+    if (version != 0) {
+        printf("cluster version: %llu%s\n", version,
+               version < cluster_number(state->status, "protocol")
+                   ? " (a rollback is possible until you run 'gramme cluster finish-upgrade')"
+                   : "");
+    }
+}
+
 static void print_prepared(const struct cluster_state *state) {
     print_waited_for(state);
     FOR_EACH(node, cluster_list(state, "waiting")) {
@@ -216,6 +227,7 @@ static void print_prepared(const struct cluster_state *state) {
                    cluster_text(node, "id"));
         }
     }
+    print_cluster_version(state);
     printf("local health of the queried node: %llu (0 is best, 8 is worst)\n",
            (unsigned long long)cluster_number(state->status, health_name));
 }

@@ -13,6 +13,7 @@
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
+#include "members/cluster_version.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
 #include "members/region_reports.h"
@@ -50,13 +51,24 @@ static uint64_t count_switching(const struct keyspace_table *table) {
 
 void core_list_metrics(const struct shard *shard, const struct figure_list *list) {
     static void (*const modules[])(const struct shard *shard, const struct figure_list *list) = {
-        roster_figures,   lanes_figures,     keyspaces_figures,    coordinator_figures,   router_figures,
-        replica_figures,  catch_ups_figures, hint_count_figures,   hints_figures,         trees_figures,
-        informed_figures, exchange_figures,  moves_figures,        filling_figures,       shipping_figures,
-        farewell_figures, due_figures,       reaper_figures,       label_figures,         fence_figures,
-        load_figures,     floor_figures,     publish_figures,      notifications_figures, expiry_announcer_figures,
-        tracking_figures, records_figures,   transactions_figures, users_figures,         conversions_figures,
-        redos_figures,    eviction_figures,  leaders_figures,      participants_figures,
+        cluster_version_figures, roster_figures,
+        lanes_figures,           keyspaces_figures,
+        coordinator_figures,     router_figures,
+        replica_figures,         catch_ups_figures,
+        hint_count_figures,      hints_figures,
+        trees_figures,           informed_figures,
+        exchange_figures,        moves_figures,
+        filling_figures,         shipping_figures,
+        farewell_figures,        due_figures,
+        reaper_figures,          label_figures,
+        fence_figures,           load_figures,
+        floor_figures,           publish_figures,
+        notifications_figures,   expiry_announcer_figures,
+        tracking_figures,        records_figures,
+        transactions_figures,    users_figures,
+        conversions_figures,     redos_figures,
+        eviction_figures,        leaders_figures,
+        participants_figures,
     };
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);

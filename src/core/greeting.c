@@ -7,6 +7,7 @@
 #include "links/lane.h"
 #include "links/leaving.h"
 #include "links/progress.h"
+#include "members/cluster_version.h"
 #include "members/council.h"
 #include "members/entry_node.h"
 #include "members/flush.h"
@@ -38,7 +39,7 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
     }
     struct message_hello hello = {
         .magic = HELLO_MAGIC,
-        .version_least = PROTOCOL_VERSION_LEAST,
+        .version_least = cluster_version_oldest_protocol(shard),
         .version = shard_protocol(shard),
         .cluster = shard->options.secrets.cluster,
         .node = ring_member(shard->ring, shard->self)->id,
@@ -60,6 +61,7 @@ static void link_send_hello(struct shard *shard, struct link *link, const struct
         .remembered = peer != NULL ? shard->witness->of[peer->member.value] : (struct witnessed){0},
         .to = peer != NULL ? peer->id : (struct node_id){{0}},
         .release = release_of_this_build(),
+        .cluster_version = shard->cluster_version->current,
     };
     for (int id = 0; id < TABLE_COUNT; id++) {
         hello.tables[id] = shard->tables->of[id].version;
@@ -90,6 +92,12 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
     if (hello->version < PROTOCOL_VERSION_LEAST) {
         return "the peer runs a release before 0.5.0: upgrade all nodes to 0.5.0 first, or stop them all and then "
                "upgrade";
+    }
+    if (hello->version < cluster_version_oldest_protocol(shard)) {
+        return "the peer's release is older than the cluster version, which cannot be rolled back: upgrade the peer";
+    }
+    if (hello->cluster_version > shard_protocol(shard)) {
+        return "this node's release is older than the cluster version, which cannot be rolled back: upgrade this node";
     }
     if (common_version(shard, hello) == 0) {
         return "no protocol version in common";
@@ -159,6 +167,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
     lane->dials = 0;
     timers_cancel(&shard->timers, &lane->redial.timer);
     shard_trace_peer(shard, TRACE_LINK_UP, lane->peer->member, lane->is_bulk ? "bulk" : "small");
+    cluster_version_on_link_up(shard, link);
     if (!lane->is_bulk) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
@@ -316,6 +325,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     link->version = common_version(shard, hello);
     peer->version = link->version;
     peer->release = hello->release;
+    cluster_version_adopt(shard, hello->cluster_version);
     flush_hear(shard, hello->flushed);
     if (is_new_run) {
         due_runs_changed(shard);

@@ -9,6 +9,7 @@
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
+#include "members/cluster_version.h"
 #include "members/advance.h"
 #include "members/cluster_table.h"
 #include "members/council.h"
@@ -93,6 +94,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_MAJORITY_NEWS] = {.of_several = recovery_receive},
     [MESSAGE_REFILL] = {.of_several = recovery_receive},
     [MESSAGE_REFILLED] = {.of_several = recovery_receive},
+    [MESSAGE_CLUSTER_VERSION] = {.of_one = cluster_version_receive},
     [MESSAGE_MEMBERSHIP] = {.of_one = roster_receive},
     [MESSAGE_KEYSPACES] = {.of_one = keyspaces_receive},
     [MESSAGE_REPORT] = {.of_one = advance_receive},

@@ -4,6 +4,7 @@
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
+#include "members/cluster_version.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
 #include "repair/equalizing.h"
@@ -181,6 +182,7 @@ static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(tables);
     ALLOCATE(users);
     ALLOCATE(witness);
+    ALLOCATE(cluster_version);
     ALLOCATE(data_loss);
     ALLOCATE(forced_removal);
     ALLOCATE(addresses);
@@ -366,6 +368,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     clock_init(&shard->clock, options->clock_floor);
     shard->next_request = 1;
     shard->slow_us = UINT64_MAX;
+    cluster_version_init(shard);
     roster_init(shard);
     load_init(shard);
     witness_init(shard);

@@ -16,6 +16,7 @@
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "members/cluster_version.h"
 #include "members/advance.h"
 #include "admin/auto_join.h"
 #include "members/clock_bound.h"
@@ -86,6 +87,7 @@ static void tick_leaders(struct shard *shard) {
 }
 
 void shard_beat(struct shard *shard, struct alarm *alarm) {
+    cluster_version_tick(shard);
     roster_beat(shard);
     council_beat(shard);
     forced_removal_tick(shard);

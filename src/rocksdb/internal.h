@@ -19,7 +19,7 @@ enum { READERS_MOST = 64, SYNCS_REMEMBERED = 4, LARGE_VALUE_BYTES = 64 * 1024 };
 
 /* RocksDB's column families: those of the leaf, the default one that RocksDB insists on, and two marks (JOURNAL_MARK
  * and those of formats in rocksdb_leaf.c). The last four are empty. */
-enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, TTL_CLAIMS_FAMILY, FAMILIES };
+enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, TTL_CLAIMS_FAMILY, VERSION_FAMILY, FAMILIES };
 
 extern const char *const rocksdb_family_names[FAMILIES];
 

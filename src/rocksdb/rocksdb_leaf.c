@@ -34,9 +34,11 @@ enum {
 #define TREES_MARK "data format 2: this folder needs Gramme 0.3.0 or later"
 /* This family does the same for the first collection with TTL claims. */
 #define TTL_CLAIMS_MARK "data format 3: this folder needs a Gramme later than 0.3.0"
+/* This family keeps release 0.5.0 out once the cluster version excludes it. */
+#define VERSION_MARK "data format 4: this folder needs a Gramme later than 0.5.0"
 
-const char *const rocksdb_family_names[FAMILIES] = {"objects",    "hints",    "metadata",     "default",
-                                                    JOURNAL_MARK, TREES_MARK, TTL_CLAIMS_MARK};
+const char *const rocksdb_family_names[FAMILIES] = {"objects",    "hints",    "metadata",      "default",
+                                                    JOURNAL_MARK, TREES_MARK, TTL_CLAIMS_MARK, VERSION_MARK};
 
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){

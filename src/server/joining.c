@@ -6,6 +6,7 @@
 #include "server/discovery/founding.h"
 #include "server/discovery/identity.h"
 #include "server/log.h"
+#include "server/server.h"
 #include "server/service_manager.h"
 
 #include <stdatomic.h>
@@ -40,7 +41,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     char cluster[NODE_ID_TEXT_SIZE];
     char proof[NODE_ID_TEXT_SIZE];
     char id[NODE_ID_TEXT_SIZE];
-    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES)];
+    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES "65535")];
     char weight[16];
     struct node_id bytes;
     members_prove(&secrets->current, &seeker, seeker.proof);
@@ -50,7 +51,8 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     node_id_to_text(bytes, proof);
     members_hash_users(&secrets->current, users != NULL ? buffer_view(users) : VIEW(""), bytes.bytes);
     node_id_to_text(bytes, users_hash);
-    memcpy(users_hash + NODE_ID_TEXT_SIZE - 1, SEEK_WANTS_ADDRESSES, sizeof(SEEK_WANTS_ADDRESSES));
+    (void)snprintf(users_hash + NODE_ID_TEXT_SIZE - 1, sizeof(users_hash) - NODE_ID_TEXT_SIZE,
+                   SEEK_WANTS_ADDRESSES "%u", server_protocol());
     node_id_to_text(self->id, id);
     (void)snprintf(weight, sizeof(weight), "%u", self->weight);
     struct view request[] = {
@@ -66,7 +68,14 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(users_hash),
     };
     const size_t last = sizeof(request) / sizeof(request[0]) - 1;
-    return client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
+    const bool is_answered = client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
+    /* Release 0.5.0 does not take the protocol. */
+    if (is_answered && users != NULL && (*ret_reply)->kind == RESP_REPLY_ERROR &&
+        view_starts_with((*ret_reply)->text, VIEW("ERR a node id, zone or address is too long"))) {
+        request[last].size = NODE_ID_TEXT_SIZE - 1 + strlen(SEEK_WANTS_ADDRESSES);
+        return client_ask(client, request, last + 1, TIMEOUT_MS, ret_reply);
+    }
+    return is_answered;
 }
 
 /* ---- what was answered ---- */
@@ -157,6 +166,8 @@ static bool take_error(struct joining *joining, struct view error, enum joining_
     *ret_end = refuse(joining, joining->problem,
                       view_equal(error, VIEW(MEMBERS_OTHER_USERS))
                           ? "copy requirepass and the user lines from a member's configuration or environment"
+                      : view_equal(error, VIEW(MEMBERS_RELEASE_TOO_OLD))
+                          ? "install the release that the members run"
                           : "check cluster-id, cluster-secret and seed in the configuration");
     return true;
 }

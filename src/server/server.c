@@ -84,6 +84,10 @@ void server_speak(uint16_t version) {
     protocol_spoken = version;
 }
 
+uint16_t server_protocol(void) {
+    return protocol_spoken;
+}
+
 /* ---- before the node ---- */
 
 /* Signals are taken by sigwait() in this thread, so every thread to come must have them blocked. SIGHUP is not among
@@ -220,6 +224,12 @@ static int open_leaf(struct stage *stage) {
                       ? "; set cluster-id to its old value if the secret or the discovery name has changed"
                       : "");
         code = EXIT_CODE_CONFIGURATION;
+    } else if (stage->birth.cluster_version > protocol_spoken) {
+        log_event(CONFIG_LOG_ERROR, "data-unusable",
+                  "data=\"%s\" why=\"this release is older than the cluster version, which cannot be rolled back\" "
+                  "do=\"install the release that the other members run\"",
+                  config->data);
+        code = EXIT_CODE_FAILURE;
     } else if (stage->birth.is_rolled_back) {
         log_event(CONFIG_LOG_ERROR, "data-rolled-back",
                   "data=\"%s\" why=\"the data folder is older than what other nodes last saw from this node\" "
@@ -414,6 +424,7 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->horizon = birth->horizon;
     options->horizon_lists = buffer_view(&birth->horizon_lists);
     options->data_loss = buffer_view(&birth->data_loss);
+    options->cluster_version = (uint16_t)birth->cluster_version;
 }
 
 /* False when there is no randomness to be had. */

@@ -7,6 +7,7 @@
 /* The latest version of the protocol that this program speaks with peers (wire/message.h), where it is not that of the
  * library. */
 void server_speak(uint16_t version);
+uint16_t server_protocol(void);
 
 /* Serves until SIGTERM or SIGINT. Returns an exit code of the command line: 0 after a clean stop, 1 after a failure
  * that has been logged, 3 when this node is no member and will be none. The configuration is borrowed; it gets the

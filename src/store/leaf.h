@@ -13,9 +13,10 @@ enum { LEAF_PLACE_BYTES = 10 };
 
 enum data_format {
     DATA_FORMAT_FIRST = 1,
-    DATA_FORMAT_WITH_TREES = 2,      /* from release 0.3.0 on */
-    DATA_FORMAT_WITH_TTL_CLAIMS = 3, /* after release 0.3.0 */
-    DATA_FORMAT_LATEST = DATA_FORMAT_WITH_TTL_CLAIMS,
+    DATA_FORMAT_WITH_TREES = 2,           /* from release 0.3.0 on */
+    DATA_FORMAT_WITH_TTL_CLAIMS = 3,      /* after release 0.3.0 */
+    DATA_FORMAT_WITH_CLUSTER_VERSION = 4, /* the cluster version excludes release 0.5.0 */
+    DATA_FORMAT_LATEST = DATA_FORMAT_WITH_CLUSTER_VERSION,
 };
 
 enum leaf_family { LEAF_OBJECTS, LEAF_HINTS, LEAF_METADATA, LEAF_FAMILY_COUNT };

@@ -4,6 +4,7 @@
 
 #include "store/object_buffer.h"
 #include "store/summary_log.h"
+#include "wire/cluster_version_message.h"
 
 enum {
     METADATA_FORMAT = 1,
@@ -114,6 +115,7 @@ static void survey_number(struct survey *survey, struct view key, struct view re
     uint64_t *kept = view_starts_with(key, VIEW("fence"))   ? &birth->fence_floor
                      : view_starts_with(key, VIEW("clock")) ? &birth->clock_floor.value
                      : view_starts_with(key, VIEW("evict")) ? &birth->horizon.value
+                     : view_starts_with(key, VIEW("proto")) ? &birth->cluster_version
                                                             : NULL;
     if (kept == NULL) {
         return;
@@ -376,6 +378,9 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
     }
     if (survey->birth.is_new) {
         put_sealed(changes, VIEW("identity"), survey->identity);
+        const uint64_t undecided = htole64(CLUSTER_VERSION_UNDECIDED);
+        put_for_shards(changes, "proto", 1, view_of(&undecided, sizeof(undecided)));
+        survey->birth.cluster_version = CLUSTER_VERSION_UNDECIDED;
         put_sealed(changes, VIEW("collections"), VIEW(""));
         survey->birth.began_with_trees = true;
     }

@@ -3,6 +3,7 @@
  *      "clean"             present only after a clean stop; the next start removes it: the number of the stop
  *      "clock" | shard     the bound that the shard's hybrid clock promised not to pass
  *      "fence" | shard     the greatest fence that the shard has put on what it sent (replica/label.h)
+ *      "proto" | shard     the cluster version (members/cluster_version.h)
  *      "keysp" | shard     the table of keyspaces that the shard writes under; version 0 is the configured one
  *                          (members/keyspaces.h)
  *      "flush" | shard     the floor of the last flush of all databases (members/flush.h)

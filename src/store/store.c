@@ -11,6 +11,7 @@
 #include "store/seal.h"
 #include "store/summary_log.h"
 #include "version/object_codec.h"
+#include "wire/cluster_version_message.h"
 
 /* The memtable has a larger record for a while anyway, and a second copy would evict many small ones. */
 enum { WRITE_THROUGH_BYTES_MAX = 64 * 1024 };
@@ -273,7 +274,7 @@ static void offer_patch(struct store *store, const struct record_name *name, con
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->format < DATA_FORMAT_LATEST && storage_holds_keys(partition) &&
+    if (store->format < DATA_FORMAT_WITH_TTL_CLAIMS && storage_holds_keys(partition) &&
         !mark_format(store, format_of_record(of, record))) {
         return STORAGE_ERROR;
     }
@@ -439,6 +440,13 @@ static enum storage_status remember_clock(void *self, struct hybrid_time bound, 
 
 static enum storage_status remember_fence(void *self, uint64_t number, uint64_t token) {
     return remember_aside(self, "fence", number, token);
+}
+
+static enum storage_status remember_cluster_version(void *self, uint16_t version, uint64_t token) {
+    if (version >= PROTOCOL_WITH_CLUSTER_VERSION && !mark_format(self, DATA_FORMAT_WITH_CLUSTER_VERSION)) {
+        return STORAGE_ERROR;
+    }
+    return remember_aside(self, "proto", version, token);
 }
 
 static enum storage_status remember_keyspaces(void *self, struct view table, uint64_t token) {
@@ -611,6 +619,7 @@ struct storage store_storage(struct store *store) {
         .raise_doubt = raise_doubt,
         .settle_doubt = settle_doubt,
         .remember_fence = remember_fence,
+        .remember_cluster_version = remember_cluster_version,
         .remember_flush = remember_flush,
         .remember_keyspaces = remember_keyspaces,
         .remember_membership = remember_membership,

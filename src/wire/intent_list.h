@@ -23,7 +23,7 @@ int term_compare(const struct term *a, const struct term *b);
 void term_write(struct buffer *buffer, const struct term *term);
 struct term term_read(struct reader *reader);
 
-enum { PROTOCOL_WITH_REWINDS = 12, REWINDS_MAX = 8 };
+enum { REWINDS_MAX = 8 };
 
 /* The list's time was set back (consensus/expiry_time.h). */
 struct rewind {

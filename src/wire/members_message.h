@@ -16,6 +16,7 @@ enum members_question {
     MEMBERS_COMMIT = 7,
     MEMBERS_ACKNOWLEDGE_LOSS = 8,
     MEMBERS_FORCE = 9,
+    MEMBERS_FINISH_UPGRADE = 10,
 };
 
 /* Who wants to join, and a proof that it has the secret of the cluster that it names. */
@@ -43,6 +44,10 @@ struct members_found {
 };
 /* That request is a suffix of SEEK's last word, because a client that has not logged in may send only ten words. */
 #define SEEK_WANTS_ADDRESSES "+addresses"
+/* From protocol 13 on, the number of the seeker's newest protocol follows the suffix. */
+enum { SEEK_PROTOCOL_DEFAULT = 12 };
+#define MEMBERS_RELEASE_TOO_OLD "WRONGCLUSTER the joining node's release is older than the cluster version; upgrade it"
+
 void members_write_found(struct buffer *buffer, const struct members_found *found);
 bool members_read_found(struct view bytes, struct members_found *ret_found);
 

@@ -11,14 +11,6 @@ static bool time_is_sane(uint64_t time) {
 /* What the link is for, as one byte. */
 enum { LINK_SMALL = 0, LINK_BULK = 1, LINK_KNOCK = 2 };
 
-/* These are left out while both tables are unused. */
-static void write_table_versions(struct buffer *buffer, const uint64_t versions[TABLE_COUNT]) {
-    if (versions[TABLE_SETTINGS] > 0 || versions[TABLE_FUNCTIONS] > 0) {
-        write_u64(buffer, versions[TABLE_SETTINGS]);
-        write_u64(buffer, versions[TABLE_FUNCTIONS]);
-    }
-}
-
 static void read_table_versions(struct reader *reader, uint64_t ret_versions[TABLE_COUNT]) {
     if (reader_left(reader) >= 2 * sizeof(uint64_t)) {
         ret_versions[TABLE_SETTINGS] = read_u64(reader);
@@ -52,7 +44,9 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     floors_encode_rest(buffer, &message->flushed);
     write_u64(buffer, message->tables[TABLE_USERS]);
     release_encode(buffer, &message->release);
-    write_table_versions(buffer, message->tables);
+    write_u64(buffer, message->tables[TABLE_SETTINGS]);
+    write_u64(buffer, message->tables[TABLE_FUNCTIONS]);
+    write_u16(buffer, message->cluster_version);
     frame_end(buffer, frame);
 }
 
@@ -90,12 +84,14 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     if (reader_left(&reader) >= RELEASE_BYTES) {
         message.release = release_decode(&reader);
         read_table_versions(&reader, message.tables);
+        message.cluster_version = reader_left(&reader) >= sizeof(uint16_t) ? read_u16(&reader) : 0;
     }
     /* A later protocol may append: only what this version knows is required. */
     if (reader.failed || message.magic != HELLO_MAGIC || purpose > LINK_KNOCK || message.shard_count == 0 ||
         message.shard_count > LIMIT_SHARDS || message.shard_index >= message.shard_count ||
         message.target_shard >= LIMIT_SHARDS || message.fence > FENCE_NUMBER_MOST || !time_is_sane(message.wall.ms) ||
-        !time_is_sane(message.now.ns) || message.tables[TABLE_USERS] > CONSENSUS_VERSION_MOST) {
+        !time_is_sane(message.now.ns) || message.tables[TABLE_USERS] > CONSENSUS_VERSION_MOST ||
+        message.cluster_version > message.version) {
         return false;
     }
     *ret_message = message;

@@ -83,6 +83,7 @@ struct message_hello {
     struct node_id to;            /* the node that is meant; zero: any node */
     uint64_t tables[TABLE_COUNT]; /* the sender's versions; a later table of users follows */
     struct release release;       /* that the sender runs */
+    uint16_t cluster_version;     /* members/cluster_version.h */
 };
 
 /* Beyond any that counting reaches: a number from a damaged or hostile word must not exhaust those that follow. */

@@ -22,6 +22,8 @@ enum question {
     QUESTION_SWITCH_DRAINED, /* have all writes from before that table ended, and reached the other regions? */
     QUESTION_SWITCH_EQUAL,   /* do you durably have all that the other replicas had then? */
     QUESTION_CAUGHT_UP,      /* have you synced with each replica since you last connected to it? */
+    /* From PROTOCOL_WITH_CLUSTER_VERSION on. It is answered when the version in `time` is durable. */
+    QUESTION_CLUSTER_VERSION,
     QUESTIONS,
 };
 

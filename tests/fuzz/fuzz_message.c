@@ -18,6 +18,7 @@
 #include "wire/gossip_message.h"
 #include "wire/group_message.h"
 #include "wire/partition_message.h"
+#include "wire/cluster_version_message.h"
 #include "wire/impaired_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
@@ -445,6 +446,9 @@ static void check_request(uint8_t kind, struct view body) {
         }
         check_shares(body);
         check_result_floors(body);
+        break;
+    case MESSAGE_CLUSTER_VERSION:
+        (void)message_decode_cluster_version(body, &(uint16_t){0});
         break;
     case MESSAGE_IMPAIRED:
         (void)message_decode_impaired(body);

@@ -295,6 +295,13 @@ static enum storage_status disk_remember_membership(void *self, enum storage_mem
     return disk->has_stopped ? STORAGE_ERROR : STORAGE_FOUND;
 }
 
+static enum storage_status disk_remember_cluster_version(void *self, uint16_t version, uint64_t token) {
+    const struct disk *disk = self;
+    (void)version;
+    (void)token;
+    return disk->has_stopped ? STORAGE_ERROR : STORAGE_FOUND;
+}
+
 static enum storage_status disk_remember_clock(void *self, struct hybrid_time bound, uint64_t token) {
     struct disk *disk = self;
     disk->clock_bound = bound;
@@ -332,6 +339,7 @@ struct storage disk_storage(struct disk *disk) {
         .remember_flush = disk_remember_flush,
         .remember_keyspaces = disk_remember_keyspaces,
         .remember_membership = disk_remember_membership,
+        .remember_cluster_version = disk_remember_cluster_version,
         .remember_witness = disk_remember_witness,
         .remember_clock = disk_remember_clock,
     };

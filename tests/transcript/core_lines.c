@@ -1,6 +1,7 @@
 /* What the shard said, as lines. */
 #include "core_harness.h"
 
+#include "wire/cluster_version_message.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
@@ -512,6 +513,9 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_QUESTION:
     case MESSAGE_REPLY:
         print_question(rig, frame);
+        break;
+    case MESSAGE_CLUSTER_VERSION:
+        print_format(&rig->log, "cluster version");
         break;
     case MESSAGE_SEEKER:
         print_format(&rig->log, "a node waits to join");

@@ -229,6 +229,7 @@ static const char *const released_figures[] = {
     "gramme_members",
     "gramme_members_reachable",
     "gramme_membership_phase",
+    "gramme_cluster_version",
     "gramme_membership_version",
     "gramme_partitions",
     "gramme_partitions_met",

@@ -4,6 +4,7 @@
 #include "http/json.h"
 #include "links/addresses.h"
 #include "links/lane.h"
+#include "members/cluster_version.h"
 #include "members/advance.h"
 #include "members/council.h"
 #include "members/data_loss.h"
@@ -262,6 +263,8 @@ void members_describe(const struct shard *shard, struct buffer *text) {
     json_number(json, VIEW("replicas"), ring_configured_replica_count(shard->ring));
     json_number(json, VIEW("replicas-at-birth"), ring_options_at_birth(shard->ring).replica_count);
     json_number(json, VIEW("zone-violations"), ring_zone_violation_count(shard->ring));
+    json_number(json, VIEW("cluster-version"), cluster_version_shown(shard));
+    json_number(json, VIEW("protocol"), shard_protocol(shard));
     if (ring_phase(shard->ring) != RING_REST && advance_waits_for(shard, &waited)) {
         add_id(json, "waits-for", ring_member(shard->ring, waited)->id);
     }
@@ -313,13 +316,16 @@ static bool lacks_users(const struct shard *shard, const struct members_seeker *
 }
 
 static const char *seeker_problem(const struct shard *shard, const struct members_seeker *seeker,
-                                  struct view users_hash) {
+                                  struct view users_hash, uint16_t protocol) {
     const struct token_secrets *secrets = &shard->options.secrets;
     if (memcmp(&seeker->cluster, &secrets->cluster, sizeof(seeker->cluster)) != 0) {
         return "WRONGCLUSTER this node belongs to another cluster (cluster-id differs)";
     }
     if (!is_proved(&secrets->current, seeker) && !(secrets->has_previous && is_proved(&secrets->previous, seeker))) {
         return "WRONGCLUSTER this node has a different cluster-secret";
+    }
+    if (protocol < cluster_version_shown(shard) && !node_id_equal(seeker->member.id, MEMBERS_INQUIRY_ID)) {
+        return MEMBERS_RELEASE_TOO_OLD;
     }
     return lacks_users(shard, seeker, users_hash) ? MEMBERS_OTHER_USERS : NULL;
 }
@@ -339,9 +345,10 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
     struct buffer events = {0};
     struct buffer text = {0};
     const bool wants_addresses = read_u8(reader) != 0;
+    const uint16_t protocol = read_u16(reader);
     const struct view users_hash = read_sized(reader);
-    const char *problem =
-        members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash) : "ERR syntax error";
+    const char *problem = members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash, protocol)
+                                                               : "ERR syntax error";
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
@@ -394,6 +401,8 @@ void members_asked(struct shard *shard, const struct operation *operation, const
     } else if (question == MEMBERS_ACKNOWLEDGE_LOSS) {
         data_loss_acknowledge(shard);
         origin_answer_problem(shard, origin, NULL);
+    } else if (question == MEMBERS_FINISH_UPGRADE) {
+        cluster_version_finish_upgrade(shard, operation->deadline_ms, origin);
     } else if (question == MEMBERS_SEEK) {
         seek(shard, &reader, origin);
     } else {

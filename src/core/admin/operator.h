@@ -8,6 +8,7 @@
  *      COMMIT [digest]           what is staged becomes entries, if the digest, where there is one, is still that of it
  *      FORCE events              starts to declare members dead without a majority (admin/forced_removal.h)
  *      ACKNOWLEDGE_LOSS          ends the report of lost data (members/data_loss.h)
+ *      FINISH_UPGRADE            raises the cluster version (members/cluster_version.h)
  *      SEEK seeker               what a node that has yet to join needs to know, so that it can start as a member as
  *                                soon as it finds itself in the log
  *

@@ -269,8 +269,6 @@ bool lanes_is_primary(const struct shard *shard, struct partition partition);
 /* True when of all clocks that are heard, ours among them, most are over CLOCK_SKEW_LIMIT_MS from ours. Of two that
  * disagree nobody knows which is wrong: then both nodes go on. */
 bool lanes_clock_is_off(const struct shard *shard);
-/* No member was heard to speak less than that version of the protocol, by this shard, since its start. */
-bool lanes_all_speak(const struct shard *shard, uint16_t version);
 
 /* For people and for monitoring. */
 void lanes_figures(const struct shard *shard, const struct figure_list *list);

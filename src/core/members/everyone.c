@@ -1,6 +1,7 @@
 #include "members/everyone.h"
 
 #include "links/lane.h"
+#include "members/cluster_version.h"
 #include "members/flush.h"
 #include "members/keyspace_switch.h"
 #include "members/keyspaces.h"
@@ -80,7 +81,8 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
             "that 'gramme cluster check' names, and retry");
         return;
     }
-    bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES;
+    bool is_begun = asking == QUESTION_FLUSH_DO || asking == QUESTION_FLUSH_SOME || asking == QUESTION_KEYSPACES ||
+                    asking == QUESTION_CLUSTER_VERSION;
     everyone_finish(shard, is_begun ? OUTCOME_INDOUBT : OUTCOME_REFUSED, is_begun ? "" : unreached);
 }
 
@@ -116,7 +118,7 @@ static void all_answered(struct shard *shard) {
         on_deadline(shard, &everyone->deadline);
     } else if (keyspace_switch_is_running(shard)) {
         keyspace_switch_all_answered(shard, everyone->time.value == 0);
-    } else if (everyone->asking == QUESTION_KEYSPACES) {
+    } else if (everyone->asking == QUESTION_KEYSPACES || everyone->asking == QUESTION_CLUSTER_VERSION) {
         everyone_finish(shard, OUTCOME_DONE, "");
     } else {
         flush_all_answered(shard, everyone->asking, everyone->time);
@@ -142,6 +144,8 @@ static void member_answered(struct shard *shard, struct member_index member, con
 static void act(struct shard *shard, const struct message_question *message, uint64_t id) {
     if (message->question == QUESTION_KEYSPACES) {
         keyspaces_asked(shard, id, message->payload);
+    } else if (message->question == QUESTION_CLUSTER_VERSION) {
+        cluster_version_on_question(shard, id, message->time.value);
     } else if (message->question >= QUESTION_SWITCH_DRAINED) {
         const bool is_so = shard->up.switch_has_reached(shard, message);
         everyone_answer(shard, message->question, id, (struct hybrid_time){is_so ? 0 : 1});

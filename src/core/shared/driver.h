@@ -61,6 +61,7 @@ struct shard_options {
     bool trusts_own_clock;          /* for tests of clocks that no majority corrects (links/clocks.h) */
     bool is_never_impaired;         /* for tests that hold up its disk on purpose (links/impairment.h) */
     uint16_t protocol;              /* the latest version spoken (wire/message.h); 0: PROTOCOL_VERSION */
+    uint16_t cluster_version;       /* store_birth.cluster_version */
     uint64_t run;                   /* random id of this run of the process, the same in all its shards; not 0 */
     struct hybrid_time clock_floor; /* store_birth.clock_floor */
     struct lineage lineage;         /* store_birth.lineage */

@@ -176,6 +176,7 @@ struct shard {
     struct users *users;
     struct witness *witness;
     struct forced_removal *forced_removal;
+    struct cluster_version *cluster_version;
     struct data_loss *data_loss; /* first shard */
     struct addresses *addresses;
     struct detection *detection;

@@ -195,6 +195,10 @@ struct storage {
     /* Makes the greatest fence's number durable, as remember_clock() does. */
     enum storage_status (*remember_fence)(void *self, uint64_t number, uint64_t token);
 
+    /* Makes the cluster version durable, as remember_clock() does. Unless it returns STORAGE_ERROR, the releases that
+     * the version excludes already refuse the store. */
+    enum storage_status (*remember_cluster_version)(void *self, uint16_t version, uint64_t token);
+
     /* Makes the table of keyspaces durable, as remember_clock() does. */
     enum storage_status (*remember_keyspaces)(void *self, struct view table, uint64_t token);
 

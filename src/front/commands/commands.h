@@ -203,6 +203,7 @@ void run_gramme_members_stage(struct call *call);
 void run_gramme_members_unstage(struct call *call);
 void run_gramme_members_commit(struct call *call);
 void run_gramme_members_acknowledge_loss(struct call *call);
+void run_gramme_members_finish_upgrade(struct call *call);
 void run_gramme_members_seek(struct call *call);
 
 /* pops.c */

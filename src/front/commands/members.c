@@ -62,7 +62,7 @@ static void read_text(struct words *words, char *text, size_t size) {
 }
 
 static struct node_id read_suffixed_id(struct words *words, size_t suffix_bytes) {
-    char text[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES)] = {0};
+    char text[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES "65535")] = {0};
     struct node_id id = {{0}};
     read_text(words, text, NODE_ID_TEXT_SIZE + suffix_bytes);
     text[NODE_ID_TEXT_SIZE - 1] = '\0';
@@ -255,18 +255,42 @@ void run_gramme_members_commit(struct call *call) {
     submit(call, &change_kind, value);
 }
 
-void run_gramme_members_acknowledge_loss(struct call *call) {
+static void submit_without_arguments(struct call *call, enum members_question question) {
     struct buffer *value = &call->front->encoding;
     if (!call_must_wait_alone(call)) {
         buffer_clear(value);
-        write_u8(value, MEMBERS_ACKNOWLEDGE_LOSS);
+        write_u8(value, (uint8_t)question);
         submit(call, &change_kind, value);
     }
 }
 
+void run_gramme_members_acknowledge_loss(struct call *call) {
+    submit_without_arguments(call, MEMBERS_ACKNOWLEDGE_LOSS);
+}
+
+void run_gramme_members_finish_upgrade(struct call *call) {
+    submit_without_arguments(call, MEMBERS_FINISH_UPGRADE);
+}
+
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+addresses]] */
+/* Returns the size of the suffix that follows the hash, or 0 if there is no valid one. */
+static size_t read_seek_suffix(struct view word, uint16_t *protocol) {
+    enum { HASH_BYTES = NODE_ID_TEXT_SIZE - 1, DIGITS_MAX = 5 };
+    struct reader reader = reader_of(word);
+    (void)read_bytes(&reader, HASH_BYTES);
+    const bool has_suffix = view_equal(read_bytes(&reader, strlen(SEEK_WANTS_ADDRESSES)), VIEW(SEEK_WANTS_ADDRESSES));
+    const struct view digits = read_bytes(&reader, reader_left(&reader));
+    uint64_t number = *protocol;
+    if (!has_suffix || digits.size > DIGITS_MAX || (digits.size > 0 && !view_to_uint64(digits, &number)) ||
+        number > UINT16_MAX) {
+        return 0;
+    }
+    *protocol = (uint16_t)number;
+    return word.size - HASH_BYTES;
+}
+
+/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+addresses[protocol]]] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
     struct membership log = {0};
@@ -279,10 +303,9 @@ void run_gramme_members_seek(struct call *call) {
     read_hex16(&words, seeker.proof);
     read_member(&words, &event);
     const bool names_users = words.next < call->count;
-    const bool wants_addresses = names_users && view_ends_with(call->arguments[words.next], VIEW(SEEK_WANTS_ADDRESSES));
-    const struct node_id users_hash = names_users
-                                          ? read_suffixed_id(&words, wants_addresses ? strlen(SEEK_WANTS_ADDRESSES) : 0)
-                                          : (struct node_id){0};
+    uint16_t protocol = SEEK_PROTOCOL_DEFAULT;
+    const size_t suffix_bytes = names_users ? read_seek_suffix(call->arguments[words.next], &protocol) : 0;
+    const struct node_id users_hash = names_users ? read_suffixed_id(&words, suffix_bytes) : (struct node_id){0};
     if (!call->has_failed && words.next < call->count) {
         call_fail(call, VIEW("ERR syntax error"));
     }
@@ -292,7 +315,8 @@ void run_gramme_members_seek(struct call *call) {
         seeker.member = event.member;
         buffer_clear(value);
         write_u8(value, MEMBERS_SEEK);
-        write_u8(value, wants_addresses ? 1 : 0);
+        write_u8(value, suffix_bytes > 0 ? 1 : 0);
+        write_u16(value, protocol);
         write_sized(value, view_of(users_hash.bytes, names_users ? sizeof(users_hash.bytes) : 0));
         members_write_seeker(value, &seeker);
         submit(call, &text_kind, value);

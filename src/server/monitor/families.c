@@ -111,6 +111,7 @@ static const struct {
     {"gramme_write_quorum", NULL, "Nodes that must acknowledge a write (W)"},
     {"gramme_membership_phase", NULL,
      "Phase of a membership change: 0 none, 1 gathering, 2 joint, 3 committed, 4 settling"},
+    {"gramme_cluster_version", NULL, "Oldest protocol that a member may run; finishing an upgrade raises it"},
     {"gramme_membership_version", NULL, "Version of the membership log; equal on all nodes when they agree"},
     {"gramme_keyspaces_version", NULL, "Version of the keyspace settings; equal on all nodes when they agree"},
     {"gramme_keyspaces_switching", NULL,

@@ -80,7 +80,7 @@ def test_streams_of_any_size_are_restored():
             paths = back_up(old, folder)
             expected = contents(first, keys)
             assert [len(expected[key][2]) for key in keys] == [9998, 1000, 0, 600, 0, 0, 3, 1]
-        assert {manifest_format(path) for path in paths} == {"gramme-backup 3"}
+        assert {manifest_format(path) for path in paths} == {"gramme-backup 4"}
         with Cluster(3, settings=SETTINGS) as new:
             wait_healthy(new.nodes[0])
             told = restore(new, [stale, *paths])

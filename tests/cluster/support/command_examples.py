@@ -88,7 +88,7 @@ acl genpass; acl dryrun default get KEY; acl load; acl save
 gramme.backup /nonexistent/backup; gramme.keyspaces; gramme.keyspace set other: durability none
 gramme.keyspace del other:; gramme.members; gramme.members log 0; gramme.members change none
 gramme.members stage none; gramme.members unstage all; gramme.members commit; gramme.members seek 1 2 3 4 5 6 7
-gramme.members acknowledge-loss; gramme.snapshot none
+gramme.members acknowledge-loss; gramme.members finish-upgrade; gramme.snapshot none
 gramme.accesskey create nobody; gramme.accesskey list; gramme.accesskey delete none
 gramme.dynamodb ListTables {}
 """)

@@ -2,9 +2,13 @@
 by side, and links between them speak what both know."""
 
 import os
+import shutil
+import subprocess
 import sys
 
-from harness import BINARY, Cluster, run_tests
+from harness import BINARY, Cluster, run_tests, wait_until
+from support.members import address, gramme_cluster, refusal
+from upgrade.test_old_data import has_counted_hints
 from workloads.rolling import RetryingLoad, check_history, wait_healthy
 
 NEXT = os.path.join(os.path.dirname(BINARY), "gramme-next")
@@ -71,6 +75,32 @@ def test_a_mixed_cluster_loses_a_node_and_mends():
             cluster.wait_ready(nodes=[victim])
             wait_healthy(victim)
         check_history(cluster, load.stop())
+
+
+def cluster_version(node):
+    return int(node.info()["gramme_cluster_version"])
+
+
+def test_a_finished_upgrade_outlives_restarts_and_excludes_the_older_protocol():
+    with Cluster(3, settings=SETTINGS) as cluster:
+        first, second, last = cluster.nodes
+        wait_healthy(first)
+        change_each(cluster, [first, second], NEXT)
+        assert "older release" in refusal("finish-upgrade", address(first))[1]
+        change_each(cluster, [last], NEXT)
+        assert cluster_version(first) == 13
+        assert gramme_cluster("finish-upgrade", "--json", address(second)) == '{"cluster-version":14}\n'
+        for node in cluster.nodes:
+            node.kill()
+        first.start()
+        wait_until(lambda: has_counted_hints(first), "the node has started")
+        assert cluster_version(first) == 14
+        cluster.write_config(last, {}, [first])
+        for event in ("data-unusable", "join-refused"):
+            ended = subprocess.run([BINARY, "server", "--config", last.config], stdout=subprocess.PIPE, text=True,
+                                   stderr=subprocess.STDOUT, timeout=60, check=False)
+            assert ended.returncode != 0 and event in ended.stdout and "cluster version" in ended.stdout, ended
+            shutil.rmtree(last.folder)
 
 
 if __name__ == "__main__":

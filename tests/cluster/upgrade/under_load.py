@@ -100,8 +100,7 @@ def await_growth(items):
 
 def upgrade_one_region_with_a_rollback(old, protocol):
     with mock.patch.object(harness, "BINARY", old), Cluster(4, settings=SETTINGS, dynamodb=True) as cluster:
-        first, *others = cluster.nodes
-        steps = [(first, BINARY), (first, old), *((node, BINARY) for node in others), (first, BINARY)]
+        steps = [(node, program) for program in (BINARY, old, BINARY) for node in cluster.nodes]
         upgrade_under_load(cluster, protocol, steps, cluster.nodes)
 
 

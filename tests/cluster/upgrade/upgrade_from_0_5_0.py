@@ -2,11 +2,14 @@
 
 import os
 import shutil
+import subprocess
 import sys
 from unittest import mock
 
 import harness
-from harness import BINARY, Cluster, run_tests
+from harness import BINARY, Cluster, run_tests, wait_until
+from support.members import address, gramme_cluster, refusal
+from upgrade.full_stop import restart
 from upgrade.under_load import SETTINGS, upgrade_one_region_with_a_rollback, upgrade_two_regions
 
 OLD = os.environ["GRAMME_0_5_0"]
@@ -33,6 +36,39 @@ def test_an_empty_node_asks_a_seed_of_the_other_release():
             cluster.start()
             cluster.wait_in_sync()
             assert node.ask("GET", "kept") == b"value"
+
+
+def refusal_of_old_release(node):
+    ended = subprocess.run([OLD, "server", "--config", node.config], capture_output=True, text=True, timeout=60,
+                           check=False)
+    assert ended.returncode != 0
+    return ended.stdout + ended.stderr
+
+
+def test_a_finished_upgrade_keeps_the_old_release_out():
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(3, settings=SETTINGS) as cluster:
+        first, _, last = cluster.nodes
+        first.ask("SET", "kept", "value")
+        for node in cluster.nodes:
+            assert "older release" in refusal("finish-upgrade", address(first))[1]
+            restart(node, BINARY)
+            gramme_cluster("wait-healthy", address(node))
+        assert "cluster version: 12 (a rollback is possible" in gramme_cluster("status", address(first))
+        assert "cluster version 13" in gramme_cluster("finish-upgrade", address(first))
+        assert last.stop() == 0
+        assert "needs a Gramme later than 0.5.0" in refusal_of_old_release(last)
+        shutil.rmtree(last.folder)
+        last.binary = OLD
+        last.start()
+        wait_until(lambda: "upgrade the peer" in first.log_text(), "the handshake is refused")
+        last.stop()
+        shutil.rmtree(last.folder)
+        cluster.write_config(last, {}, [first])
+        assert "older than the cluster version" in refusal_of_old_release(last)
+        last.binary = BINARY
+        last.start()
+        cluster.wait_ready()
+        assert last.ask("GET", "kept") == b"value"
 
 
 if __name__ == "__main__":

@@ -1,0 +1,52 @@
+/* The cluster version is the oldest protocol that a member may run. Data that an older release cannot read may be
+ * stored only once the cluster version excludes that release.
+ *
+ *      undecided --+-- a peer has a version --------> that version --- the operator finishes the upgrade, --> newest
+ *     (new store)  +-- all members are undecided ---> newest           or asks for a new feature
+ *
+ * A shard raises the version only while every member is connected, and has confirmed in its handshake that it supports
+ * the new one. All other shards adopt the greatest version that they hear of, and each stores it.
+ *
+ * Invariants:
+ * - The version never falls, and never exceeds the node's own protocol.
+ * - No connection uses a protocol below it.
+ * - A shard sends the version on each connection before any data that needs it.
+ * - Restarting or replacing nodes with a newer release does not raise it, so the operator can still roll back. */
+#ifndef GRAMME_CORE_MEMBERS_CLUSTER_VERSION_H
+#define GRAMME_CORE_MEMBERS_CLUSTER_VERSION_H
+
+#include "base/figure.h"
+#include "members/everyone.h"
+#include "wire/cluster_version_message.h"
+
+struct link;
+
+struct cluster_version {
+    uint16_t current;
+    uint16_t written; /* storage has accepted it, so older releases already refuse the data folder */
+    uint16_t durable;
+    struct everyone_debts debts;
+};
+
+void cluster_version_init(struct shard *shard);
+void cluster_version_tick(struct shard *shard);
+
+/* Whether the shard may store data that needs the protocol. To raise the version, use core_require_protocol(). */
+bool cluster_version_has(const struct shard *shard, uint16_t protocol);
+/* The oldest protocol that a connection may use. */
+uint16_t cluster_version_oldest_protocol(const struct shard *shard);
+/* The version for operators and for nodes that want to join. An undecided cluster counts as new. */
+uint16_t cluster_version_shown(const struct shard *shard);
+
+/* At the first shard. Raises the version to this node's protocol, and answers when every member has it on disk. */
+void cluster_version_finish_upgrade(struct shard *shard, uint32_t deadline_ms, const struct origin *origin);
+void cluster_version_on_question(struct shard *shard, uint64_t id, uint64_t version);
+
+/* Takes the version of a peer or of another shard, and closes the connections that it excludes. */
+void cluster_version_adopt(struct shard *shard, uint16_t version);
+void cluster_version_receive(struct shard *shard, const struct source *source, struct view body);
+void cluster_version_on_link_up(struct shard *shard, struct link *link);
+
+void cluster_version_figures(const struct shard *shard, const struct figure_list *list);
+
+#endif
