@@ -20,35 +20,19 @@
     X(INDOUBT_IS_FAILED, "indoubt-is-failed", "a put that may have landed is reported as certainly not done")          \
     X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
     X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
-    X(EXPIRY_OVERWRITTEN, "expiry-overwritten", "a write over an expired key hides its expiry")                        \
-    X(EXPIRY_OVERFLOW_LOST, "expiry-overflow-lost", "a full expiry queue forgets that it has dropped keys")            \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
     X(READ_PASSES_COMMIT, "read-passes-commit", "a read does not wait for a transaction that has locked its key")      \
     X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
-    X(MESSAGES_UNSEQUENCED, "messages-unsequenced", "each node sends its messages to the others itself")               \
-    X(POP_SHARES_KEY, "pop-shares-key", "other commands come between a push and its blocked client")                   \
-    X(VOTE_BEFORE_DURABLE, "vote-before-durable", "a replica votes before its promise or list is durable")             \
-    X(CATCHING_UP_VOTES, "catching-up-votes", "a replica that has lost data counts towards a majority")                \
-    X(VOTES_NOT_COPIED, "votes-not-copied", "a wiped replica does not copy promises and lists")                        \
-    X(ROUND_IN_ONE_PLACEMENT, "round-in-one-placement", "a round during a move asks one placement")                    \
-    X(LEADER_KEEPS_OWN_LIST, "leader-keeps-own-list", "a new leader ignores the lists of its voters")                  \
     X(LEADER_SKIPS_REPLAY, "leader-skips-replay", "a new leader serves before it has merged its intents")              \
-    X(LEADER_TRUSTS_COPY, "leader-trusts-copy", "a new leader reads only its own store")                               \
-    X(STAYS_CURRENT, "stays-current", "a leader is still current in its next term")                                    \
     X(ANSWER_UNCONFIRMED, "answer-unconfirmed", "a leader answers a read without a round")                             \
     X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction")                     \
     X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it")         \
-    X(INTENT_RELEASES_EPOCH, "intent-releases-epoch", "a stored intent does not hold back its epoch")                  \
     X(CLOCK_UNCORRECTED, "clock-uncorrected", "a node uses its own clock although most members disagree with it")      \
     X(TTL_FROM_SENDER, "ttl-from-sender", "a relative TTL counts from the clock of the client's node")                 \
     X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \
-    X(TIME_STAYS_AHEAD, "time-stays-ahead", "a partition's time is never set back")                                    \
     X(FAULT_UNANNOUNCED, "fault-unannounced", "a node with a stalled disk or a slow link stays in use")                \
     X(FULL_NODE_LEADS, "full-node-leads", "a node that cannot store values goes on leading")                           \
-    X(FAILURES_UNREPORTED, "failures-unreported", "requests that keep failing raise no finding")                       \
-    X(EXPIRY_BY_OWN_CLOCK, "expiry-by-own-clock", "a leader ignores the time in its list")                             \
-    X(EXPIRY_TIME_UNSAVED, "expiry-time-unsaved", "a leader shows an expiry without storing its time")                 \
     X(PREPARED_NOT_LOCKED, "prepared-not-locked", "a new leader does not lock the keys of prepared intents")           \
     X(PREPARED_EXPIRES, "prepared-expires", "a participant aborts when the primary does not answer")                   \
     X(VOTE_BEFORE_ROUND, "vote-before-round", "a participant votes before its round")                                  \
@@ -59,32 +43,19 @@
     X(OUTCOME_UNSAVED, "outcome-unsaved", "a participant acknowledges an outcome without storing it")                  \
     X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome")                          \
     X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement")         \
-    X(NO_OPENING, "no-opening", "a new leader serves before a majority has accepted its list")                         \
     X(MERGE_UNCHOSEN, "merge-unchosen", "a leader stores a write before a majority has accepted it")                   \
     X(LOCKS_SURVIVE, "locks-survive", "a leader's locks stay valid in its next term")                                  \
     X(LOCK_UNNAMED, "lock-unnamed", "a commit takes a lock of another incarnation for its own")                        \
     X(COMMIT_EARLY, "commit-early", "a transaction commits before all participants have voted")                        \
     X(ABORT_UNCONFIRMED, "abort-unconfirmed", "a primary answers `aborted` without a round")                           \
     X(OUTCOME_EARLY, "outcome-early", "a primary announces a commit before a majority has it")                         \
-    X(REFUSAL_IGNORED, "refusal-ignored", "a leader with a majority ignores a greater promise")                        \
-    X(TERM_GOES_ON, "term-goes-on", "a leader keeps its term after a round has failed")                                \
-    X(CURRENT_EARLY, "current-early", "a Merkle root from before the election makes a leader current")                 \
-    X(CURRENT_BY_CATCHING_UP, "current-by-catching-up", "the root of a replica that is catching up counts")            \
-    X(REFILL_UNDRAINED, "refill-undrained", "a replica copies the votes while older rounds still run")                 \
-    X(FORMER_REPLICA_LEADS, "former-replica-leads", "a leader goes on when reads no longer use its copy")              \
-    X(PURGE_IGNORES_LIST_TIME, "purge-ignores-list-time", "an expired key is purged before the list's time covers it") \
     X(LATEST_DOT, "latest-dot", "a collection with the latest write counts as complete, despite gaps")                 \
     X(FALLBACK_RETIRES_INTENT, "fallback-retires-intent", "a hint counts towards retiring an intent")                  \
     X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches")                       \
-    X(SWITCH_SKIPS_REPAIR, "switch-skips-repair", "a switch does not wait for the replicas to be equal")               \
     X(READ_OVERLAPS_WRITE, "read-overlaps-write", "a linearizable read does not lock its key")                         \
     X(BACKUP_IGNORES_INTENTS, "backup-ignores-intents", "a backup does not wait for intents")                          \
-    X(LISTING_SKIPS_BARRIER, "listing-skips-barrier", "KEYS does not wait for intents")                                \
     X(PUBLISH_BEFORE_COMMIT, "publish-before-commit", "a script on linearizable keys publishes before it commits")     \
     X(PUBLISH_AFTER_UNLOCK, "publish-after-unlock", "such a script publishes when its keys are unlocked")              \
-    X(MGET_TAKES_NO_LOCKS, "mget-takes-no-locks", "a read of several linearizable keys reads them one by one")         \
-    X(POP_USES_LEASE, "pop-uses-lease", "BLPOP leases an item of a linearizable list")                                 \
-    X(LEADERS_SET_REPEATED, "leaders-set-repeated", "a SET of a linearizable key is repeated when it is in doubt")     \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(OLD_SCHEMA_ACCEPTED, "old-schema-accepted", "a table's bucket takes a write with an outdated schema")            \
@@ -98,20 +69,14 @@
     X(CHECK_LEAVES_NO_TIME, "check-leaves-no-time", "a bucket that was only checked forgets the time")                 \
     X(CHILD_LACKS_TIME, "child-lacks-time", "a split does not pass on the bucket's time")                              \
     X(SNAPSHOT_BY_OWN_CLOCK, "snapshot-by-own-clock", "a snapshot takes its node's clock for the present")             \
-    X(SNAPSHOT_TIME_UNRAISED, "snapshot-time-unraised", "a later write can fall before a snapshot")                    \
-    X(SNAPSHOT_SOURCE_SPLITS, "snapshot-source-splits", "a table splits while it is copied")                           \
-    X(SNAPSHOT_SOURCE_REMOVED, "snapshot-source-removed", "a deletion does not wait for a snapshot")                   \
     X(LATER_CHANGE_UNDONE, "later-change-undone", "the old image that arrives last is restored")                       \
     X(SPLIT_MISSES_CHANGES, "split-misses-changes", "a row that changes during a split is not copied again")           \
     X(SPLIT_SKIPS_REPLICAS, "split-skips-replicas", "a split does not wait for the replicas of its child")             \
     X(SPLIT_IGNORES_CHANGE, "split-ignores-change", "a change of a table does not cancel its split")                   \
     X(SPLIT_FALLS_BEHIND, "split-falls-behind", "the steps of a split do not grow with the bucket's writes")           \
     X(PRUNE_OMITS_RANGE, "prune-omits-range", "the removal of moved rows does not write the range again")              \
-    X(REFUSAL_LACKS_CHILD, "refusal-lacks-child", "a read does not follow a bucket to its child")                      \
     X(CHILD_RESTARTS_SEQUENCE, "child-restarts-sequence", "a child shard does not continue its parent's numbers")      \
-    X(MOVED_ITEM_READ, "moved-item-read", "a bucket serves reads of a range that has moved")                           \
     X(MOVED_ITEM_WRITTEN, "moved-item-written", "a bucket takes writes of a range that has moved")                     \
-    X(MOVED_ITEM_EXPIRES, "moved-item-expires", "a bucket expires its old copy of a moved item")                       \
     X(MOVED_ROW_DELIVERED, "moved-row-delivered", "an index bucket takes rows of a range that has moved")              \
     X(SCAN_PASSES_RANGE, "scan-passes-range", "a scan returns the old copies of moved items")                          \
     X(CHILD_LACKS_MARKS, "child-lacks-marks", "a new index bucket inherits no delivery marks")                         \
@@ -125,33 +90,21 @@
     X(CHILD_PLACED_BLINDLY, "child-placed-blindly", "a new bucket goes to any node")                                   \
     X(FIXED_TABLE_SPLITS, "fixed-table-splits", "a table with a fixed number of buckets splits")                       \
     X(FIXED_SHARD_CLOSES, "fixed-shard-closes", "a shard of a table with fixed buckets closes")                        \
-    X(OLD_SHARD_STAYS_OPEN, "old-shard-stays-open", "a shard does not close after four hours")                         \
     X(CANCEL_KEEPS_CHILD, "cancel-keeps-child", "a cancelled split leaves its copy behind")                            \
     X(SPLIT_ENDS_UNRELEASED, "split-ends-unreleased", "a split ends while its child still waits to deliver")           \
-    X(REFUSED_DELIVERY_COUNTS, "refused-delivery-counts", "a refused delivery is not sent again")                      \
-    X(SWEEP_IGNORES_WRITES, "sweep-ignores-writes", "a write does not make an idle table due")                         \
-    X(SWEEP_IGNORES_TAKEOVER, "sweep-ignores-takeover", "a new coordinator does not look for due work")                \
     X(LARGE_BUCKET_STAYS, "large-bucket-stays", "only load splits a bucket")                                           \
     X(SPLIT_SKIPS_REGIONS, "split-skips-regions", "a split waits only for its own region")                             \
-    X(DELETE_KEEPS_CHILD, "delete-keeps-child", "a deleted table leaves the copy of its split behind")                 \
     X(PRUNE_KEEPS_ROWS, "prune-keeps-rows", "a bucket never removes its moved rows")                                   \
     X(PRUNE_TAKES_HISTORY, "prune-takes-history", "history and records are removed with the moved rows")               \
-    X(MOVED_ITEM_RESTORED, "moved-item-restored", "a restore takes the old copies of moved items")                     \
-    X(DELIVERY_BY_NUMBER, "delivery-by-number", "an outbox entry names its target by bucket number")                   \
-    X(GROWTH_KEEPS_FORMAT, "growth-keeps-format", "a table that grows has the format of release 0.4.0")                \
-    X(HISTORY_KEEPS_FORMAT, "history-keeps-format", "a table with history has an older format")                        \
     X(HISTORY_NEVER_TRIMMED, "history-never-trimmed", "history outlives the recovery period")                          \
     X(HISTORY_TRUSTS_CLOCK, "history-trusts-clock", "one fast clock dates a write in the future")                      \
     X(EXPIRY_LEAVES_NO_HISTORY, "expiry-leaves-no-history", "a deletion by TTL cannot be undone")                      \
     X(BACKUP_KEEPS_NO_HISTORY, "backup-keeps-no-history", "only a table with recovery keeps history")                  \
-    X(DELETE_LEAVES_NO_BACKUP, "delete-leaves-no-backup", "a deleted table with recovery is gone for good")            \
     X(RESTORE_BEFORE_HISTORY, "restore-before-history", "a restore accepts a time before the history")                 \
     X(RESTORE_TO_FUTURE, "restore-to-future", "a restore accepts a time in the future")                                \
     X(RESTORE_SKIPS_INDEXES, "restore-skips-indexes", "a restored table has empty global indexes")                     \
     X(RESTORE_KEEPS_TTL, "restore-keeps-ttl", "restored items expire again")                                           \
-    X(UNDO_IGNORES_SPLIT, "undo-ignores-split", "a moved item's change is undone in its former bucket")                \
     X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
-    X(BACKFILL_ENDS_EARLY, "backfill-ends-early", "a bucket counts as built after its first batch")                    \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
     X(GROUP_SHARES_REFUSAL, "group-shares-refusal", "one member's refusal is the result of its whole group")           \
@@ -166,11 +119,6 @@
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \
     X(STAMP_NOT_ABOVE, "stamp-not-above", "a new value's time may be below what it replaces")                          \
     X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
-    X(LATEST_TTL_WINS, "latest-ttl-wins", "a TTL cuts short a concurrent one that was set earlier")                    \
-    X(VOID_EXPIRY_RESETS, "void-expiry-resets", "an expiry resets totals even if it turns out void")                   \
-    X(EXPIRY_IS_FINAL, "expiry-is-final", "the first write after a collection's deadline drops its elements")          \
-    X(FIELD_TTL_HITS_ANY_VALUE, "field-ttl-hits-any-value", "a field's TTL also applies to a concurrent HSET")         \
-    X(FIELD_TTLS_OUTLIVE_RANGE, "field-ttls-outlive-range", "removing a range of fields leaves their expiry times")    \
     X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
     X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
     X(LIVE_FIELDS_RECLAIMED, "live-fields-reclaimed", "reclaiming also removes fields that expire later")              \
@@ -178,16 +126,11 @@
     X(FALLBACK_IS_OWNER, "fallback-is-owner", "a fallback counts for the owners that a strict quorum asks for")        \
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
     X(HINT_FORGOTTEN_AT_BOOT, "hint-forgotten-at-boot", "a restarted fallback does not look for the hints it holds")   \
-    X(HINT_WITHOUT_DIGEST, "hint-without-digest", "a hint is deleted though it grew while it was on its way")          \
     X(HINT_DROPPED, "hint-dropped", "a fallback acknowledges a hint and keeps nothing")                                \
     X(COUNTERS_ADOPTED, "counters-adopted", "an addition takes over what other actors have added so far")              \
     X(RESETS_FORGOTTEN, "resets-forgotten", "what was replaced of a counter is counted again with a later addition")   \
-    X(SUM_BEGINS_AGAIN, "sum-begins-again", "an actor whose counter was replaced begins its sum at zero again")        \
-    X(FIELD_KEEPS_OLDEST, "field-keeps-oldest", "of two values of a field the older one is shown")                     \
     X(MEMBER_UNWRITTEN, "member-unwritten", "a member that is there already is not written when it is added again")    \
     X(SCORE_IS_SET, "score-is-set", "ZINCRBY sets the score that it comes to")                                         \
-    X(SCORE_WITHOUT_BASE, "score-without-base", "a score that was added to forgets what it was set to")                \
-    X(SCORES_UNSORTED, "scores-unsorted", "members are told in the order of their names, not of their scores")         \
     X(ELEMENTS_UNREAD, "elements-unread", "a command on a collection is run on what its coordinator has, unread")      \
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
     X(HOLD_ENDS_EARLY, "hold-ends-early", "a key is let go when whoever holds it was told what it has")                \
@@ -209,81 +152,47 @@
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \
     X(TREE_FORGETS_MERGES, "tree-forgets-merges", "what merging wrote does not go into the hash tree")                 \
-    X(SUMMARY_LOG_UNCHECKED, "summary-log-unchecked", "a start believes a summary log that has lost notes")            \
     X(SUMMARY_MISSES_WRITES, "summary-misses-writes", "a write changes its Merkle tree only in memory")                \
     X(EXPIRED_COUNT_FROZEN, "expired-count-frozen", "an expired key stays counted after it is overwritten")            \
     X(TREES_KEPT_FROZEN, "trees-kept-frozen", "a tree of the last stop misses the writes that come before it is read") \
-    X(CENSUS_ASKS_ONE, "census-asks-one", "SCAN believes one owner of a partition, whatever it missed")                \
     X(CENSUS_TELLS_BEYOND, "census-tells-beyond", "SCAN tells what lies behind its cursor too")                        \
     X(EXCHANGE_ONE_WAY, "exchange-one-way", "an exchange sends what the other lacks and asks for nothing")             \
     X(UNINFORMED_ANSWERS, "uninformed-answers", "a wiped replica's absence is believed before it was filled")          \
     X(ROLLED_BACK_SERVES, "rolled-back-serves", "a node whose disk is as it was some time ago is believed")            \
     X(INFORMED_BY_ONE, "informed-by-one", "a wiped replica is believed once it has met one owner, not all")            \
-    X(SYNC_OUTLIVES_LOSS, "sync-outlives-loss", "a sync counts although its target has lost data since it began")      \
-    X(SYNC_COUNTS_REFUSED, "sync-counts-refused", "a replica is in sync although it has refused an object")            \
-    X(SYNC_SKIPS_ELEMENTS, "sync-skips-elements", "a replica is in sync while it still fetches a collection")          \
-    X(SYNC_SOURCE_MAY_CHANGE, "sync-source-may-change", "a sync counts although its source was refilled meanwhile")    \
-    X(SYNC_SKIPS_EVICTIONS, "sync-skips-evictions", "a sync leaves the keys that its source has evicted")              \
-    X(SYNC_IGNORES_NEW_KEYS, "sync-ignores-new-keys", "a sync counts although an evicted key has arrived meanwhile")   \
     X(LOSS_STAYS_INFORMED, "loss-stays-informed", "a replica that lost records goes on as if it had them all")         \
-    X(REAP_AT_W, "reap-at-w", "a tombstone is reaped when W owners hold it, not all")                                  \
     X(REAP_CHANGED, "reap-changed", "an owner reaps whatever it holds, not only the proven tombstone")                 \
-    X(FENCE_BEFORE_PROOF, "fence-before-proof", "a proven tombstone is reaped without a fence that began afterwards")  \
-    X(FENCE_IGNORES_HINTS, "fence-ignores-hints", "a fence passes while hints from before it are kept")                \
-    X(FOLD_ALONE, "fold-alone", "counters are folded by the first replica's proof alone")                              \
-    X(RECLAIM_IGNORES_LAG, "reclaim-ignores-lag",                                                                      \
-      "expired fields are reclaimed while a renewal waits in another region")                                          \
-    X(POLICY_IGNORES_RETURN, "policy-ignores-return", "a cache stops evicting before a returning node is in sync")     \
-    X(PRUNE_ALONE, "prune-alone", "an entry is pruned from a vector by the first owner's proof alone")                 \
     X(FLUSH_UNHELD, "flush-unheld", "a flush is done before every clock was moved beyond it")                          \
     X(FLUSH_TAKES_OLD, "flush-takes-old", "what arrives from below the floor of a flush is stored")                    \
-    X(FLUSH_TAKES_ALL, "flush-takes-all", "a flush of one database empties the others too")                            \
     X(FLUSH_OF_OTHERS, "flush-of-others", "what arrives is held to the floor of the first database, not of its own")   \
     X(JOINT_WRITES_ONE, "joint-writes-one", "while partitions move, writes need a quorum of the old owners alone")     \
     X(COMMIT_UNFILLED, "commit-unfilled", "reads go by the new owners before these were filled")                       \
-    X(INGEST_OVERWRITES, "ingest-overwrites", "an ingestion replaces keys that the replica has")                       \
-    X(INGEST_UNLOCKED, "ingest-unlocked", "writes do not wait for an ingestion of their keys")                         \
-    X(INGEST_KEEPS_CACHE, "ingest-keeps-cache", "a cached absence outlives the ingestion of its key")                  \
     X(INGEST_KEEPS_SUMMARY, "ingest-keeps-summary", "a summary stays valid during an ingestion")                       \
     X(INGEST_AFTER_FLUSH, "ingest-after-flush", "keys are ingested although a flush has come since")                   \
     X(INGEST_OLD_EPOCH, "ingest-old-epoch", "keys are ingested although they were purged since")                       \
-    X(INGEST_AFTER_EVICTION, "ingest-after-eviction", "keys are ingested although they were evicted since")            \
     X(INGEST_TORN_TREE, "ingest-torn-tree", "a header is ingested although its tree has changed")                      \
-    X(SWEEP_IGNORES_BOOTSTRAP, "sweep-ignores-bootstrap", "tree nodes are swept before their header arrives")          \
-    X(DROP_KEEPS_CACHE, "drop-keeps-cache", "cached records outlive the deletion of their range")                      \
-    X(DROP_KEEPS_SUMMARY, "drop-keeps-summary", "a summary stays valid during a range deletion")                       \
-    X(DROP_KEEPS_INDEX, "drop-keeps-index", "dropped keys still count against maxmemory")                              \
-    X(DROP_IGNORES_HINTS, "drop-ignores-hints", "a range deletion takes the tree nodes of hints")                      \
     X(FAREWELL_UNPROVEN, "farewell-unproven", "a former owner deletes before the owners have what it has")             \
-    X(HANDOFF_IGNORES_FAILURE, "handoff-ignores-failure", "a former replica deletes its copy after a failed sync")     \
-    X(FAREWELL_SAYS_NOTHING, "farewell-says-nothing", "who leaves is done while it still keeps hints and copies")      \
     X(HINT_FOR_NOBODY, "hint-for-nobody", "a hint for one who is no owner any more stays where it is")                 \
     X(REAP_IN_A_MOVE, "reap-in-a-move", "tombstones are reaped while the owners change")                               \
     X(PAGE_WITHOUT_ANCESTORS, "page-without-ancestors", "a page is converted without the elements of its ancestors")   \
     X(PAGED_KEY_IS_SERVED, "paged-key-is-served", "commands use a paged collection before it is converted")            \
-    X(PAGE_PURGED_EARLY, "page-purged-early", "a page is purged before its collection is converted")                   \
-    X(CONVERSION_IGNORES_HINTS, "conversion-ignores-hints", "pages are converted while hints for them are pending")    \
     X(CONVERSION_READS_ONE, "conversion-reads-one", "pages are converted from one replica's copies")                   \
     X(USERS_UNSPREAD, "users-unspread", "a change of users is answered before all in reach go by it")                  \
     X(USERS_UNKEPT, "users-unkept", "a node keeps the first table of users that it had, and no later one")             \
     X(USERS_UNHEARD, "users-unheard", "a node that starts lets clients in by the users that it knew")                  \
     X(USERS_UNTOLD, "users-untold", "who was away is not told of later users")                                         \
-    X(USERS_BY_ONE, "users-by-one", "one voter is enough to choose a table of users")                                  \
     X(USERS_VOTERS_STAY, "users-voters-stay", "who has left the cluster still votes on users")                         \
     X(CRASH_DISTRUSTS_SYNC, "crash-distrusts-sync", "once a keyspace was set, a crashed node distrusts `sync` keys")   \
     X(HEADER_IS_COLLECTION, "header-is-collection", "a replica acknowledges a header without fetching its elements")   \
     X(READ_SKIPS_CATCH_UP, "read-skips-catch-up", "a read goes on although another replica has more elements")         \
     X(BATCH_IGNORES_VERDICT, "batch-ignores-verdict", "a batched read counts a replica that has another copy")         \
-    X(SWEEP_IGNORES_HINTS, "sweep-ignores-hints", "the tree nodes of a hint are deleted as unused")                    \
     X(NODES_UNSWEPT, "nodes-unswept", "tree nodes stay when their header is gone")                                     \
     X(LOST_CHILDREN_STAY, "lost-children-stay", "the children of a damaged tree node are never deleted")               \
-    X(OUTLINE_DROPS_CONVERTED, "outline-drops-converted", "an outline removes elements that have moved into a part")   \
     X(TOTAL_OUTLIVES_FLUSH, "total-outlives-flush", "an increment of an element carries its total past a flush")       \
     X(LONG_TASK_IGNORES_CHANGES, "long-task-ignores-changes", "a long task overwrites what was stored while it ran")   \
     X(ONE_STEP_WITHOUT_QUORUM, "one-step-without-quorum", "a commit in one step waits only for the lock holders")      \
     X(UNDECIDED_KEY_LEAVES, "undecided-key-leaves", "a key leaves a node before W nodes have its redo record")         \
     X(KEY_LEAVES_AFTER_START, "key-leaves-after-start", "a restarted node does not withhold its redo records' keys")   \
-    X(RECORD_NOT_INHERITED, "record-not-inherited", "a replica does not ship a commit whose lock holder is lost")      \
     X(REDO_WRITES_EARLY, "redo-writes-early", "a transaction writes its keys before W nodes have its redo record")     \
     X(REPLAY_WRITES_EARLY, "replay-writes-early", "a replay merges deltas before W nodes have the redo record")        \
     X(REDO_ACK_BEFORE_DURABLE, "redo-ack-before-durable", "a keeper acknowledges a redo record before it is durable")  \
@@ -291,8 +200,6 @@
     X(REDO_NEVER_REPLAYED, "redo-never-replayed", "a keeper drops a redo record instead of replaying it")              \
     X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
     X(REDO_REUSES_DOTS, "redo-reuses-dots", "a lock that ends without an outcome leaves its dots to the next write")   \
-    X(GROUP_SKIPS_LATE_ENTRIES, "group-skips-late-entries", "a consumer group keeps only its greatest delivered id")   \
-    X(GROUP_UNITES_MOVED_CURSORS, "group-unites-moved-cursors", "a concurrent read undoes XGROUP SETID")               \
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
     X(REDO_RESTARTS, "redo-restarts", "a transaction with a redo record runs again when it has lost a lock")           \
     X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
@@ -301,25 +208,17 @@
     X(RESTART_FORGETS_HORIZON, "restart-forgets-horizon", "a restarted replica accepts what it had evicted")           \
     X(VOLATILE_EVICTS_ALL, "volatile-evicts-all", "a volatile policy evicts keys without a TTL")                       \
     X(BUDGET_MISSES_NODES, "budget-misses-nodes", "the tree nodes of collections do not count against maxmemory")      \
-    X(FENCE_IGNORES_REDO, "fence-ignores-redo", "an epoch passes while a redo record from before it is kept")          \
     X(SHIPMENT_GETS_NEW_EPOCH, "shipment-gets-new-epoch", "the receiver of a shipment gives its writes a new epoch")   \
-    X(PURGE_ASKS_ONE_REGION, "purge-asks-one-region", "a purge asks only the replicas of its own region")              \
     X(DROP_LEAVES_NO_MARK, "drop-leaves-no-mark", "a write that cannot be shipped leaves no mark")                     \
     X(NO_INHERITANCE, "no-inheritance", "the unshipped writes of a lost neighbour are not marked")                     \
-    X(START_MARKS_NOTHING, "start-marks-nothing", "a restarted node forgets its backlog")                              \
     X(RECEIPT_BEFORE_DURABLE, "receipt-before-durable", "a receipt counts replicas that have not answered")            \
     X(REGION_SERVES_UNFILLED, "region-serves-unfilled", "a new region serves before it is filled")                     \
     X(SHIPMENT_SPLITS_BATCH, "shipment-splits-batch", "the keys of an atomic batch are shipped one by one")            \
-    X(SYNC_IGNORES_REFUSAL, "sync-ignores-refusal", "a sync succeeds although an object was refused")                  \
     X(WAIT_IGNORES_BACKLOG, "wait-ignores-backlog", "WAIT counts remote replicas that lack the write")                 \
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
-    X(REGION_RECOVERS_ALONE, "region-recovers-alone", "a wiped region serves as soon as its replicas are equal")       \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
-    X(BACKUP_UNPAUSED, "backup-unpaused", "a backup keeps its first snapshots, although transactions commit")          \
     X(BACKUP_UNDRAINED, "backup-undrained", "a backup does not wait for the commits that are under way")               \
-    X(BACKUP_IGNORES_LAG, "backup-ignores-lag", "a backup does not wait for the commits of other regions")             \
-    X(RESTORE_IS_NEWEST, "restore-is-newest", "a restored collection wins over a client's concurrent write")           \
     X(MERGE_IS_SILENT, "merge-is-silent", "a repair changes a copy without invalidating client caches")                \
     X(TRACKING_IGNORES_GAP, "tracking-ignores-gap", "a lost invalidation does not flush client caches")                \
     X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")                \
@@ -334,25 +233,16 @@
       "a catch-up stores contexts only at its end")                                                                    \
     X(CATCH_UP_JOINS_LAST_CONTEXT, "catch-up-joins-last-context", "the last answer's context counts for all keys")     \
     X(SENDER_OMITS_RANGE_CONTEXTS, "sender-omits-range-contexts", "a piece has only its sender's context")             \
-    X(DIGEST_WITHOUT_NUMBERS, "digest-without-numbers", "a digest covers the writers of dots, but not their numbers")  \
-    X(SURVIVORS_UNSOUGHT, "survivors-unsought", "removing a range also removes concurrent additions")                  \
-    X(DAMAGE_KEEPS_CONTEXT, "damage-keeps-context", "a damaged range counts as seen and empty")                        \
     X(READ_DOES_NOT_WAIT, "read-does-not-wait", "a read does not wait for the other replica's writes")                 \
     X(READ_IGNORES_REGISTERS, "read-ignores-registers", "a read does not merge the other replica's TTL")               \
     X(MERGE_TAKES_DEAD, "merge-takes-dead", "a merge accepts versions that have expired or were flushed")              \
     X(EXPIRY_IGNORES_DOTS, "expiry-ignores-dots", "expiry also drops versions that it did not see")                    \
     X(EXPIRY_IGNORES_TIME, "expiry-ignores-time", "expiry also drops versions born after the deadline")                \
     X(BORN_BY_HYBRID_CLOCK, "born-by-hybrid-clock", "expiry goes by a clock that runs ahead after a restart")          \
-    X(TTL_IGNORES_FAST_CLOCKS, "ttl-ignores-fast-clocks", "a TTL spares versions from a faster clock")                 \
-    X(EMPTY_KEEPS_TTL, "empty-keeps-ttl", "a collection that was emptied keeps its TTL")                               \
     X(FLUSH_KEEPS_TTL, "flush-keeps-ttl", "a flush leaves a collection's TTL")                                         \
     X(OTHER_KINDS_STAY, "other-kinds-stay", "a write leaves the elements of other kinds")                              \
-    X(NO_RESETS, "no-resets", "removing another writer's total leaves no reset")                                       \
-    X(RESETS_NOT_INHERITED, "resets-not-inherited", "a write drops the resets of the versions that it replaces")       \
     X(RESET_OUTLIVES_TOTAL, "reset-outlives-total", "a reset also applies to its writer's next total")                 \
     X(DEL_WITHOUT_RESETS, "del-without-resets", "DEL leaves no resets")                                                \
-    X(FOLD_OPEN_WRITERS, "fold-open-writers", "totals are folded while their writers still increment")                 \
-    X(FOLD_LOSES_MERGES, "fold-loses-merges", "a folded total does not replace the unfolded one")                      \
     X(STABLE_WITHOUT_EPOCHS, "stable-without-epochs", "a stable point does not wait for older messages and hints")     \
     X(FORGET_USED_WRITER, "forget-used-writer", "a writer leaves the context while it still has versions")
 

@@ -1,7 +1,5 @@
 #include "core/trends.h"
 
-#include "base/mutant.h"
-
 enum { HOUR_MS = 3600 * 1000, CATCHING_UP_MS = 60 * 1000, IN_DOUBT_MS = 600 * 1000, PURGE_MS = 12 * HOUR_MS };
 
 static void check_requests(struct trends *trends, const struct trend_sample *sample, struct health_report *report) {
@@ -9,7 +7,7 @@ static void check_requests(struct trends *trends, const struct trend_sample *sam
     for (size_t i = 0; i < VITAL_COUNT; i++) {
         added[i] = sample->vitals[i] - trends->previous.vitals[i];
     }
-    bool is_failing = added[VITAL_FAILED] > 0 && !MUTANT(FAILURES_UNREPORTED);
+    bool is_failing = added[VITAL_FAILED] > 0;
     bool is_slow = added[VITAL_SLOW_REQUESTS] * 100 > added[VITAL_TIMED_REQUESTS];
     if (added[VITAL_IN_DOUBT] > 0) {
         trends->in_doubt_until_ms = sample->at_ms + IN_DOUBT_MS;

@@ -1,6 +1,5 @@
 #include "dynamodb/call.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/growth.h"
 
@@ -282,7 +281,7 @@ static void follow_split(struct api_call *call, struct view name, uint64_t index
         (void)catalogue_read_or_copy(&call->tables->catalogue, &call->task, name, &table);
     }
     for (uint32_t i = 0; table != NULL && i < table->index_count; i++) {
-        if (table->indexes[i].id == index_id && !MUTANT(REFUSAL_LACKS_CHILD)) {
+        if (table->indexes[i].id == index_id) {
             (void)directory_add(table, &table->indexes[i], neighbour, call->arena);
         }
     }
@@ -302,7 +301,7 @@ struct result call_take_rows(struct api_call *call, const struct table *table, u
     }
     uint64_t index_id = 0;
     growth_count_read(call->tables, read->operation.key);
-    if (!hash_has_moved(&state, last_hash) || MUTANT(MOVED_ITEM_READ)) {
+    if (!hash_has_moved(&state, last_hash)) {
         return result;
     }
     (void)bucket_key_id(read->operation.key, &index_id);

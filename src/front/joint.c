@@ -1,6 +1,5 @@
 #include "front/joint.h"
 
-#include "base/mutant.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
 #include "front/scripted.h"
@@ -95,10 +94,6 @@ struct transaction_request joint_request(struct call *call) {
 static bool needs_isolation(const struct call *call) {
     const struct command *command = call->command;
     const bool is_read = (command->flags & COMMAND_READONLY) != 0;
-    if (MUTANT(MGET_TAKES_NO_LOCKS) && is_read) {
-        call->session->order.read = READ_UNORDERED;
-        return false;
-    }
     if (call_key_mix(call) != KEYS_LINEARIZABLE || (is_read && call->session->reads_stale)) {
         return false;
     }

@@ -1,6 +1,5 @@
 #include "front/survey.h"
 
-#include "base/mutant.h"
 #include "base/name_index.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
@@ -26,7 +25,7 @@ static bool call_is_plain_set(const struct call *call) {
 }
 
 bool call_is_repeatable_set(const struct call *call) {
-    return call_is_plain_set(call) && (!call_has_linearizable_key(call) || MUTANT(LEADERS_SET_REPEATED));
+    return call_is_plain_set(call) && !call_has_linearizable_key(call);
 }
 
 bool call_may_skip_read(const struct call *call) {

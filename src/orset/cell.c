@@ -79,13 +79,13 @@ static bool needs_reset(const struct cell_writer *writer, uint64_t actor) {
 
 static struct resets resets_of_cell(struct cell cell, const struct cell_writer *writer, struct arena *arena) {
     struct resets resets = {0};
-    for (uint32_t i = 0; i < cell.count && !MUTANT(NO_RESETS); i++) {
+    for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];
         if (version->role == VERSION_TOTAL && needs_reset(writer, version->dot.actor)) {
             resets = resets_with(resets, (struct total_reset){version->dot, version->amount}, arena);
         }
     }
-    for (uint32_t i = 0; i < cell.count && !MUTANT(RESETS_NOT_INHERITED); i++) {
+    for (uint32_t i = 0; i < cell.count; i++) {
         struct resets inherited = cell.versions[i].resets;
         for (uint32_t j = 0; j < inherited.count; j++) {
             if (needs_reset(writer, inherited.items[j].dot.actor)) {
@@ -157,7 +157,7 @@ static struct dot target_of(const struct version *version) {
  * cannot attract a stray TTL, because the increment that folds has seen any such TTL, and drops it first. */
 static bool ttl_applies(struct cell cell, const struct version *ttl, const struct version *value) {
     if (value != NULL) {
-        return dot_equal(ttl->target, value->dot) || MUTANT(FIELD_TTL_HITS_ANY_VALUE);
+        return dot_equal(ttl->target, value->dot);
     }
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *total = &cell.versions[i];
@@ -208,7 +208,7 @@ uint64_t cell_digest(struct cell cell) {
     uint64_t digest = 0;
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];
-        uint64_t n = MUTANT(DIGEST_WITHOUT_NUMBERS) ? 0 : version->dot.n;
+        uint64_t n = version->dot.n;
         digest += mix(mix(mix(version->dot.actor) + n) + fold_digest(version));
     }
     return digest;
@@ -311,7 +311,7 @@ struct cell cell_merge(struct cell a, struct dot_set seen_by_a, struct cell b, s
     for (uint32_t i = 0, j = 0; i < a.count || j < b.count;) {
         int order = i == a.count ? 1 : j == b.count ? -1 : dot_compare(a.versions[i].dot, b.versions[j].dot);
         if (order == 0) {
-            bool takes_b = is_greater_fold(&b.versions[j], &a.versions[i]) && !MUTANT(FOLD_LOSES_MERGES);
+            bool takes_b = is_greater_fold(&b.versions[j], &a.versions[i]);
             versions[count++] = takes_b ? b.versions[j] : a.versions[i];
         } else if (order < 0 && !dot_set_has(seen_by_b, a.versions[i].dot)) {
             versions[count++] = a.versions[i];
@@ -379,7 +379,7 @@ struct cell cell_replace_past(struct cell cell, struct version version, const st
 
 static bool may_fold(const struct version *version, struct cell_writer writer) {
     return version->role == VERSION_TOTAL && version->dot.actor != writer.actor &&
-           (is_closed(writer, version->dot.actor) || MUTANT(FOLD_OPEN_WRITERS));
+           is_closed(writer, version->dot.actor);
 }
 
 /* The latest total absorbs the others, so a concurrent flush that spares any of them spares the result. It keeps its

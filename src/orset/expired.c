@@ -1,6 +1,5 @@
 #include "orset/expired.h"
 
-#include "base/mutant.h"
 #include "orset/expiries.h"
 #include "orset/removal.h"
 #include "orset/scores.h"
@@ -37,8 +36,7 @@ struct cell whole_cell_get(struct orset *set, struct view key) {
 
 static bool has_expired(const struct orset *set, const struct version *version) {
     return version->born.ms < set->hidden_before.ms ||
-           (version_is_expiry_reset(version) && set->hidden_before.ms < version->needs_cutoff.ms &&
-            !MUTANT(VOID_EXPIRY_RESETS));
+           (version_is_expiry_reset(version) && set->hidden_before.ms < version->needs_cutoff.ms);
 }
 
 static struct cell select_versions(const struct orset *set, struct cell cell, bool wants_expired) {

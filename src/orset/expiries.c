@@ -1,6 +1,5 @@
 #include "orset/expiries.h"
 
-#include "base/mutant.h"
 #include "tree/cursor.h"
 
 /* Fields are spread by their hashes, so a longer run of removed fields means that few others are left. */
@@ -149,7 +148,7 @@ static bool take_field(struct orset *set, struct key_range *range, struct view *
 }
 
 void expiries_remove_range(struct orset *set, struct key_range range) {
-    if (set->header.expiring_count == 0 || MUTANT(FIELD_TTLS_OUTLIVE_RANGE)) {
+    if (set->header.expiring_count == 0) {
         return;
     }
     uint64_t count = tree_summarise(&set->trees[ORSET_ELEMENTS], range).flagged;

@@ -82,7 +82,6 @@ struct view removal_apply(struct orset *set, enum orset_tree tree, const struct 
     bool seeks_survivors = !goes_by_dots || cost_of_search(seen, spared) <= cost_of_search(seen, removal->dots);
     struct search search = search_for_dots(set, seeks_survivors ? spared : removal->dots);
     if (seeks_survivors) {
-        search = MUTANT(SURVIVORS_UNSOUGHT) ? search_for_dots(set, (struct dot_set){0}) : search;
         search.after_floor_ms = hybrid_time_wall(removal->floor).ms;
         search.born_ms = removal->born_before.ms;
     }

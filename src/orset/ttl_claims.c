@@ -1,7 +1,5 @@
 #include "orset/ttl_claims.h"
 
-#include "base/mutant.h"
-
 /* ---- which deadlines count ---- */
 
 /* The claims, followed by the single TTL as one more claim. */
@@ -27,7 +25,7 @@ static bool ends_after(const struct ttl_claim *claim, struct wall_time time) {
 static bool is_void(const struct contest *contest, const struct ttl_deadline *deadline) {
     for (uint32_t i = 0; i <= contest->claims.count; i++) {
         const struct ttl_claim *claim = claim_at(contest, i);
-        if (claim == NULL || (MUTANT(LATEST_TTL_WINS) && claim->stamp.value < deadline->ttl.stamp.value)) {
+        if (claim == NULL) {
             continue;
         }
         bool applies = claim->kind == TTL_SET ||

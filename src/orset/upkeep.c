@@ -80,9 +80,6 @@ static void pass_deadlines(struct orset *set, struct wall_time now) {
          next = registers_ttl(registers).next.ttl) {
         const struct registers found = {.greatest = hybrid_time_of_wall(next.cutoff), .passed = next.cutoff};
         upkeep_merge_registers(set, &found);
-        if (MUTANT(EXPIRY_IS_FINAL)) {
-            record_expired(set, next.cutoff);
-        }
     }
 }
 
@@ -161,10 +158,8 @@ static void drop_tree(struct orset *set, enum orset_tree tree) {
 }
 
 static void forget_context(struct orset *set) {
-    if (!MUTANT(DAMAGE_KEEPS_CONTEXT)) {
-        set->header.state.partial = orset_seen_anywhere(set);
-        set->header.state.context = (struct dot_set){0};
-    }
+    set->header.state.partial = orset_seen_anywhere(set);
+    set->header.state.context = (struct dot_set){0};
 }
 
 void orset_forget_all(struct orset *set) {

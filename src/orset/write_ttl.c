@@ -1,6 +1,5 @@
 #include "orset/write_ttl.h"
 
-#include "base/mutant.h"
 #include "orset/expired.h"
 #include "orset/read.h"
 
@@ -30,7 +29,7 @@ static void replace_ttl(struct orset_write *write, enum ttl_claim_kind kind, str
     const bool has_elements = orset_header_count(header) > 0;
     const struct wall_time passed = registers_passed(registers);
     const struct wall_time seen = has_elements ? later(header->born_max, passed) : passed;
-    const bool has_seen_later = at.ms != 0 && seen.ms >= at.ms && !MUTANT(TTL_IGNORES_FAST_CLOCKS);
+    const bool has_seen_later = at.ms != 0 && seen.ms >= at.ms;
     const struct ttl ttl = {write->time, at, {has_seen_later ? seen.ms + 1 : at.ms}};
     write->repeats_persist = at.ms == 0 && registers_ttl(&write->before.registers).next.ttl.at.ms == 0;
     if (!orset_uses_claims(write->set)) {
@@ -57,7 +56,7 @@ void write_ttl_after_deleting(struct orset_write *write) {
 
 /* A replica that has missed writes cannot tell whether the collection is empty. */
 static bool is_surely_empty(const struct orset *set) {
-    return orset_live_count(set) == 0 && set->header.state.partial.count == 0 && !MUTANT(EMPTY_KEEPS_TTL);
+    return orset_live_count(set) == 0 && set->header.state.partial.count == 0;
 }
 
 void write_ttl_after_removing(struct orset_write *write) {

@@ -1,7 +1,5 @@
 #include "store/backup_cut.h"
 
-#include "base/mutant.h"
-
 enum {
     LAST_ATTEMPT = 6,
     POLL_DELAY_MS = 2,
@@ -25,8 +23,7 @@ static void note_remote_writes(struct backup_cut *cut, const struct commit_summa
         cut->has_remote_writes = !summary->remote.is_committing;
     } else {
         cut->has_remote_writes = is_unchanged && !summary->lacks_remote_quorum &&
-                                 (summary->lag_ms == 0 || MUTANT(BACKUP_IGNORES_LAG) ||
-                                  times.sent_ms - summary->lag_ms > cut->idle_since_ms);
+                                 (summary->lag_ms == 0 || times.sent_ms - summary->lag_ms > cut->idle_since_ms);
     }
 }
 
@@ -55,7 +52,7 @@ static enum cut_verdict judge(const struct backup_cut *cut, const struct commit_
     if (cut->before.has_old_member) {
         return CUT_UNCHECKED;
     }
-    if (!stayed_idle(cut->before.local, after->local) && !MUTANT(BACKUP_UNPAUSED)) {
+    if (!stayed_idle(cut->before.local, after->local)) {
         return CUT_INCONSISTENT;
     }
     if (cut->has_remote_writes && stayed_idle(cut->before.remote, after->remote)) {

@@ -120,13 +120,13 @@ bool bulk_drop(struct bulks *bulks, struct partition partition, bool with_nodes,
 
 void bulks_note_removal(struct bulks *bulks, const struct record_name *name, struct view leaf_key) {
     struct bulk *bulk = name->family == LEAF_OBJECTS ? find(bulks, name->partition) : NULL;
-    if (bulk != NULL && bulk->state == BULK_STAGING && !MUTANT(INGEST_AFTER_EVICTION) && !MUTANT(INGEST_OLD_EPOCH)) {
+    if (bulk != NULL && bulk->state == BULK_STAGING && !MUTANT(INGEST_OLD_EPOCH)) {
         leaf_batch_delete(&bulk->change.records, LEAF_OBJECTS, leaf_key);
     }
 }
 
 bool bulks_defer_read(struct bulks *bulks, const struct record_name *name, struct view leaf_key) {
-    struct bulk *bulk = name->family == LEAF_OBJECTS && !MUTANT(INGEST_UNLOCKED) ? find(bulks, name->partition) : NULL;
+    struct bulk *bulk = name->family == LEAF_OBJECTS ? find(bulks, name->partition) : NULL;
     if (bulk == NULL || bulk->state < BULK_WAITING || name->hash < bulk->first_hash || name->hash > bulk->last_hash) {
         return false;
     }

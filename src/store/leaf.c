@@ -1,7 +1,6 @@
 #include "store/leaf.h"
 
 #include "base/codec.h"
-#include "base/mutant.h"
 #include "base/sort.h"
 #include "shared/storage.h"
 #include "store/patch.h"
@@ -137,7 +136,7 @@ void leaf_batch_keep_unique(struct leaf_batch *batch) {
     for (uint32_t i = 0; i < batch->count; i++) {
         const bool repeats = (i > 0 && view_equal(entries[i - 1].key, entries[i].key)) ||
                              (i + 1 < batch->count && view_equal(entries[i].key, entries[i + 1].key));
-        if (!entries[i].is_delete && (!repeats || MUTANT(INGEST_OVERWRITES))) {
+        if (!entries[i].is_delete && !repeats) {
             leaf_batch_put(&unique, entries[i].family, entries[i].key, entries[i].value);
         }
     }

@@ -1,7 +1,6 @@
 #include "store/store.h"
 
 #include "base/heap.h"
-#include "base/mutant.h"
 #include "store/bulk.h"
 #include "store/group_commit.h"
 #include "store/metadata.h"
@@ -368,7 +367,7 @@ static bool stage(void *self, struct partition partition, struct view key, struc
 static bool ingest(void *self, struct partition partition, uint64_t token) {
     struct store *store = self;
     const bool has_begun = bulk_ingest(&store->bulks, partition, token);
-    if (has_begun && !MUTANT(INGEST_KEEPS_CACHE)) {
+    if (has_begun) {
         forget(store, STORAGE_OBJECTS, partition);
     }
     return has_begun;
@@ -376,9 +375,7 @@ static bool ingest(void *self, struct partition partition, uint64_t token) {
 
 static enum storage_status drop(void *self, struct partition partition, bool with_nodes, uint64_t token) {
     struct store *store = self;
-    if (!MUTANT(DROP_KEEPS_CACHE)) {
-        forget(store, STORAGE_OBJECTS, partition);
-    }
+    forget(store, STORAGE_OBJECTS, partition);
     return bulk_drop(&store->bulks, partition, with_nodes, token) ? STORAGE_PENDING : STORAGE_ERROR;
 }
 

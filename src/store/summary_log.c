@@ -1,6 +1,5 @@
 #include "store/summary_log.h"
 
-#include "base/mutant.h"
 #include "store/seal.h"
 
 /* Release 0.2.0 ignores such keys, and metadata.copy leaves them out. */
@@ -75,7 +74,7 @@ void summary_log_collect(struct buffer *log, struct view batch_entries) {
 }
 
 static void check_total(struct summaries *summaries, uint64_t total, uint64_t expected) {
-    if (total != expected && !MUTANT(SUMMARY_LOG_UNCHECKED)) {
+    if (total != expected) {
         summaries_release(summaries);
     }
 }

@@ -4,7 +4,6 @@
 #include "tables/jobs.h"
 
 #include "base/memory_budget.h"
-#include "base/mutant.h"
 #include "tables/copy.h"
 #include "tables/snapshot.h"
 
@@ -34,7 +33,7 @@ static void derive_item(struct row_copy *copy, size_t bucket, struct row row, st
     const struct table *table = CONTAINER_OF(copy, struct backfill, copy)->table;
     if (table->origin.stage == SNAPSHOT_REWINDING) {
         row = history_undo_row(row, scratch);
-        bucket = MUTANT(UNDO_IGNORES_SPLIT) ? bucket : directory_find(table, table->indexes, row_hash(row.name)).bucket;
+        bucket = directory_find(table, table->indexes, row_hash(row.name)).bucket;
     }
     copy_add(copy, bucket, row);
 }
@@ -138,9 +137,7 @@ static bool advance(struct backfill *backfill, bool has_targets) {
         return false;
     }
     for (uint32_t bucket = 0; bucket < table_buckets(table); bucket++) {
-        requests[bucket] = (struct upkeep_request){
-            .scope = UPKEEP_BUILDS,
-            .built_until = MUTANT(BACKFILL_ENDS_EARLY) ? VIEW("") : copy->sources[bucket].first};
+        requests[bucket] = (struct upkeep_request){.scope = UPKEEP_BUILDS, .built_until = copy->sources[bucket].first};
     }
     return upkeep_everywhere(copy->task, table, requests, backfill->states).outcome == OUTCOME_DONE;
 }

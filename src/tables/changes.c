@@ -2,7 +2,6 @@
  * is finished only after all have, so any shard can take up a change at any point. */
 #include "tables/jobs.h"
 
-#include "base/mutant.h"
 #include "tables/rebuild.h"
 #include "tables/snapshot.h"
 
@@ -149,15 +148,14 @@ static struct result remove_retired(struct task *task, struct table *table) {
 /* The table's own buckets go first, so that nothing is added to an index afterwards. Retired buckets serve reads until
  * the catalogue says that their rebuild is finished, so a second pass removes them. */
 static struct result finish(struct tables *tables, struct task *task, struct table *table) {
-    if (table->is_deleting && table->snapshot_count > 0 && !MUTANT(SNAPSHOT_SOURCE_REMOVED)) {
+    if (table->is_deleting && table->snapshot_count > 0) {
         return (struct result){.outcome = OUTCOME_BUSY};
     }
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
     uint32_t kept = 0;
-    const bool keeps_items = table->is_deleting && table->recovery_days > 0 && !MUTANT(DELETE_LEAVES_NO_BACKUP);
-    if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0) &&
-        !MUTANT(DELETE_KEEPS_CHILD)) {
+    const bool keeps_items = table->is_deleting && table->recovery_days > 0;
+    if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0)) {
         (void)directory_add(table, &table->indexes[table->plan_index], table->plan, task->arena);
     }
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {

@@ -1,7 +1,6 @@
 /* Takes the entries of a bucket's outbox to the buckets of the global indexes. */
 #include "tables/jobs.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/records.h"
 
@@ -26,8 +25,7 @@ static void add_entry(struct parcels *parcels, const struct table *table, struct
                 parcels->of_index[i] = arena_take_zeroed(arena, bytes);
             }
             const uint32_t target = directory_find(table, index, row_hash(change.row)).bucket;
-            struct buffer *parcel =
-                &parcels->of_index[i][MUTANT(DELIVERY_BY_NUMBER) && change.bucket < target ? change.bucket : target];
+            struct buffer *parcel = &parcels->of_index[i][target];
             parcels->count += buffer_size(parcel) == 0 ? 1 : 0;
             delivery_add(parcel, row_number(row.name, 0), change.row,
                          change.removes ? VIEW("") : item_in_index(table, index, entry.item, arena).bytes);
@@ -68,8 +66,7 @@ static enum bucket_status deliver(struct task *task, const struct table *table, 
         if (deliveries[i].result.outcome != OUTCOME_DONE) {
             return BUCKET_BROKEN;
         }
-        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA &&
-            !MUTANT(REFUSED_DELIVERY_COUNTS)) {
+        if (i < count && program_status(deliveries[i].result.object) == BUCKET_OLD_SCHEMA) {
             return BUCKET_OLD_SCHEMA;
         }
     }

@@ -1,6 +1,5 @@
 #include "tables/layout.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "ring/database.h"
 
@@ -224,7 +223,7 @@ uint32_t row_hash(struct view name) {
 }
 
 bool row_is_own_item(struct view name, uint64_t end) {
-    return name.size > 0 && name.data[0] == ROW_ITEM && (row_hash(name) < end || MUTANT(MOVED_ITEM_RESTORED));
+    return name.size > 0 && name.data[0] == ROW_ITEM && row_hash(name) < end;
 }
 
 struct row_range rows_of_kind(enum row_kind kind, uint32_t count_max, struct arena *arena) {

@@ -54,7 +54,7 @@ void shards_close_if_due(struct bucket *bucket) {
     const struct table_stream *stream = &bucket->table->stream;
     if (!stream->is_enabled || bucket->state.shard_closes_ms < stream->began_ms + SHARD_OPEN_MS) {
         bucket->state.shard_closes_ms = 0; /* it may be left from an earlier stream */
-    } else if (bucket->state.shard_closes_ms <= bucket->call->wall.ms && !MUTANT(OLD_SHARD_STAYS_OPEN)) {
+    } else if (bucket->state.shard_closes_ms <= bucket->call->wall.ms) {
         open_shard(bucket, close_shard(bucket));
     }
 }

@@ -1,6 +1,5 @@
 #include "tables/sweep.h"
 
-#include "base/mutant.h"
 #include "tables/growth.h"
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
@@ -27,7 +26,7 @@ static void schedule_by(struct sweep_schedule *schedule, uint64_t table_id, uint
 
 void sweep_note_change(struct sweep_schedule *schedule, struct view key) {
     uint64_t id;
-    schedule_by(schedule, bucket_key_id(key, &id) ? id : CATALOGUE_ID, MUTANT(SWEEP_IGNORES_WRITES) ? UINT64_MAX : 0);
+    schedule_by(schedule, bucket_key_id(key, &id) ? id : CATALOGUE_ID, 0);
 }
 
 static struct partition partition_of(const struct shard *core, struct view key) {
@@ -60,7 +59,7 @@ static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *
 /* Slots are cleared before their probes, so that a write during the sweep counts. Returns whether any was due. */
 static bool take_due_slots(struct sweep *sweep) {
     struct sweep_schedule *schedule = &sweep->tables->schedule;
-    const bool takes_all = follow_cluster(schedule, sweep->task->scheduler->core) && !MUTANT(SWEEP_IGNORES_TAKEOVER);
+    const bool takes_all = follow_cluster(schedule, sweep->task->scheduler->core);
     const struct wall_time now = task_moment(sweep->task).wall;
     bool has_taken = false;
     for (size_t slot = 0; slot < SWEEP_SLOTS; slot++) {
@@ -189,7 +188,7 @@ static void sweep_sizes(struct sweep *sweep, const struct table *table) {
         growth_consider(sweep->task, table, i, sizes, sweep->runs, &best);
     }
     schedule_by(&sweep->tables->schedule, table_primary(table)->id, best.size.pivot != 0 ? 0 : UINT64_MAX);
-    if (best.size.pivot != 0 && (table->snapshot_count == 0 || MUTANT(SNAPSHOT_SOURCE_SPLITS))) {
+    if (best.size.pivot != 0 && table->snapshot_count == 0) {
         sweep->tables->next_sweep = instant_after_ms(
             task_moment(sweep->task).now, SWEEP_MS - core_random(sweep->task->scheduler->core) % (SWEEP_MS / 2));
         growth_plan(sweep->tables, sweep->task, table, &best);

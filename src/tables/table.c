@@ -1,6 +1,5 @@
 #include "tables/table.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 
 /* It stands for the format of the table's buckets too. Release 0.4.0 reads only format 1, so a definition or a schema
@@ -38,10 +37,10 @@ struct table_index *table_find_index(const struct table *table, struct view name
 /* ---- encoding ---- */
 
 static enum table_format format_of_schema(const struct table *table) {
-    if ((table->history_epoch != 0 && !MUTANT(HISTORY_KEEPS_FORMAT)) || table->origin.source.size > 0) {
+    if (table->history_epoch != 0 || table->origin.source.size > 0) {
         return TABLE_FORMAT_HISTORY;
     }
-    if (table->grows && !MUTANT(GROWTH_KEEPS_FORMAT)) {
+    if (table->grows) {
         return TABLE_FORMAT_GROWING;
     }
     for (uint32_t i = 1; i < table->index_count; i++) {
@@ -134,7 +133,7 @@ struct view table_encode(const struct table *table, struct arena *arena) {
     if (format == TABLE_FORMAT_HISTORY) {
         write_origin(&buffer, table);
     }
-    if (table->grows && !MUTANT(GROWTH_KEEPS_FORMAT)) {
+    if (table->grows) {
         write_sized(&buffer, table->retired_splits);
         split_write(&buffer, table->plan);
         write_varint(&buffer, table->plan_index);

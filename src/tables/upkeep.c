@@ -5,7 +5,6 @@
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/history.h"
 #include "tables/rebuild.h"
@@ -135,7 +134,7 @@ static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     for (size_t i = 0; i < count; i++) {
         const struct attribute item = item_of_row(row_page_value(items[i]));
         const struct view row = page.rows[i].name;
-        const bool has_moved = hash_has_moved(&bucket->state, row_hash(row)) && !MUTANT(MOVED_ITEM_EXPIRES);
+        const bool has_moved = hash_has_moved(&bucket->state, row_hash(row));
         if (!has_moved && view_equal(expiry_row_of_item(bucket->table, item, call->memory), row) &&
             row_number(row, 0) + EXPIRY_AGE_MAX_S >= call->wall.ms / 1000) {
             bucket_change_item(bucket, item, NO_ATTRIBUTE, true, NULL);
@@ -221,7 +220,7 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
         reply.has_more |= request.scope != UPKEEP_CONFIRMS && bucket.state.history.bytes > 0 && history_trim(&bucket);
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
         note_built(&bucket, request.built_until);
-    } else if (request.time_us > bucket.state.history.time_us && !MUTANT(SNAPSHOT_TIME_UNRAISED)) {
+    } else if (request.time_us > bucket.state.history.time_us) {
         bucket.state.history.time_us = request.time_us;
     }
     bucket_close(&bucket, writes);

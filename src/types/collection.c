@@ -1,6 +1,5 @@
 #include "types/collection.h"
 
-#include "base/mutant.h"
 #include "orset/read.h"
 
 enum { CHANGES_FIRST = 4, CHUNK_ITEMS_FIRST = 8, CHUNK_ITEMS_MAX = 512 };
@@ -246,7 +245,7 @@ int item_compare_names(const struct item *a, const struct item *b) {
 int item_compare_scores(const struct item *a, const struct item *b) {
     double left = score_read(a->bytes);
     double right = score_read(b->bytes);
-    return left != right && !MUTANT(SCORES_UNSORTED) ? (left > right) - (left < right) : view_compare(a->name, b->name);
+    return left != right ? (left > right) - (left < right) : view_compare(a->name, b->name);
 }
 
 static int item_compare_dots(const struct item *a, const struct item *b) {

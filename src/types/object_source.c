@@ -1,6 +1,5 @@
 /* The element source for a collection that is stored in one object. Opening it decodes every element into an array in
  * dot order, which is its storage order. The array is sorted by name or score at most once, when a command needs it. */
-#include "base/mutant.h"
 #include "ring/page.h"
 #include "types/collection.h"
 
@@ -31,9 +30,8 @@ static bool replaces_base(const struct value *value, const struct value *base) {
     if (value->type == VALUE_ENTRY && element_name(value).size == 0) {
         return view_compare(element_bytes(value), element_bytes(base)) > 0;
     }
-    bool is_later = value->time.value != base->time.value ? value->time.value > base->time.value
-                                                          : dot_compare(value->dot, base->dot) > 0;
-    return is_later != MUTANT(FIELD_KEEPS_OLDEST);
+    return value->time.value != base->time.value ? value->time.value > base->time.value
+                                                 : dot_compare(value->dot, base->dot) > 0;
 }
 
 static void group_add(struct group *group, const struct object *object, const struct value *value) {
@@ -58,7 +56,7 @@ static struct view field_bytes(const struct group *group, struct arena *arena) {
 
 static struct view scored_bytes(const struct group *group, struct item *item, struct arena *arena) {
     struct view base = group->base == NULL ? (struct view){0} : element_bytes(group->base);
-    item->set_score = group->has_increments && MUTANT(SCORE_WITHOUT_BASE) ? 0 : score_read(base);
+    item->set_score = score_read(base);
     if (!group->has_increments) {
         return base;
     }

@@ -9,7 +9,6 @@
  */
 #include "types/stream_cursor.h"
 
-#include "base/mutant.h"
 #include "base/sort.h"
 #include "orset/search.h"
 
@@ -70,7 +69,7 @@ static void add_intersection(struct stream_cursor *merged, const struct stream_c
  * cursor has no say about the entries that it never saw, or the group would repeat its whole history. */
 static void add_undisputed(struct stream_cursor *merged, const struct stream_cursor *cursor,
                            const struct stream_cursor *other, struct arena *arena) {
-    const bool is_same = cursor->identity == other->identity || MUTANT(GROUP_UNITES_MOVED_CURSORS);
+    const bool is_same = cursor->identity == other->identity;
     for (uint32_t i = 0; i < cursor->pass_count; i++) {
         const struct cursor_pass *pass = &cursor->passes[i];
         add_pass(merged, is_same ? pass->last : stream_id_min(pass->last, other->start), pass->dots, arena);
@@ -274,7 +273,7 @@ static void search_pass(struct finding *finding, const struct cursor_pass *pass,
         struct view name = {0};
         enum tree_search_result result = TREE_SEARCH_NONE;
         (void)stream_id_next(&first);
-        if (search->dots.count > 0 && !MUTANT(GROUP_SKIPS_LATE_ENTRIES)) {
+        if (search->dots.count > 0) {
             result = orset_search_entries(elements->source->set, search, stream_id_name(first, elements->arena),
                                           stream_id_name(pass->last, elements->arena), &name);
         }

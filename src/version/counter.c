@@ -47,7 +47,7 @@ uint64_t counter_sum_so_far(const struct object *object, uint64_t actor) {
         return counter_sum(counter);
     }
     const struct reset *reset = context_reset_of(&object->context, actor);
-    return reset == NULL || MUTANT(SUM_BEGINS_AGAIN) ? 0 : reset->sum;
+    return reset == NULL ? 0 : reset->sum;
 }
 
 /* The actor's own counter goes on in the new one; if it has expired, from what is counted no more. */

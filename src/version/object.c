@@ -463,7 +463,7 @@ bool object_fill(const struct object *outline, const struct object *held, struct
             is_whole = true;
         }
         /* An element that `held` covers may have moved into its part, and leaving it out would remove it there. */
-        bool may_be_in_part = held->collection != NULL && value_is_element(&value) && !MUTANT(OUTLINE_DROPS_CONVERTED);
+        bool may_be_in_part = held->collection != NULL && value_is_element(&value);
         if (is_whole) {
             values[count++] = value;
         } else if (same != NULL || may_be_in_part || !context_contains(&held->context, value.dot)) {

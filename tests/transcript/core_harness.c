@@ -1,6 +1,5 @@
 #include "core_harness.h"
 
-#include "base/mutant.h"
 #include "core/shard.h"
 #include "front/session.h"
 #include "links/lane.h"

@@ -1,5 +1,4 @@
 /* The peers' ends of the links, and their words. */
-#include "base/mutant.h"
 #include "core/shard.h"
 #include "core_harness.h"
 #include "links/lane.h"

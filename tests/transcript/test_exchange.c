@@ -1,6 +1,5 @@
 /* Rounds of exchange: who hears what of whose roots, and when that makes a meeting (repair/exchange.h). The shard
  * begins with C, and B with the shard; all three own everything, and hold nothing. */
-#include "base/mutant.h"
 #include "core_harness.h"
 #include "links/lane.h"
 #include "repair/filling.h"

@@ -5,7 +5,6 @@
 #include "coordinator/coordinator_state.h"
 #include "core_harness.h"
 
-#include "base/mutant.h"
 #include "base/rng.h"
 #include "coordinator/coordinator.h"
 #include "routing/router.h"

@@ -1,6 +1,5 @@
 #include "apply/apply_collection.h"
 
-#include "base/mutant.h"
 #include "base/name_index.h"
 #include "orset/merge.h"
 #include "orset/read.h"
@@ -213,7 +212,7 @@ static void write_effect(struct orset_write *write, struct effect *effect, struc
 
 struct hybrid_time collection_write_time(const struct object *object, struct hybrid_time assigned,
                                          struct hybrid_time backdated_to, struct hybrid_time flushed_until) {
-    if (backdated_to.value == 0 || MUTANT(RESTORE_IS_NEWEST)) {
+    if (backdated_to.value == 0) {
         return assigned;
     }
     struct hybrid_time past =

@@ -1,6 +1,5 @@
 #include "consensus/acceptor.h"
 
-#include "base/mutant.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
@@ -182,7 +181,7 @@ uint64_t acceptors_oldest_epoch(const struct shard *shard) {
     const struct acceptors *acceptors = shard->acceptors;
     const struct list *all = &acceptors->with_intents;
     uint64_t oldest = acceptors->wanted + acceptors->loading > 0 ? 0 : UINT64_MAX;
-    if (acceptors->of == NULL || MUTANT(INTENT_RELEASES_EPOCH)) {
+    if (acceptors->of == NULL) {
         return UINT64_MAX;
     }
     LIST_FOR_EACH (struct acceptor, acceptor, with_intents, all) {
@@ -201,7 +200,7 @@ struct acceptor *acceptor_of(const struct shard *shard, struct partition partiti
 }
 
 bool acceptor_is_in_sync(const struct shard *shard, struct partition partition) {
-    return replica_is_informed(shard, NULL, partition) || MUTANT(CATCHING_UP_VOTES);
+    return replica_is_informed(shard, NULL, partition);
 }
 
 /* A former replica still votes in rounds that began under an earlier ring. */

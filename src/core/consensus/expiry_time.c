@@ -45,7 +45,7 @@ struct wall_time expiry_time_plausible_clock(const struct shard *shard) {
 
 struct wall_time expiry_time_now(const struct shard *shard, const struct leader *leader) {
     const struct wall_time clock = expiry_time_plausible_clock(shard);
-    return clock.ms > leader->list.time.ms || MUTANT(EXPIRY_BY_OWN_CLOCK) ? clock : leader->list.time;
+    return clock.ms > leader->list.time.ms ? clock : leader->list.time;
 }
 
 /* A rewind is no longer needed once the list's time has reached the old one again. */
@@ -56,7 +56,7 @@ static void raise_time(struct shard *shard, struct leader *leader, struct wall_t
         while (list->rewind_count > 0 && list->rewinds[list->rewind_count - 1].from.ms <= time.ms) {
             list->rewind_count--;
         }
-        leader_await_round(shard, leader, MUTANT(EXPIRY_TIME_UNSAVED) ? NEEDS_CONFIRM : NEEDS_ACCEPT, NULL);
+        leader_await_round(shard, leader, NEEDS_ACCEPT, NULL);
     }
 }
 
@@ -87,7 +87,7 @@ void expiry_time_rely_on(struct shard *shard, struct leader *leader, const struc
 
 bool expiry_time_needs_rewind(const struct shard *shard, const struct intent_list *list) {
     return list->time.ms > expiry_time_plausible_clock(shard).ms + STANDSTILL_MS_MAX &&
-           list->rewind_count < REWINDS_MAX && !MUTANT(TIME_STAYS_AHEAD);
+           list->rewind_count < REWINDS_MAX;
 }
 
 /* The hybrid clock covers keys that were written before their keyspace became linearizable. */

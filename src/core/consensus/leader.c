@@ -1,6 +1,5 @@
 #include "consensus/leader.h"
 
-#include "base/mutant.h"
 #include "consensus/acceptor.h"
 #include "consensus/expiry_time.h"
 #include "consensus/pre_vote.h"
@@ -118,7 +117,7 @@ static void finish_term(struct shard *shard, struct leader *leader) {
     }
     timers_cancel(&shard->timers, &leader->round_alarm.timer);
     timers_cancel(&shard->timers, &leader->refresh.timer);
-    set_current(shard, leader, leader->is_current && MUTANT(STAYS_CURRENT));
+    set_current(shard, leader, false);
     call_waiters(shard, &leader->covered, ROUND_FAILED);
     call_waiters(shard, &leader->waiting, ROUND_NOT_SENT);
     shard->leaders->host->end_term(shard, leader->partition);
@@ -145,7 +144,7 @@ bool leader_may_serve(const struct shard *shard, struct partition partition) {
 }
 
 bool leader_is_current(const struct shard *shard, struct partition partition) {
-    return leader_serves(shard, partition) && (leader_find(shard, partition)->is_current || MUTANT(LEADER_TRUSTS_COPY));
+    return leader_serves(shard, partition) && leader_find(shard, partition)->is_current;
 }
 
 void leader_depose(struct shard *shard, struct partition partition) {
@@ -316,11 +315,6 @@ static void open_term(struct shard *shard, struct leader *leader) {
     }
     leader->list = list;
     leader->list.intents = (struct view){0};
-    if (MUTANT(NO_OPENING)) {
-        round_end(&leader->round);
-        recover(shard, leader);
-        return;
-    }
     send_round(shard, leader, &list, true);
 }
 
@@ -428,15 +422,14 @@ static bool has_same_root(struct shard *shard, struct leader *leader, const stru
  * leader has all of them once it has had the same Merkle root as enough replicas, each at some time since then. */
 static void take_root(struct shard *shard, struct leader *leader, const struct voter *voter, const struct vote *vote) {
     const struct round *round = &leader->round;
-    const bool is_in_sync = vote->is_in_sync || MUTANT(CURRENT_BY_CATCHING_UP);
-    if (round->kind == BALLOT_PRE_VOTE && !MUTANT(CURRENT_EARLY)) {
+    if (round->kind == BALLOT_PRE_VOTE) {
         const bool is_of_leader =
             voter->has_declined && node_id_equal(voter->leader, ring_member(shard->ring, voter->member)->id);
         if (is_of_leader && pre_vote_precedes(shard, leader->partition, shard->self, voter->member) &&
             has_same_root(shard, leader, vote)) {
             send_notice(shard, voter->member, leader->partition, BALLOT_RESIGN);
         }
-    } else if (is_in_sync && voter->is_read && round->ring == shard->ring && has_same_root(shard, leader, vote)) {
+    } else if (vote->is_in_sync && voter->is_read && round->ring == shard->ring && has_same_root(shard, leader, vote)) {
         leader->equal_places |= (uint8_t)(1U << (voter - round->voters));
         set_current(shard, leader,
                     leader->is_current ||
@@ -461,7 +454,7 @@ static void note_promise(struct leader *leader, const struct vote *vote) {
 
 static void take_vote(struct shard *shard, struct leader *leader, struct voter *voter, const struct vote *vote) {
     note_promise(leader, vote);
-    if (vote->kind == VOTE_OUTDATED && !MUTANT(REFUSAL_IGNORED)) {
+    if (vote->kind == VOTE_OUTDATED) {
         end_term(shard, leader);
         return;
     }
@@ -472,7 +465,7 @@ static void take_vote(struct shard *shard, struct leader *leader, struct voter *
     voter->is_in_sync = vote->is_in_sync;
     voter->has_declined = vote->kind == VOTE_DECLINED;
     voter->leader = vote->promise.node;
-    if (leader->round.kind == BALLOT_ELECT && vote->has_list && !MUTANT(LEADER_KEEPS_OWN_LIST)) {
+    if (leader->round.kind == BALLOT_ELECT && vote->has_list) {
         (void)acceptor_merge(shard, &(struct vote){.partition = vote->partition, .has_list = true, .list = vote->list});
     }
     if (vote->has_root && leader->round.wants_roots) {
@@ -484,8 +477,7 @@ static void take_vote(struct shard *shard, struct leader *leader, struct voter *
 /* A distant replica's refusal always comes after the round is won. That replica accepts no list of this term, so its
  * old intents would hold back their epoch until the term ends. */
 static void take_late_refusal(struct shard *shard, struct leader *leader, const struct vote *vote) {
-    if (leader->role == LEADER_SERVES && term_compare(&vote->promise, &leader->list.term) > 0 &&
-        !MUTANT(REFUSAL_IGNORED)) {
+    if (leader->role == LEADER_SERVES && term_compare(&vote->promise, &leader->list.term) > 0) {
         note_promise(leader, vote);
         resign(shard, leader);
     }
@@ -544,7 +536,7 @@ static void answer_ballot(struct shard *shard, const struct source *source, cons
     if (has_written) {
         shard_trace_peer(shard, TRACE_VOTED, source->lane->peer->member, NULL);
     }
-    if (has_written && !MUTANT(VOTE_BEFORE_DURABLE)) {
+    if (has_written) {
         buffer_clear(&shard->encoded);
         vote_encode(&shard->encoded, &vote);
         replica_answer_durably(shard, source, buffer_view(&shard->encoded));
@@ -628,12 +620,6 @@ static void on_round_alarm(struct shard *shard, struct alarm *alarm) {
     const uint64_t pace_ms = acceptor_of(shard, leader->partition) != NULL ? round_pace_ms(shard, leader) : 0;
     const struct instant end =
         instant_after_ms(round->began, (uint64_t)ROUND_DEADLINES * shard->options.deadline_ms + pace_ms);
-    if (MUTANT(TERM_GOES_ON) && leader->role == LEADER_SERVES && shard_now(shard).ns >= end.ns) {
-        round_end(round);
-        call_waiters(shard, &leader->covered, ROUND_FAILED);
-        shard->leaders->host->end_term(shard, leader->partition);
-        return;
-    }
     if (acceptor_of(shard, leader->partition) == NULL || shard_now(shard).ns >= end.ns) {
         end_term(shard, leader);
         return;

@@ -1,6 +1,5 @@
 #include "consensus/pre_vote.h"
 
-#include "base/mutant.h"
 #include "consensus/acceptor.h"
 #include "links/lane.h"
 #include "members/roster.h"
@@ -10,10 +9,10 @@ enum { PROTECTION_MS = 500 };
 
 bool pre_vote_may_stand(const struct shard *shard, struct partition partition) {
     return shard->has_leaders && acceptor_of(shard, partition) != NULL &&
-           (ring_is_owner(shard->ring, partition, shard->self) || MUTANT(FORMER_REPLICA_LEADS)) &&
-           ring_is_awaited(shard->ring, shard->self) && acceptor_is_in_sync(shard, partition) &&
-           roster_has_heard(shard) && !shard->is_leaving && !shard->has_failed_store && !lanes_clock_is_off(shard) &&
-           !clocks_await_peers(shard) && !peer_yields(shard, shard->self, partition);
+           ring_is_owner(shard->ring, partition, shard->self) && ring_is_awaited(shard->ring, shard->self) &&
+           acceptor_is_in_sync(shard, partition) && roster_has_heard(shard) && !shard->is_leaving &&
+           !shard->has_failed_store && !lanes_clock_is_off(shard) && !clocks_await_peers(shard) &&
+           !peer_yields(shard, shard->self, partition);
 }
 
 bool pre_vote_precedes(const struct shard *shard, struct partition partition, struct member_index a,

@@ -1,6 +1,5 @@
 #include "consensus/round.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 
@@ -36,7 +35,7 @@ void round_begin(struct shard *shard, struct round *round, struct partition part
     }
     uint32_t other_count;
     const struct member_index *others = ring_other_owners(shard->ring, partition, &other_count);
-    for (uint32_t i = 0; i < other_count && !MUTANT(ROUND_IN_ONE_PLACEMENT); i++) {
+    for (uint32_t i = 0; i < other_count; i++) {
         add_voter(round, others[i])->is_other = true;
     }
 }

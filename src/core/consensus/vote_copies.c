@@ -1,6 +1,5 @@
 #include "consensus/vote_copies.h"
 
-#include "base/mutant.h"
 #include "consensus/acceptor.h"
 #include "links/lane.h"
 #include "members/advance.h"
@@ -18,8 +17,7 @@ void vote_copies_lost(struct shard *shard, struct partition partition) {
 
 static bool is_undrained(const struct shard *shard) {
     const enum ring_phase phase = ring_phase(shard->ring);
-    return phase != RING_REST && phase != RING_GATHERING && !advance_all_have_drained(shard) &&
-           !MUTANT(REFILL_UNDRAINED);
+    return phase != RING_REST && phase != RING_GATHERING && !advance_all_have_drained(shard);
 }
 
 void vote_copies_adopt(struct shard *shard) {
@@ -94,9 +92,7 @@ bool vote_copies_take(struct shard *shard, struct member_index from, const struc
     if (vote->kind != VOTE_GRANTED) {
         return true;
     }
-    if (!MUTANT(VOTES_NOT_COPIED)) {
-        (void)acceptor_merge(shard, vote);
-    }
+    (void)acceptor_merge(shard, vote);
     if (acceptor->promise.counter == 0 || acceptor_store(shard, vote->partition, 0) != STORAGE_ERROR) {
         copies->of[vote->partition.value].places |= ring_replica_bit(shard->ring, vote->partition, from);
     }

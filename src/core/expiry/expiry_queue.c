@@ -106,9 +106,7 @@ static void drop_latest(struct shard *shard) {
     while (queue->bytes > shard->load.budget.expiry_queue_bytes && queue->latest.size > 1) {
         struct timer *latest = timers_expire(&queue->latest, (struct instant){UINT64_MAX});
         struct expiry_entry *entry = CONTAINER_OF(latest, struct expiry_entry, latest);
-        if (!MUTANT(EXPIRY_OVERFLOW_LOST)) {
-            queue->limit = min_u64(queue->limit, entry->earliest.due.ns - 1);
-        }
+        queue->limit = min_u64(queue->limit, entry->earliest.due.ns - 1);
         expiry_queue_remove(shard, entry);
     }
 }
@@ -273,7 +271,7 @@ void expiry_queue_changed(struct shard *shard, struct partition partition, struc
     const bool was_pending = old_ms > (MUTANT(EXPIRY_REPEATED) ? 0 : found.announced_ms);
     uint64_t from_ms = found.announced_ms;
     if (was_pending && end_ms(&after) != old_ms && old_ms <= shard_wall(shard).ms &&
-        was_replaced_after_expiry(shard, partition, before, &after, old_ms) && !MUTANT(EXPIRY_OVERWRITTEN)) {
+        was_replaced_after_expiry(shard, partition, before, &after, old_ms)) {
         announce_end(shard, key, before);
         from_ms = old_ms;
     } else if (replaces_expired_field(shard, &found, before, &after)) {

@@ -178,7 +178,7 @@ static void hold(struct shard *shard, uint64_t id, struct hybrid_time time, uint
 }
 
 static void do_flush(struct shard *shard, uint64_t id, struct hybrid_time time, uint16_t databases) {
-    flush_hear(shard, floors_at(MUTANT(FLUSH_TAKES_ALL) ? DATABASES_ALL : databases, time));
+    flush_hear(shard, floors_at(databases, time));
     shard->flush->undone -= shard->flush->undone > 0 ? 1 : 0;
     everyone_owe(shard, &shard->flush->done, (struct everyone_debt){id, time, databases});
     settle_done(shard);

@@ -1,6 +1,5 @@
 #include "members/keyspace_switch.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "members/advance.h"
 #include "members/everyone.h"
@@ -162,7 +161,6 @@ void keyspace_switch_tick(struct shard *shard) {
     if (state->step == SWITCH_NONE || state->is_asking) {
         return;
     }
-    state->step = MUTANT(SWITCH_SKIPS_REPAIR) ? SWITCH_FINISHES : state->step;
     if (shard_now(shard).ns >= state->gives_up_at.ns || ring_version(shard->ring) != state->ring_version ||
         shard->options.keyspaces->version != state->final_table->version) {
         keyspace_switch_give_up(shard);

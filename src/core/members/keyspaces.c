@@ -1,6 +1,5 @@
 #include "members/keyspaces.h"
 
-#include "base/mutant.h"
 #include "members/keyspace_switch.h"
 #include "shared/shard_state.h"
 
@@ -184,7 +183,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         keyspace_switch_begin(shard, during, &table);
         return;
     }
-    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace)) && !MUTANT(POLICY_IGNORES_RETURN)) {
+    if (protects_cache_keys(shard, &table, keyspace_prefix(&change.keyspace))) {
         keyspace_switch_begin_catch_up(shard, &table);
         return;
     }

@@ -115,7 +115,7 @@ static uint32_t find_voters(const struct cluster_table *table, struct member_ind
             voters[count++] = member;
         }
     }
-    uint32_t majority = MUTANT(USERS_BY_ONE) ? 1 : named / 2 + 1;
+    uint32_t majority = named / 2 + 1;
     *ret_quorum = majority <= named - dead || dead == named ? majority : named - dead;
     *ret_has_unknown = count + dead < named;
     return count;

@@ -147,9 +147,6 @@ static uint32_t owners_needed(const struct shard *shard, const struct census *ce
         needed = quorum > needed ? quorum : needed;
     }
     uint32_t owners = ring_replica_count(census->ring);
-    if (MUTANT(CENSUS_ASKS_ONE)) {
-        return 1;
-    }
     return needed < owners ? needed : owners;
 }
 
@@ -157,7 +154,7 @@ static uint32_t owners_needed(const struct shard *shard, const struct census *ce
 static uint32_t replicas_asked_first(const struct shard *shard, const struct census *census) {
     const struct keyspace_table *table = shard->options.keyspaces;
     uint32_t count = owners_needed(shard, census);
-    for (size_t i = 0; i < table->count && !MUTANT(CENSUS_ASKS_ONE); i++) {
+    for (size_t i = 0; i < table->count; i++) {
         const uint32_t overlapping = missed_writes_overlap(&table->keyspaces[i], ring_replica_count(census->ring));
         count = overlapping > count ? overlapping : count;
     }

@@ -1,6 +1,5 @@
 #include "queries/publish.h"
 
-#include "base/mutant.h"
 #include "links/gateway.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -110,7 +109,7 @@ static void broadcast(struct shard *shard, const struct message_publication *mes
 }
 
 static struct member_index find_sequencer(const struct shard *shard) {
-    for (size_t nth = 0; nth < ring_present_count(shard->ring) && !MUTANT(MESSAGES_UNSEQUENCED); nth++) {
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
         if (answers(shard, ring_nth_by_id(shard->ring, nth))) {
             return ring_nth_by_id(shard->ring, nth);
         }

@@ -1,6 +1,5 @@
 #include "queues/woken_clients.h"
 
-#include "base/mutant.h"
 #include "shared/shard_state.h"
 #include "types/type_call.h"
 
@@ -33,7 +32,7 @@ void woken_clients_release(struct woken_clients *woken) {
 }
 
 bool woken_clients_are_alone(const struct shard *shard) {
-    return shard->options.ordering == ORDERING_STRICT && !MUTANT(POP_SHARES_KEY);
+    return shard->options.ordering == ORDERING_STRICT;
 }
 
 static struct woken_key *find_key(const struct shard *shard, struct view name) {

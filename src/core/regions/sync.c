@@ -1,6 +1,5 @@
 #include "regions/sync.h"
 
-#include "base/mutant.h"
 #include "regions/shipping_state.h"
 #include "replica/hint_record.h"
 #include "replica/horizons.h"
@@ -346,8 +345,7 @@ void syncs_on_shipped(struct shard *shard, uint64_t id, uint32_t copies) {
     continue_after(shard, 0);
     if (sync != NULL) {
         /* The sync goes on after a refusal, so that one object cannot hold back the rest of its partition. */
-        sync->fewest_copies =
-            copies < sync->fewest_copies && !MUTANT(SYNC_IGNORES_REFUSAL) ? copies : sync->fewest_copies;
+        sync->fewest_copies = copies < sync->fewest_copies ? copies : sync->fewest_copies;
         sync->in_flight--;
         finish_target_if_shipped(shard, sync);
     }

@@ -105,9 +105,7 @@ void unshipped_begin(struct shard *shard, struct destination *to) {
     partitions = partitions != NULL ? partitions : ARENA_ARRAY(&shard->permanent, struct unshipped_partition, count);
     memset(partitions, 0, count * sizeof(*partitions));
     to->unshipped = (struct unshipped){.partitions = partitions};
-    if (!MUTANT(START_MARKS_NOTHING)) {
-        unshipped_mark_all(shard, to, unknown);
-    }
+    unshipped_mark_all(shard, to, unknown);
 }
 
 void unshipped_mark_all(struct shard *shard, struct destination *to, struct instant since) {
@@ -236,7 +234,7 @@ static bool may_have_changed(const struct shard *shard, struct partition partiti
     /* A commit in one step can reach this replica long before the coordinator has it. Its record is dropped
      * only after that, though. */
     const bool has_had_record = !redo_log_is_empty(shard) || shard->redo_log->dropped_at.ns >= since.ns;
-    return (has_had_record && !MUTANT(RECORD_NOT_INHERITED)) || shard->trees->changed[partition.value].ns >= since.ns ||
+    return has_had_record || shard->trees->changed[partition.value].ns >= since.ns ||
            hint_count_may_hold(shard, partition);
 }
 

@@ -60,7 +60,7 @@ static void on_dropped(struct shard *shard, uint64_t id, bool is_dropped) {
         replica_leave(shard, partition);
     }
     handoff->state = HANDOFF_UNPROVEN;
-    if (shard->replica->former == 0 && shard->cache_index->has_budgets && !MUTANT(DROP_KEEPS_INDEX)) {
+    if (shard->replica->former == 0 && shard->cache_index->has_budgets) {
         cache_index_rebuild(shard);
     }
 }
@@ -68,7 +68,7 @@ static void on_dropped(struct shard *shard, uint64_t id, bool is_dropped) {
 /* Hints keep their tree nodes in the partition's range, which is then left to the sweep. */
 static void drop(struct shard *shard, struct partition partition) {
     struct storage *storage = &shard->options.storage;
-    const bool with_nodes = !hint_count_may_hold(shard, partition) || MUTANT(DROP_IGNORES_HINTS);
+    const bool with_nodes = !hint_count_may_hold(shard, partition);
     const enum storage_status status =
         storage->drop(storage->self, partition, with_nodes, write_token(shard, on_dropped, partition.value));
     if (status == STORAGE_ERROR) {
@@ -78,9 +78,7 @@ static void drop(struct shard *shard, struct partition partition) {
         horizons_clear(shard, partition); /* another sync would take the deleted keys for evicted ones */
     }
     shard->farewell->handoffs[partition.value].state = HANDOFF_DROPPING;
-    if (!MUTANT(DROP_KEEPS_SUMMARY)) {
-        trees_let_go(shard, partition);
-    }
+    trees_let_go(shard, partition);
     heads_clear(shard);
     catch_ups_abandon_partition(shard, partition);
     if (status == STORAGE_FOUND) {
@@ -124,7 +122,7 @@ static uint64_t premises_of(struct shard *shard, struct partition partition) {
 static void on_sync_ended(struct shard *shard, const struct sync_order *order, enum sync_outcome outcome) {
     struct handoff *handoff = &shard->farewell->handoffs[order->partition.value];
     ENSURE(handoff->syncs > 0);
-    if (outcome < SYNC_FOUND_EQUAL && !MUTANT(HANDOFF_IGNORES_FAILURE)) {
+    if (outcome < SYNC_FOUND_EQUAL) {
         handoff->state = HANDOFF_FAILING;
         handoff->due = instant_after_ms(shard_now(shard), FAREWELL_PAUSE_MS);
     }

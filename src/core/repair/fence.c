@@ -1,6 +1,5 @@
 #include "repair/fence.h"
 
-#include "base/mutant.h"
 #include "consensus/acceptor.h"
 #include "links/lane.h"
 #include "members/flush.h"
@@ -80,7 +79,7 @@ void fence_want(struct shard *shard, uint64_t number, struct hybrid_time time) {
 /* A shard takes redo records and intents from before an epoch that it has drained, because their writes could not
  * finish otherwise. It takes back its report for as long as it keeps one. */
 static uint64_t oldest_redo_label(const struct shard *shard) {
-    const uint64_t of_records = MUTANT(FENCE_IGNORES_REDO) ? UINT64_MAX : redo_log_oldest_label(shard);
+    const uint64_t of_records = redo_log_oldest_label(shard);
     const uint64_t of_intents = acceptors_oldest_epoch(shard);
     return of_records < of_intents ? of_records : of_intents;
 }
@@ -95,7 +94,7 @@ static void drain(struct shard *shard, uint64_t oldest) {
     /* From now on no hint of before comes, so those that are still here only get fewer, however many others come. */
     shard->label->hint_floor = number;
     hint_count_expect_below(shard, number);
-    if (!hint_count_below_are_gone(shard, number) && !MUTANT(FENCE_IGNORES_HINTS)) {
+    if (!hint_count_below_are_gone(shard, number)) {
         return;
     }
     fence->draining = number;

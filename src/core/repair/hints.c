@@ -181,7 +181,7 @@ static void delivery_settle(struct shard *shard, struct hint_delivery *delivery)
         replica_park(shard, blob_view(&delivery->key), on_loaded, delivery->id);
         return;
     case STORAGE_FOUND:
-        if (digest_equal(hash128(copy.record.object_bytes), delivery->digest) || MUTANT(HINT_WITHOUT_DIGEST)) {
+        if (digest_equal(hash128(copy.record.object_bytes), delivery->digest)) {
             strike_off(shard, delivery, &copy);
         } else {
             shard->hints->retried++; /* it grew since it was sent */

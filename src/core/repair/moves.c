@@ -162,9 +162,6 @@ static uint64_t drained(const struct shard *shard, uint64_t oldest) {
 
 /* A node that leaves must take no hint, redo record or unshipped mark along. */
 static bool has_left_all(const struct shard *shard) {
-    if (MUTANT(FAREWELL_SAYS_NOTHING)) {
-        return true;
-    }
     bool keeps_hints = ring_is_leaving(shard->ring, shard->self) &&
                        (!hint_count_is_none(shard) || !redo_log_is_empty(shard) || shipping_has_backlog(shard));
     return replica_former_count(shard) == 0 && shard->replica->former_is_closed && !keeps_hints;

@@ -39,7 +39,7 @@ static bool choose_partition(struct shard *shard) {
     do {
         partition->value = (uint16_t)((partition->value + 1U) % ring_partition_count(shard->ring));
     } while (!nodes->has_orphans[partition->value]);
-    if (filling_is_pulling(shard, *partition) && !MUTANT(SWEEP_IGNORES_BOOTSTRAP)) {
+    if (filling_is_pulling(shard, *partition)) {
         return false; /* its headers arrive after their nodes */
     }
     nodes->has_orphans[partition->value] = false;
@@ -115,7 +115,7 @@ static bool note_headers(struct shard *shard, const struct storage_scanned *reco
         if (!object_decode(copy.record.object_bytes, &shard->scratch, &copy.object)) {
             return false;
         }
-        if (copy.object.collection->generation != 0 && !(family == STORAGE_HINTS && MUTANT(SWEEP_IGNORES_HINTS))) {
+        if (copy.object.collection->generation != 0) {
             buffer_append(&shard->node_sweep->live, &copy.object.collection->generation, sizeof(uint64_t));
         }
     }

@@ -1,6 +1,5 @@
 #include "repair/old_pages.h"
 
-#include "base/mutant.h"
 #include "orset/page_walk.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
@@ -16,7 +15,7 @@ static bool load(struct shard *shard, struct partition partition, struct view ke
 bool old_pages_is_converted(struct shard *shard, struct partition partition, struct view page) {
     struct copy root;
     return load(shard, partition, page_owner(page), &root) && root.object.is_split &&
-           (!object_awaits_pages(&root.object) || MUTANT(PAGE_PURGED_EARLY));
+           !object_awaits_pages(&root.object);
 }
 
 bool old_pages_has_children(struct shard *shard, struct partition partition, struct view key) {

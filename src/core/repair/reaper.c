@@ -89,14 +89,9 @@ static bool is_complete(const struct shard *shard, const struct candidates *cand
     uint32_t count = ring_all_replicas(shard->ring, candidates->partition, list);
     uint64_t all = 0;
     for (uint32_t place = 0; place < count; place++) {
-        bool is_skipped = MUTANT(PURGE_ASKS_ONE_REGION) && !ring_is_local(shard->ring, list[place]);
-        all |= ring_is_awaited(shard->ring, list[place]) && !is_skipped ? UINT64_C(1) << place : 0;
+        all |= ring_is_awaited(shard->ring, list[place]) ? UINT64_C(1) << place : 0;
     }
-    if ((MUTANT(PRUNE_ALONE) && candidates->aim == PROOF_PRUNES) ||
-        (MUTANT(FOLD_ALONE) && candidates->aim == PROOF_FOLDS)) {
-        return true;
-    }
-    return (mark & all) == all || (MUTANT(REAP_AT_W) && __builtin_popcountll(mark) >= 2);
+    return (mark & all) == all;
 }
 
 /* False when it stands on another ground than it proved on: it has lost something since. */
@@ -155,9 +150,6 @@ static void end_proof(struct shard *shard, struct candidates *candidates) {
     candidates->state = CANDIDATES_PROVEN;
     candidates->since = shard_now(shard);
     candidates->number = (candidates->number > heard ? candidates->number : heard) + FENCE_MARGIN;
-    if (MUTANT(FENCE_BEFORE_PROOF)) {
-        candidates->number -= FENCE_MARGIN;
-    }
     shard->reaper->proofs += candidates->count;
     /* Reclaiming is an ordinary write, so it need not wait for an epoch, during which a busy hash would change. */
     struct reader proven = reader_of(blob_view(&candidates->keys));
@@ -222,7 +214,7 @@ static bool is_as_meant(struct shard *shard, enum proof_aim aim, const struct pr
     }
     bool is_same = digest_equal(trees_entry(shard, key->key, copy->record.object_bytes), key->what);
     if (aim == PROOF_SHIPPED) {
-        return is_same || shipping_lags_less(shard, SHIPPING_LAG_MS_MAX) || MUTANT(RECLAIM_IGNORES_LAG);
+        return is_same || shipping_lags_less(shard, SHIPPING_LAG_MS_MAX);
     }
     due_pass_timestamp(shard, &copy->object);
     return (is_same && (page_is(key->key) || due_is_reapable(shard, &copy->object))) || MUTANT(REAP_CHANGED);
@@ -262,7 +254,7 @@ static bool awaits_leaders_time(const struct shard *shard, const struct message_
     }
     const struct acceptor *acceptor = acceptor_of(shard, message->partition);
     const uint64_t expiry_ms = message->aim == PROOF_REAPS ? due_last_expiry(object).ms : key->what.low - 1;
-    return (acceptor == NULL || acceptor->list.time.ms < expiry_ms) && !MUTANT(PURGE_IGNORES_LIST_TIME);
+    return acceptor == NULL || acceptor->list.time.ms < expiry_ms;
 }
 
 static void on_prove(struct shard *shard, const struct source *source, const struct message_proof *message) {
@@ -408,9 +400,7 @@ static void on_confirm(struct shard *shard, const struct source *source, const s
     struct reader list = reader_of(message->list);
     struct proof_key key;
     struct buffer confirmed = {0};
-    if (!MUTANT(FENCE_BEFORE_PROOF)) {
-        label_hear_passed(shard, message->number);
-    }
+    label_hear_passed(shard, message->number);
     while (proof_next_key(&list, &key)) {
         struct copy copy;
         enum storage_status status = load_same(shard, message, &key, &copy);
@@ -695,7 +685,7 @@ static void on_rested(struct shard *shard, struct alarm *alarm) {
 /* What came to nothing begins anew with the next pass. */
 static void settle(struct shard *shard, struct candidates *candidates) {
     uint64_t now = shard_now(shard).ns;
-    bool has_passed = shard->label->passed >= candidates->number || MUTANT(FENCE_BEFORE_PROOF);
+    bool has_passed = shard->label->passed >= candidates->number;
     bool is_late = now >= candidates->since.ns + REAPER_PROOF_MS * NS_PER_MS;
     bool is_silent = now >= candidates->heard.ns + REAPER_SILENCE_MS * NS_PER_MS;
     if (candidates->state == CANDIDATES_PROVEN) {

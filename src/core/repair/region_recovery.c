@@ -1,6 +1,5 @@
 #include "repair/region_recovery.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "members/data_loss.h"
 #include "members/witness.h"
@@ -121,7 +120,7 @@ bool region_recovery_is_pending(const struct shard *shard) {
 static enum other_regions other_regions_of(const struct ring *ring) {
     const bool is_committed = ring_phase(ring) == RING_COMMITTED || ring_phase(ring) == RING_SETTLING;
     enum other_regions others = OTHER_REGIONS_NONE;
-    if (!is_serving(ring, ring_home(ring)) || MUTANT(REGION_RECOVERS_ALONE)) {
+    if (!is_serving(ring, ring_home(ring))) {
         return others;
     }
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(ring); member.value++) {

@@ -241,12 +241,10 @@ static enum sync_proof conclude(struct shard *shard, const struct sync_request *
                                 const struct message_sync_end *end) {
     const struct partition partition = request->partition;
     if (end->outcome == SYNC_FAILED || end->outcome == SYNC_NEEDS_BOOTSTRAP ||
-        (request->losses != shard->exchange->losses && !MUTANT(SYNC_OUTLIVES_LOSS)) ||
-        request->was_withheld != informed_is_withheld(shard, partition)) {
+        request->losses != shard->exchange->losses || request->was_withheld != informed_is_withheld(shard, partition)) {
         return PROVES_NOTHING;
     }
-    const bool has_gained_keys =
-        request->new_cache_keys != shard->replica->new_cache_keys[partition.value] && !MUTANT(SYNC_IGNORES_NEW_KEYS);
+    const bool has_gained_keys = request->new_cache_keys != shard->replica->new_cache_keys[partition.value];
     const bool is_second = (request->flags & REQUEST_HAS_HORIZONS) != 0;
     if (end->horizons.greatest.value == 0 ||
         (end->outcome != SYNC_DELIVERED_OTHER_KEYS && (is_second || !has_gained_keys))) {

@@ -1,6 +1,5 @@
 #include "repair/sync_source.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "members/roster.h"
 #include "repair/recovery.h"
@@ -133,7 +132,7 @@ static bool can_go_on(const struct shard *shard, const struct sync *sync) {
     const struct standing now = standing_of(shard, sync->order.partition);
     return !shard->has_failed_store && trees_known(shard, sync->order.partition) != NULL &&
            now.losses == sync->standing.losses && now.is_withheld == sync->standing.is_withheld &&
-           (now.state == sync->standing.state || MUTANT(SYNC_SOURCE_MAY_CHANGE));
+           now.state == sync->standing.state;
 }
 
 static void end(struct shard *shard, struct sync *sync, enum sync_outcome outcome) {
@@ -327,9 +326,6 @@ static void send_unlisted(struct shard *shard, void *self, struct view key, stru
 static void send_eviction(struct shard *shard, void *self, const struct evictable_key *listed) {
     struct sync *sync = self;
     const struct view placeholder = missed_evictions_placeholder(shard, sync->order.partition, listed);
-    if (MUTANT(SYNC_SKIPS_EVICTIONS)) {
-        return;
-    }
     if (placeholder.size > 0) {
         send_object(shard, sync, listed->key, placeholder);
     } else {
@@ -364,12 +360,12 @@ void sync_sources_on_put_answer(struct shard *shard, struct member_index from,
     struct sync *sync = object->sync;
     const bool is_fetching = answer->status == ANSWER_OTHER && object->put.size > 0;
     shard->sync_sources->answered_at = shard_now(shard);
-    if (is_fetching && !MUTANT(SYNC_SKIPS_ELEMENTS)) {
+    if (is_fetching) {
         object->is_fetching = true;
         return;
     }
     /* The sync goes on after a refusal, so that one object cannot hold back the rest of its partition. */
-    if (answer->status != ANSWER_STORED && !is_fetching && !MUTANT(SYNC_COUNTS_REFUSED)) {
+    if (answer->status != ANSWER_STORED && !is_fetching) {
         sync->was_refused = true;
     }
     sync->progress_at = shard_now(shard);

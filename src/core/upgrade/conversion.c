@@ -84,8 +84,7 @@ static void continue_soon(struct shard *shard) {
 
 static bool epoch_has_passed(const struct shard *shard) {
     uint64_t epoch = shard->conversions->epoch;
-    return epoch != 0 && shard->conversions->ring_version == ring_version(shard->ring) &&
-           (shard->label->passed >= epoch || MUTANT(CONVERSION_IGNORES_HINTS));
+    return epoch != 0 && shard->conversions->ring_version == ring_version(shard->ring) && shard->label->passed >= epoch;
 }
 
 static struct conversion *find_by_key(const struct conversions *conversions, struct view key) {

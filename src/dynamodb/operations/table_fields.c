@@ -1,6 +1,5 @@
 #include "dynamodb/operations/table_fields.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/growth.h"
 

@@ -1,7 +1,6 @@
 /* SCAN, KEYS, DBSIZE and RANDOMKEY: of the whole cluster (queries/census.h), or, to clients that ask each node, of the
  * keys that this one shows (queries/listing.h). Each is a chain of questions, a part of the keys at a time. */
 #include "base/pattern.h"
-#include "base/mutant.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
 #include "front/threads.h"
@@ -83,8 +82,7 @@ static void begin(struct call *call, const struct pending_kind *kind, struct cha
     chain->is_of_cluster = call_is_for_cluster(call) || chain->question == LISTING_SLOT;
     chain->database = call->session->database;
     chain->budget = pattern_budget_for(pattern);
-    chain->awaits_barrier = front_has_linearizable_keys(front) && (chain->cursor == 0 || chain->is_random) &&
-                            !MUTANT(LISTING_SKIPS_BARRIER);
+    chain->awaits_barrier = front_has_linearizable_keys(front) && (chain->cursor == 0 || chain->is_random);
     struct pending *pending = pending_begin(front, call->session, kind, 1);
     pending->extra = blob_take(&front->blobs, sizeof(*chain) + pattern.size);
     memcpy(pending->extra.data, chain, sizeof(*chain));

@@ -11,7 +11,6 @@
  * A node that dies between them costs no item: it may be given out once more. A linearizable key must never give an
  * item out twice, so it is popped in one step. */
 #include "front/commands/blocking.h"
-#include "base/mutant.h"
 #include "front/commands/commands.h"
 #include "front/key_consistency.h"
 #include "ring/database.h"
@@ -230,7 +229,7 @@ static const struct pending_kind pop_kind = {
 static void begin_pops(struct call *call, const struct blocking *blocking, struct view end, struct view count) {
     struct buffer *kept = &call->front->encoding;
     struct buffer command = {0};
-    const enum key_mix mix = MUTANT(POP_USES_LEASE) ? KEYS_NONE : call_key_mix(call);
+    const enum key_mix mix = call_key_mix(call);
     struct pops pops = {.blocking = *blocking,
                         .offers = blocking->kind == VALUE_ITEM && count.size == 0 && (mix & KEYS_LINEARIZABLE) == 0};
     pops.take_event = view_equal(end, VIEW("left")) ? KEY_EVENT_LPOP : KEY_EVENT_RPOP;
