@@ -15,9 +15,16 @@
 #ifndef WIPES
 #define WIPES 1
 #endif
-/* The keys that are locked at the start. Without locks, every delta arrives in a MERGE. */
+/* The keys that are locked at the start. */
 #ifndef LOCKS
 #define LOCKS 3
+#endif
+/* The keys that the transaction first sends in an atomic batch, a SETTLE. Other deltas arrive only in a MERGE. A commit
+ * in one slot that publishes has both keys there. The model lets that batch tear, as the record must not rely on it. */
+#if defined(TRANSFER)
+#define BATCH BIT(DESTINATION)
+#elif !defined(BATCH)
+#define BATCH 0
 #endif
 /* How many drivers may run at once. */
 #ifndef DRIVERS
@@ -57,7 +64,7 @@ byte unnoticed;                 /* keepers that would not replay; mutants only *
 /* Lock holders, as sets of keys. */
 byte locked = LOCKS;
 byte settles;                   /* sent, and not delivered yet */
-byte unanswered = LOCKS;        /* the transaction has yet to hear what became of the SETTLE */
+byte unanswered = BATCH;        /* the transaction has yet to hear what became of the SETTLE */
 byte reusable;                  /* the holder's next write would take the transaction's dot */
 byte reused;
 
@@ -202,7 +209,7 @@ inline handshake(n, m) {
 #define IS_SETTLING (phase[0] == APPLYING && is_original)
 #ifdef TRANSFER
 #define IS_DUE(n, k) ((k) == DESTINATION || HAS(applied[n], DESTINATION))
-#define CAN_SETTLE(k) (HAS(locked, k) && ((k) == SOURCE || is_staged))
+#define CAN_SETTLE(k) (HAS(locked, k) && is_staged)
 #define IS_IN_RECORD(k) ((k) == SOURCE)
 #else
 #define IS_DUE(n, k) true

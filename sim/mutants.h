@@ -201,7 +201,6 @@
     X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
     X(REDO_REUSES_DOTS, "redo-reuses-dots", "a lock that ends without an outcome leaves its dots to the next write")   \
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
-    X(REDO_RESTARTS, "redo-restarts", "a transaction with a redo record runs again when it has lost a lock")           \
     X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
     X(EVICT_WITHOUT_HORIZON, "evict-without-horizon", "a replica evicts a key and remembers nothing")                  \
     X(READ_IGNORES_HORIZON, "read-ignores-horizon", "a read trusts a copy that another replica has evicted")           \

@@ -392,13 +392,9 @@ static void delete_expired(struct orset_write *write, enum orset_tree tree) {
     (void)tree_remove_range(&set->trees[tree], (struct key_range){0});
 }
 
-struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
+static void move_to_deleted(struct orset_write *write) {
     struct orset *set = write->set;
     struct orset_header *header = &set->header;
-    if (header->jobs[ORSET_JOB_RESETS].size > 0) {
-        write_resets(write);
-        (void)tree_remove_range(&set->trees[ORSET_DELETED], (struct key_range){0});
-    }
     struct tree empty = set->trees[ORSET_DELETED];
     set->trees[ORSET_DELETED] = set->trees[ORSET_ELEMENTS];
     set->trees[ORSET_ELEMENTS] = empty;
@@ -411,6 +407,52 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
     header->state.digest = 0;
     header->jobs[ORSET_JOB_INDEX] = (struct view){0};
     header->jobs[ORSET_JOB_PURGE] = (struct view){0};
+}
+
+/* Returns the key after the last one that has resets in the delta. It is empty unless the delta replaces all cells. */
+static struct view resets_left_from(const struct orset *set, const struct update *delta) {
+    struct view reached = ALL_KEYS.first;
+    struct view from = ALL_KEYS.first;
+    for (uint32_t i = 0; i < delta->piece_count && view_equal(delta->pieces[i].range.first, reached); i++) {
+        const struct piece *piece = &delta->pieces[i];
+        for (uint64_t at = 0; piece->form == PIECE_CELLS && at < piece->count; at++) {
+            const struct piece_entry *entry = &piece->entries[at];
+            for (uint32_t nth = 0; nth < entry->cell.count; nth++) {
+                if (!dot_set_has(delta->applied, entry->cell.versions[nth].dot)) {
+                    return (struct view){0};
+                }
+                from = entry->cell.versions[nth].resets.count > 0 ? range_of_key(entry->key, set->arena).end : from;
+            }
+        }
+        reached = piece->form == PIECE_CELLS ? piece->range.end : reached;
+    }
+    return delta->applied.count > 0 && view_equal(reached, ALL_KEYS.end) ? from : (struct view){0};
+}
+
+bool orset_take_over_resets(struct orset *set, const struct update *delta) {
+    const struct view from = resets_left_from(set, delta);
+    if (from.size == 0) {
+        return false;
+    }
+    struct orset_write write =
+        orset_write_begin(set, (struct dot){delta->applied.runs[0].actor, 1}, (struct wall_time){0});
+    const uint32_t open_marks = open_writer_marks(&write);
+    struct tree_cursor cursor;
+    (void)tree_remove_range(&set->trees[ORSET_DELETED], (struct key_range){0});
+    move_to_deleted(&write);
+    set->header.jobs[ORSET_JOB_RESETS] = from;
+    return tree_search(&cursor, &set->trees[ORSET_DELETED], (struct key_range){from, ALL_KEYS.end}, may_need_resets,
+                       &open_marks, set->step_bytes) != TREE_SEARCH_NONE;
+}
+
+struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
+    struct orset *set = write->set;
+    struct orset_header *header = &set->header;
+    if (header->jobs[ORSET_JOB_RESETS].size > 0) {
+        write_resets(write);
+        (void)tree_remove_range(&set->trees[ORSET_DELETED], (struct key_range){0});
+    }
+    move_to_deleted(write);
     header->jobs[ORSET_JOB_RESETS] = MUTANT(DEL_WITHOUT_RESETS) ? ALL_KEYS.end : ALL_KEYS.first;
     remove_range(write, ALL_KEYS, also_seen);
     write_ttl_after_deleting(write);

@@ -66,6 +66,10 @@ struct dot orset_remove_names(struct orset_write *write, enum value_type kind, s
  * and the job writes the other resets later. Until then, a concurrent increment may show its writer's whole total. It
  * does so for good if the job is cut short by the next deletion or by a loss of data. */
 struct dot orset_clear(struct orset_write *write, struct dot_set also_seen);
+/* A transaction clears a copy of the replica, and the job is lost with that copy. This starts the job at the replica
+ * itself, which must be unchanged and must merge the delta next. If it returns false, discard the view: the delta
+ * deletes only a part, or has all its resets. */
+bool orset_take_over_resets(struct orset *set, const struct update *delta);
 /* 0 removes the TTL. It takes no dot, so it cannot bring back an element that was removed. */
 void orset_set_ttl(struct orset_write *write, struct wall_time at);
 

@@ -25,11 +25,11 @@ bool held_message_decode(struct view bytes, struct arena *arena, struct held_mes
 struct settle_part {
     uint64_t hold;
     struct view key;
-    struct view changes; /* none: it is let go as it is */
+    struct view changes; /* a delta (key_delta.h), or commands in protocol 12; empty: the key is only unlocked */
 };
 
 /* A SETTLE that `is_decided` follows a redo record (transactions/redo.h), so its changes will be written even if the
- * SETTLE fails. Its `context` has a u64 for each part with changes: the fingerprint of the result. */
+ * SETTLE fails. With commands, its `context` has a u64 for each part with changes: the result's fingerprint. */
 void settle_begin(struct buffer *buffer, struct wall_time wall);
 void settle_add(struct buffer *buffer, const struct settle_part *part);
 /* Of a reader at the start, before the first part. */
@@ -39,7 +39,7 @@ bool settle_read(struct reader *reader, struct settle_part *ret_part);
 /* It changes nothing: nobody waits for its answer, and whoever holds the keys must not do so for ever. */
 bool settle_lets_go(struct view value);
 
-/* Changes of a key: the operations that made them, each with the seed of its random numbers. */
+/* Changes of a key in protocol 12: the operations that made them, each with the seed of its random numbers. */
 struct operation;
 void change_add(struct buffer *changes, uint64_t seed, const struct operation *operation);
 bool change_read(struct reader *changes, struct view key, uint64_t *ret_seed, struct operation *ret_operation);

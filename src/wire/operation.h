@@ -28,7 +28,7 @@ enum operation_kind {
     OPERATION_LOCK,      /* locks and reads the key for a transaction (coordinator/locks.h) */
     OPERATION_CONVERT,   /* moves the counters of elements into the collection part (upgrade/conversion.h) */
     OPERATION_UPKEEP,    /* one step of the writes that a collection part owes (orset/write.h) */
-    OPERATION_INSTALL,   /* a change in a SETTLE: `value` installs a transfer's tree (wire/transfer_message.h) */
+    OPERATION_INSTALL,   /* within a transaction: `value` installs a transfer's tree (wire/transfer_message.h) */
     OPERATION_EXPIRE,    /* sets the expiry time */
     OPERATION_RESTORE,   /* merges `value`, an encoded object of another cluster */
     OPERATION_MERGE,     /* `value` is the delta of a redo record, and `context` its epoch and perhaps its lock */
@@ -199,6 +199,9 @@ struct operation {
         } inspect;
         struct {
             bool is_decided; /* the changes are in a redo record */
+            /* From PROTOCOL_WITH_DELTA_BATCHES on: */
+            bool has_deltas; /* each change is a struct key_delta, and not a series of commands */
+            bool is_written; /* it only unlocks, and W nodes have each delta of the record */
         } settle;
         struct {
             uint32_t partition; /* another node may send any number */

@@ -17,6 +17,7 @@
 #include "wire/filling_message.h"
 #include "wire/gossip_message.h"
 #include "wire/group_message.h"
+#include "wire/key_delta.h"
 #include "wire/partition_message.h"
 #include "wire/cluster_version_message.h"
 #include "wire/impaired_message.h"
@@ -271,6 +272,19 @@ static void check_held(struct view bytes) {
     arena_release(&arena);
 }
 
+static void check_key_delta(struct view bytes) {
+    struct arena arena = {0};
+    struct buffer again = {0};
+    struct key_delta delta;
+    struct key_delta second;
+    if (key_delta_decode(bytes, &arena, &delta)) {
+        key_delta_encode(&again, &delta);
+        ENSURE(key_delta_decode(buffer_view(&again), &arena, &second) && dot_equal(delta.next_dot, second.next_dot));
+    }
+    buffer_release(&again);
+    arena_release(&arena);
+}
+
 static void check_changes(const struct settle_part *part) {
     struct reader changes = reader_of(part->changes);
     struct operation operation;
@@ -289,6 +303,7 @@ static void check_settle(struct view value) {
     settle_begin(&again, settle_read_time(&reader));
     while (settle_read(&reader, &part)) {
         check_changes(&part);
+        check_key_delta(part.changes);
         settle_add(&again, &part);
     }
     ENSURE(!reader_finished(&reader) || view_equal(buffer_view(&again), value));
@@ -367,6 +382,7 @@ static void check_operation(struct view body) {
     if (message_decode_operation(body, &message)) {
         const struct operation *operation = &message.operation;
         check_share_ask(operation->value);
+        check_key_delta(operation->value);
         if (operation->kind == OPERATION_SETTLE) {
             check_settle(operation->value);
         } else if (operation->kind == OPERATION_PROGRAM) {

@@ -131,6 +131,7 @@ struct rig_hold {
     char key[8];
     uint64_t hold; /* 0: it is not held */
     struct stamp stamp;
+    struct view object; /* encoded, or empty */
 };
 
 struct rig_key {

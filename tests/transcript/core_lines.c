@@ -8,6 +8,7 @@
 #include "wire/exchange_message.h"
 #include "wire/filling_message.h"
 #include "wire/group_message.h"
+#include "wire/key_delta.h"
 #include "wire/partition_message.h"
 #include "wire/lease_message.h"
 #include "wire/membership_message.h"
@@ -169,8 +170,8 @@ static const char *verb_of(const struct operation *operation) {
     return plain ? "set" : "put";
 }
 
-/* What became of each key: the operations that changed it. */
-static void print_settled(struct rig *rig, struct view value) {
+/* What became of each key: its delta, or the operations that changed it. */
+static void print_settled(struct rig *rig, struct view value, bool has_deltas) {
     struct reader reader = reader_of(value);
     struct settle_part part;
     (void)settle_read_time(&reader);
@@ -181,6 +182,13 @@ static void print_settled(struct rig *rig, struct view value) {
         print_format(&rig->log, count == 0 ? "" : ", ");
         line_of_key(rig, part.key);
         print_format(&rig->log, part.changes.size == 0 ? " as it is" : "");
+        if (has_deltas && part.changes.size > 0) {
+            struct key_delta delta;
+            assert_true(key_delta_decode(part.changes, &rig->notation.arena, &delta));
+            print_format(&rig->log, " ");
+            print_object(&rig->notation, &rig->log, &delta.object);
+            continue;
+        }
         while (change_read(&changes, part.key, &seed, &change)) {
             bool is_text = !operation_is(&change, TRAIT_COMMAND) && change.value.size > 0;
             print_format(&rig->log, " %s%s", verb_of(&change), is_text ? " " : "");
@@ -196,8 +204,9 @@ static void print_operation(struct rig *rig, struct view body) {
     assert_true(message_decode_operation(body, &message));
     print_format(&rig->log, "operation %s ", verb_of(&message.operation));
     if (message.operation.kind == OPERATION_SETTLE) {
-        print_settled(rig, message.operation.value);
+        print_settled(rig, message.operation.value, message.operation.settle.has_deltas);
         print_format(&rig->log, message.operation.settle.is_decided ? ", decided" : "");
+        print_format(&rig->log, message.operation.settle.is_written ? ", written" : "");
     } else if (message.operation.key.size > 0) {
         line_of_key(rig, message.operation.key);
     }
@@ -255,6 +264,7 @@ static void print_held(struct rig *rig, struct view bytes, struct rig_hold *hold
     assert_true(node_id_equal(held.holder, rig->ids[rig->options.self]));
     hold->hold = held.hold;
     hold->stamp = held.stamp;
+    hold->object = arena_copy(&rig->notation.arena, held.object);
     print_format(&rig->log, "held ");
     if (held.object.size > 0) {
         print_object_bytes(rig, held.object);

@@ -7,6 +7,7 @@
 #include "replica/label.h"
 #include "shared/hash_tree.h"
 #include "shared/shard_state.h"
+#include "transactions/drafts.h"
 #include "version/object_codec.h"
 #include "wire/entry_message.h"
 #include "wire/exchange_message.h"
@@ -684,20 +685,39 @@ void peer_holds_alone(struct rig *rig, char peer, const char *key, int64_t age) 
 }
 
 /* The latest that it was given. */
-static uint64_t hold_of(struct rig *rig, char peer, struct view name) {
-    uint64_t found = 0;
+static const struct rig_hold *hold_of(struct rig *rig, char peer, struct view name) {
+    const struct rig_hold *found = NULL;
     for (size_t i = 0; i < rig->hold_count; i++) {
         const struct rig_hold *hold = &rig->holds[i];
         bool is_it = hold->peer == peer && hold->hold != 0 && view_equal(rig_key_name(rig, hold->key), name);
-        found = is_it ? hold->hold : found;
+        found = is_it ? hold : found;
     }
-    assert_int_not_equal(found, 0);
+    assert_non_null(found);
     return found;
+}
+
+static void encode_delta(struct rig *rig, const struct rig_hold *hold, const struct operation *change,
+                         struct buffer *encoded) {
+    struct arena *arena = &rig->notation.arena;
+    struct part_env trees = {.limits = FOREST_DEFAULT_LIMITS, .step_bytes = SIZE_MAX};
+    struct draft draft = {.object = object_empty(),
+                          .stamp = hold->stamp,
+                          .rule = keyspace_of_key(rig->shard->options.keyspaces, change->key)->conflict,
+                          .trees = &trees};
+    const struct apply_env env = {
+        .now = rig->moment.wall, .arena = arena, .blobs = &rig->shard->blobs, .trees = &trees};
+    struct key_delta delta;
+    assert_true(hold->object.size == 0 || object_decode(hold->object, arena, &draft.object));
+    (void)draft_apply(&draft, change, &env);
+    if (draft.is_changed && draft_make_delta(&draft, hold->stamp.time, 0, arena, &delta)) {
+        key_delta_encode(encoded, &delta);
+    }
 }
 
 void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size_t count) {
     struct operation settle = {.kind = OPERATION_SETTLE, .deadline_ms = 1000, .target = rig->ids[rig->options.self]};
     struct buffer value = {0};
+    settle.settle.has_deltas = rig->shard->peers[index_of(peer)].version >= PROTOCOL_WITH_DELTA_BATCHES;
     settle_begin(&value, rig->moment.wall);
     for (size_t i = 0; i < count; i++) {
         struct buffer changes = {0};
@@ -707,9 +727,13 @@ void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size
         } else {
             const struct operation change = operation_of(rig, texts[i]);
             part.key = change.key;
-            change_add(&changes, i, &change);
+            if (settle.settle.has_deltas) {
+                encode_delta(rig, hold_of(rig, peer, part.key), &change, &changes);
+            } else {
+                change_add(&changes, i, &change);
+            }
         }
-        part.hold = hold_of(rig, peer, part.key);
+        part.hold = hold_of(rig, peer, part.key)->hold;
         part.changes = buffer_view(&changes);
         settle_add(&value, &part);
         settle.key = part.key;

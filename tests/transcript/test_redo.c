@@ -9,6 +9,7 @@
 #include "shared/shard_state.h"
 #include "transactions/redo.h"
 #include "wire/catch_up_message.h"
+#include "wire/group_message.h"
 
 /* A keeper replays a record that it has had for this long. */
 enum { PATIENCE_MS = 2000 };
@@ -177,6 +178,7 @@ static void a_refused_merge_does_not_wait_for_slower_ones(void **state) {
     answer(rig, 'C', "done");
     disk_done(rig);
     assert_false(was_said(rig, "merge"));
+    assert_true(was_said(rig, "B: operation settle j as it is, decided, written"));
     assert_non_null(last_reply(rig, 0));
     rig_free(rig);
 }
@@ -439,6 +441,77 @@ static void the_lock_of_a_lost_transaction_waits_for_its_delta(void **state) {
     rig_free(rig);
 }
 
+static void a_replay_ends_the_lock_only_when_w_nodes_have_the_delta(void **state) {
+    (void)state;
+    struct rig *rig = with_lock_for_b();
+    c_merges(rig, "k", "a2=w", rig->holds[0].stamp.time);
+    disk_done(rig);
+    rig->asked_count = 0;
+    assert_int_equal(rig->shard->load.locks, 1);
+    c_merges(rig, "k", "a2=w", rig->holds[0].stamp.time);
+    disk_done(rig);
+    answer(rig, 'B', "failed");
+    answer(rig, 'C', "failed");
+    assert_true(was_said(rig, "C: result indoubt"));
+    assert_int_equal(rig->shard->load.locks, 1);
+    c_merges(rig, "k", "a2=w", rig->holds[0].stamp.time);
+    disk_done(rig);
+    answer(rig, 'C', "stored");
+    assert_int_equal(rig->shard->load.locks, 0);
+    rig_free(rig);
+}
+
+static void a_lock_ends_at_once_when_another_coordinator_has_written_its_delta(void **state) {
+    (void)state;
+    struct rig *rig = with_lock_for_b();
+    struct buffer parts = {0};
+    settle_begin(&parts, rig->moment.wall);
+    settle_add(&parts, &(struct settle_part){.hold = rig->holds[0].hold, .key = rig_key_name(rig, "k")});
+    send_operation(rig, rig_link(rig, 'B', 0, false),
+                   &(struct operation){.kind = OPERATION_SETTLE,
+                                       .settle = {.is_decided = true, .is_written = true},
+                                       .key = rig_key_name(rig, "k"),
+                                       .value = buffer_view(&parts),
+                                       .target = rig->ids[0],
+                                       .deadline_ms = 1000});
+    client(rig, "SET k w");
+    assert_true(was_said(rig, "disk: write k aa1=w"));
+    buffer_release(&parts);
+    rig_free(rig);
+}
+
+static void a_delta_is_not_written_under_another_lock(void **state) {
+    (void)state;
+    struct rig *rig = with_lock_for_b();
+    rig->holds[0].stamp.dot.actor++; /* as if an earlier process had granted a lock with the same id */
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "B: result unchanged");
+    rig_free(rig);
+}
+
+static void a_lock_holder_applies_the_commands_of_protocol_12(void **state) {
+    (void)state;
+    struct rig *rig = with_lock_for_b();
+    rig->shard->peers[1].version = 12;
+    peer_settles(rig, 'B', "set k w");
+    says(rig, "disk: write k a2=w", "B: put k a2=w", "C: put k a2=w");
+    rig_free(rig);
+}
+
+static void only_a_lock_holder_of_protocol_12_gets_commands(void **state) {
+    (void)state;
+    for (size_t older = 1; older <= 2; older++) {
+        struct rig *rig = with_two_partitions();
+        rig->shard->peers[older].version = 12;
+        client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
+        answer(rig, 'B', "absent");
+        rig_forget(rig);
+        answer(rig, 'B', "held b1=v, next b2");
+        says(rig, older == 1 ? "B: operation settle j append w, hopped" : "B: operation settle j b2=vw, hopped");
+        rig_free(rig);
+    }
+}
+
 static void a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.read_quorum = 1});
@@ -604,6 +677,11 @@ int main(void) {
         cmocka_unit_test(a_lock_that_expires_gives_up_its_dots),
         cmocka_unit_test(a_lock_that_is_released_before_any_record_keeps_its_actor),
         cmocka_unit_test(the_lock_of_a_lost_transaction_waits_for_its_delta),
+        cmocka_unit_test(a_replay_ends_the_lock_only_when_w_nodes_have_the_delta),
+        cmocka_unit_test(a_lock_ends_at_once_when_another_coordinator_has_written_its_delta),
+        cmocka_unit_test(a_delta_is_not_written_under_another_lock),
+        cmocka_unit_test(a_lock_holder_applies_the_commands_of_protocol_12),
+        cmocka_unit_test(only_a_lock_holder_of_protocol_12_gets_commands),
         cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),

@@ -92,7 +92,7 @@ static void a_key_of_another_shard_is_held_there(void **state) {
     says(rig, "B: read i", "shard 1: operation hold j");
     answer(rig, 'B', "absent");
     mail_answers(rig, 1, "held b1=v, next b2");
-    says(rig, "shard 1: operation settle j append w");
+    says(rig, "shard 1: operation settle j b2=vw");
     mail_answers(rig, 1, "done");
     says(rig, "client: [(nil), :2]");
     rig_free(rig);
@@ -148,7 +148,7 @@ static void what_was_written_nowhere_begins_anew(void **state) {
     says(rig, "B: read k", "B: operation hold j, hopped");
     answer(rig, 'B', "absent");
     answer(rig, 'B', "held b3=new, next b4");
-    says(rig, "B: operation settle j append w, hopped");
+    says(rig, "B: operation settle j b4=neww, hopped");
     answer(rig, 'B', "done");
     says(rig, "client: [(nil), :4]");
     rig_free(rig);
@@ -361,7 +361,7 @@ static void a_holder_that_has_fallen_silent_is_told_to_let_go(void **state) {
     pass_ms(rig, 800);
     rig_forget(rig);
     answer(rig, 'C', "held c1=w, next c2");
-    says(rig, "B: operation settle j as it is, hopped", "C: operation settle i append x, hopped");
+    says(rig, "B: operation settle j as it is, hopped", "C: operation settle i c2=wx, hopped");
     rig_free(rig);
 }
 

@@ -6,6 +6,7 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
@@ -467,10 +468,11 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     if (arrivals > 0 && wakes_first) {
         waits_wake(shard, request->operation.key, arrivals);
     }
-    const bool has_merged = request->operation.kind == OPERATION_MERGE && request->write.round > 0;
+    const bool has_merged =
+        request->operation.kind == OPERATION_MERGE && merge_write_ends_lock(shard, request, result->outcome);
     const struct hybrid_time locked_at = {has_merged ? request->operation.merge.locked_at : 0};
     struct view key = release(shard, request);
-    if (locked_at.value != 0 && shard->notify_flags == 0) {
+    if (locked_at.value != 0) {
         locks_release_granted(shard, key, locked_at);
     }
     if (arrivals > 0 && !wakes_first) {

@@ -19,9 +19,46 @@ struct delta_merge {
     struct collection_merge result;
 };
 
-/* Returns FOUND, PENDING or an error. */
+struct held_message merge_write_decode_lock(struct shard *shard, const struct request *lock,
+                                            struct object *ret_object) {
+    struct held_message granted;
+    *ret_object = object_empty();
+    const bool is_valid = held_message_decode(blob_view(&lock->reply.object), &shard->scratch, &granted) &&
+                          (granted.object.size == 0 || object_decode(granted.object, &shard->scratch, ret_object));
+    ENSURE(is_valid);
+    return granted;
+}
+
+/* Only a large collection with counters can need more resets than its deletion writes at once. */
+static bool may_owe_resets(struct shard *shard, const struct request *lock, const struct collection_part *part) {
+    struct object locked;
+    if (part == NULL || part->generation == 0 ||
+        (part->kind != VALUE_FIELD && part->kind != VALUE_SCORE && part->kind != VALUE_TOMBSTONE)) {
+        return false;
+    }
+    (void)merge_write_decode_lock(shard, lock, &locked);
+    return locked.collection != NULL && locked.collection->fingerprint == part->fingerprint;
+}
+
+enum storage_status merge_write_under_lock(struct shard *shard, const struct request *lock, const struct copy *copy,
+                                           const struct object *delta, struct collection_merge *ret_merge) {
+    struct copy prepared = *copy;
+    struct update update;
+    if (may_owe_resets(shard, lock, copy->object.collection) && part_as_update(delta, &shard->scratch, &update)) {
+        struct collection_access *access = collections_access(shard, lock->partition, lock->operation.key);
+        struct orset *set = part_open(&copy->object, &access->env, &shard->scratch);
+        const bool owes_resets = set != NULL && orset_take_over_resets(set, &update);
+        if (set != NULL && !part_is_complete(set, &access->env)) {
+            return collections_recover(access);
+        }
+        prepared.object = owes_resets ? part_commit(&copy->object, set) : copy->object;
+    }
+    return collections_merge_completely(shard, lock->partition, lock->operation.key, &prepared, delta, ret_merge);
+}
+
+/* `lock` is the transaction's lock of the key at this node, or NULL. Returns FOUND, PENDING or an error. */
 static enum storage_status merge_with_copy(struct shard *shard, struct partition partition, struct view key,
-                                           const struct object *delta, enum merge_pace pace,
+                                           const struct object *delta, enum merge_pace pace, const struct request *lock,
                                            struct delta_merge *ret_merge) {
     struct copy *copy = &ret_merge->copy;
     struct collection_merge *result = &ret_merge->result;
@@ -33,6 +70,9 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
     if (!collections_are_involved(&copy->object, delta)) {
         (void)replica_merged(shard, key, copy, delta, &result->object);
         return STORAGE_FOUND;
+    }
+    if (lock != NULL) {
+        return merge_write_under_lock(shard, lock, copy, delta, result);
     }
     if (pace == MERGE_MAY_USE_TASK) {
         status = collections_merge_any_size(shard, partition, key, copy, delta, result);
@@ -96,9 +136,12 @@ static void write_delta(struct shard *shard, struct request *request, const stru
                         const struct redo_lock *lock) {
     struct delta_merge merge;
     const struct object *merged = &merge.result.object;
+    const struct hybrid_time locked_at = {request->operation.merge.locked_at};
+    struct request *holder =
+        request_is_linearizable(request) ? NULL : find_lock(shard, request->operation.key, locked_at, lock);
     enum storage_status status =
         merge_with_copy(shard, request->partition, request->operation.key, delta,
-                        request_is_linearizable(request) ? MERGE_MAY_USE_TASK : MERGE_AT_ONCE, &merge);
+                        request_is_linearizable(request) ? MERGE_MAY_USE_TASK : MERGE_AT_ONCE, holder, &merge);
     if (status == STORAGE_PENDING) {
         request_await_disk(shard, request, WAIT_DISK);
         return;
@@ -116,10 +159,8 @@ static void write_delta(struct shard *shard, struct request *request, const stru
         return;
     }
     const struct view key = arena_copy(&shard->scratch, request->operation.key);
-    const struct hybrid_time locked_at = {request->operation.merge.locked_at};
     request_trace(shard, request, (struct trace_record){.kind = TRACE_REDO_MERGE, .object = delta});
     replica_trace_stored(shard, key, merged, false);
-    struct request *holder = find_lock(shard, key, locked_at, lock);
     const bool keeps_actor =
         holder != NULL && lock != NULL && !locks_is_broken(shard, holder) && continue_actor(holder, lock, &merge.copy);
     const uint32_t arrivals = lock != NULL ? lock->arrivals : UINT32_MAX;
@@ -131,9 +172,12 @@ static void write_delta(struct shard *shard, struct request *request, const stru
         note_merged(shard, holder, keeps_actor, arrivals);
     }
     commit_advance(shard, request);
-    if (lock == NULL) {
-        locks_release_granted(shard, key, locked_at);
-    }
+}
+
+/* With keyspace events, the transaction unlocks its keys when it has raised them. A replay raises none. */
+bool merge_write_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome) {
+    const bool is_replay = request->operation.context.size == sizeof(uint64_t);
+    return request->write.round > 0 && outcome == OUTCOME_DONE && (shard->notify_flags == 0 || is_replay);
 }
 
 /* A redo record is written before its keys are pinned, so its merge must pin what the policy protects. */
@@ -245,7 +289,8 @@ enum storage_status merge_write_locally(struct shard *shard, struct partition pa
     delta.lifetime = lifetime_of_delta(shard, entry->key, &delta);
     delta.mark = LABEL_FIRST;
     clock_observe(&shard->clock, shard_wall(shard), object_greatest_time(&delta));
-    const enum storage_status status = merge_with_copy(shard, partition, entry->key, &delta, MERGE_AT_ONCE, &merge);
+    const enum storage_status status =
+        merge_with_copy(shard, partition, entry->key, &delta, MERGE_AT_ONCE, request, &merge);
     if (status != STORAGE_FOUND || !context_fits(&merge.result.object.context) ||
         (request == NULL && replica_merge_grows(&merge.copy, &merge.result) && !load_takes_put(shard))) {
         return status == STORAGE_PENDING ? STORAGE_PENDING : STORAGE_ERROR;

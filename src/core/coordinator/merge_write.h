@@ -2,18 +2,29 @@
  * already, so the request reads nothing, takes no lock, and can be repeated at any coordinator.
  *
  * The transaction's own lock on the key may still exist here, because it was kept for this write (locks.h). It ends
- * with the request, or in a replay as soon as the delta is in this node's copy. With keyspace events, it lasts until
- * the transaction has raised them, so that they come before those of the key's next write.
+ * when W nodes have the delta. With keyspace events, it lasts until the transaction has raised them, so that they come
+ * before those of the key's next write.
  *
  * A leader stores the deltas of its committed intents in the same way (intents.h). */
 #ifndef GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 #define GRAMME_CORE_COORDINATOR_MERGE_WRITE_H
 
 #include "coordinator/request.h"
+#include "replica/collections.h"
+#include "wire/group_message.h"
 #include "wire/redo_message.h"
 
 /* Starts the request, or starts it again after it has waited for the disk. */
 void merge_write_begin(struct shard *shard, struct request *request);
+/* Whether the transaction's lock ends together with this OPERATION_MERGE. */
+bool merge_write_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome);
+
+/* The answer and the object that the lock was granted with. */
+struct held_message merge_write_decode_lock(struct shard *shard, const struct request *lock, struct object *ret_object);
+/* Like collections_merge_completely(), for the delta of the transaction that has this lock. If the delta deletes a
+ * large collection, this replica goes on writing its resets (orset/write.h). */
+enum storage_status merge_write_under_lock(struct shard *shard, const struct request *lock, const struct copy *copy,
+                                           const struct object *delta, struct collection_merge *ret_merge);
 
 /* Merges the delta into this replica's copy alone, for a commit in one step (transactions/one_step.h). `label` is the
  * record's epoch. Returns FOUND without waiting for the disk, PENDING if the caller must park on the key, or ERROR. */

@@ -2,6 +2,7 @@
 
 #include "coordinator/locks.h"
 #include "coordinator/long_locks.h"
+#include "coordinator/merge_write.h"
 #include "replica/staging.h"
 #include "types/bounded_source.h"
 #include "types/orset_source.h"
@@ -20,11 +21,8 @@ uint64_t transfer_steps_version_of(const struct object *object, struct view enco
 }
 
 static bool is_as_locked(struct shard *shard, const struct request *lock, const struct copy *copy) {
-    struct held_message granted;
-    struct object locked = object_empty();
-    bool is_valid = held_message_decode(blob_view(&lock->reply.object), &shard->scratch, &granted) &&
-                    (granted.object.size == 0 || object_decode(granted.object, &shard->scratch, &locked));
-    ENSURE(is_valid);
+    struct object locked;
+    const struct held_message granted = merge_write_decode_lock(shard, lock, &locked);
     return transfer_steps_version_of(&locked, granted.object) ==
            transfer_steps_version_of(&copy->object, copy->record.object_bytes);
 }

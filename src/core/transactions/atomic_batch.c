@@ -4,26 +4,28 @@
 #include "coordinator/commit.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
+#include "coordinator/merge_write.h"
 #include "coordinator/participants.h"
 #include "members/flush.h"
-#include "orset/staged.h"
 #include "replica/batch_pins.h"
 #include "replica/collections.h"
 #include "replica/staging.h"
 #include "replica/unsynced_batches.h"
+#include "transactions/protocol_12.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
-#include "wire/restore_message.h"
 
 struct atomic_batch {
     struct map_node node;
     uint64_t id;
     struct origin origin;
     struct blob message;      /* of the SETTLE */
-    struct blob fingerprints; /* empty unless it is decided */
+    struct blob fingerprints; /* protocol_12.h */
     uint32_t count;           /* keys that change */
     uint32_t pending;         /* keys whose commit has not ended */
     uint32_t done;
+    bool has_deltas;
+    bool is_decided;
     bool is_committing;
     bool is_in_doubt;
     enum outcome failure;
@@ -42,7 +44,6 @@ void atomic_batches_init(struct shard *shard) {
 void atomic_batches_release(struct shard *shard) {
     map_release(&shard->atomic_batches->map);
     pool_release(&shard->atomic_batches->pool);
-    workspace_release(&shard->atomic_batches->workspace);
 }
 
 static struct atomic_batch *find(const struct shard *shard, uint64_t id) {
@@ -69,27 +70,32 @@ static void end(struct shard *shard, struct atomic_batch *batch, struct result r
     origin_answer(shard, &origin, &result);
 }
 
-/* A redo record has no delta for a key that is only read, or that gets a staged tree. */
-static bool has_delta(const struct settle_part *part) {
-    struct reader reader = reader_of(part->changes);
-    struct operation operation;
-    uint64_t seed;
-    bool is_ordinary = false;
-    while (change_read(&reader, part->key, &seed, &operation)) {
-        is_ordinary = operation.kind != OPERATION_INSTALL;
-    }
-    return is_ordinary;
+/* What has become of the version of a lock that ends without a write by this module. */
+enum lock_ending {
+    LOCK_UNUSED,
+    LOCK_WRITTEN,      /* from the redo record, to W nodes */
+    LOCK_IN_DOUBT,     /* a replay of the record may write it */
+    LOCK_AWAITS_DELTA, /* the transaction is about to write it from the record */
+};
+
+/* For a commit with a redo record. That has no delta for a key that is only read, or that gets a staged tree. */
+static enum lock_ending ending_of(struct shard *shard, const struct settle_part *part, bool has_deltas) {
+    struct key_delta delta;
+    const bool is_in_record = has_deltas
+                                  ? key_delta_decode(part->changes, &shard->scratch, &delta) && delta.staged_tree == 0
+                                  : part->changes.size > 0 && !protocol_12_installs_tree(part);
+    return is_in_record ? LOCK_AWAITS_DELTA : LOCK_IN_DOUBT;
 }
 
-static void unlock(struct shard *shard, struct request *request, const struct settle_part *part, bool is_decided) {
+static void unlock(struct shard *shard, struct request *request, enum lock_ending ending) {
     if (request->lock.is_merged) {
         request_leave(shard, request);
-    } else if (is_decided && request->wait == WAIT_NONE && has_delta(part)) {
+    } else if (ending == LOCK_AWAITS_DELTA && request->wait == WAIT_NONE) {
         locks_await_delta(shard, request);
-    } else if (is_decided && request->wait == WAIT_NONE) {
+    } else if (ending == LOCK_IN_DOUBT && request->wait == WAIT_NONE) {
         locks_linger(shard, request);
     } else {
-        request->lock.may_be_in_record = is_decided;
+        request->lock.may_be_in_record = ending != LOCK_UNUSED;
         request_leave(shard, request);
     }
 }
@@ -102,7 +108,7 @@ static void fail_with(struct shard *shard, struct atomic_batch *batch, struct re
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) &&
             request->origin.token == batch->id) {
-            unlock(shard, request, &part, batch->fingerprints.size > 0);
+            unlock(shard, request, batch->is_decided ? ending_of(shard, &part, batch->has_deltas) : LOCK_UNUSED);
         }
     }
     end(shard, batch, result);
@@ -138,10 +144,24 @@ struct change {
     struct request *request;
     struct settle_part part;
     struct copy copy;
-    struct draft draft;
-    uint64_t fingerprint; /* of the result, if the batch is decided */
-    uint64_t staged_tree; /* the id of the one that replaces the key, or 0 */
+    struct key_delta delta;
+    struct draft draft;   /* the copy with the delta */
+    uint64_t fingerprint; /* protocol_12.h */
 };
+
+/* Returns true for FOUND. Otherwise the batch waits for the disk or has failed. ABSENT makes its transaction restart.
+ */
+static bool goes_on(struct shard *shard, struct atomic_batch *batch, struct change *change,
+                    enum storage_status status) {
+    if (status == STORAGE_PENDING) {
+        request_await_disk(shard, change->request, WAIT_DISK);
+    } else if (status == STORAGE_ABSENT) {
+        fail(shard, batch, OUTCOME_UNCHANGED);
+    } else if (status != STORAGE_FOUND) {
+        fail_with(shard, batch, result_refused(REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR)));
+    }
+    return status == STORAGE_FOUND;
+}
 
 /* Returns false if the batch waits for the disk or has failed. */
 static bool load(struct shard *shard, struct atomic_batch *batch, struct change *change) {
@@ -163,12 +183,7 @@ static bool load(struct shard *shard, struct atomic_batch *batch, struct change 
     if (status == STORAGE_FOUND) {
         status = replica_load(shard, request->partition, request->operation.key, &change->copy);
     }
-    if (status == STORAGE_PENDING) {
-        request_await_disk(shard, request, WAIT_DISK);
-    } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
-        fail_with(shard, batch, result_refused(REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR)));
-    }
-    return status == STORAGE_FOUND || status == STORAGE_ABSENT;
+    return status == STORAGE_ABSENT || goes_on(shard, batch, change, status);
 }
 
 /* Whether a SET that the transaction has read has had its second round since, at another coordinator. That round would
@@ -187,156 +202,82 @@ static bool was_rewritten(const struct object *read, const struct object *now) {
     return false;
 }
 
-/* The first half of installing a staged tree: an ordinary write that clears the key and sets its new type and TTL.
- * Returns the tree's id, or 0 if that fails. */
-static uint64_t clear_for_staged_tree(struct draft *draft, const struct operation *operation,
-                                      const struct apply_env *env) {
-    struct install_request install;
-    if (!install_request_decode(operation->value, &install)) {
-        return 0;
-    }
-    struct effect clear = {.kind = EFFECT_COLLECTION, .elements = {.kind = install.kind, .replaces_all = true}};
-    clear.backdated_to = operation_backdated_to(operation);
-    if (!apply_effect(draft, &clear, env)) {
-        return 0;
-    }
-    struct orset *set = part_open(&draft->object, env->trees, env->arena);
-    const struct hybrid_time after_clear = {set->header.state.registers.greatest.value + 1};
-    staged_announce(set, after_clear, install.kind, install.expires_at);
-    draft->stamp.time.value++;
-    draft->object = part_commit(&draft->object, set);
-    return install.tree;
-}
-
-/* Applies the transaction's operations to the draft. Returns false if they are malformed, change nothing, or need a
- * tree node that is not in memory. The caller clears the workspace. */
-static bool replay(struct shard *shard, const struct held_message *granted, struct wall_time wall,
-                   struct change *change) {
-    const struct settle_part *part = &change->part;
-    struct draft *draft = &change->draft;
-    struct reader reader = reader_of(part->changes);
-    struct operation operation;
-    struct rng rng;
-    uint64_t seed;
-    struct workspace *workspace = &shard->atomic_batches->workspace;
-    struct apply_env env = {
-        .now = wall,
-        .blobs = &shard->blobs,
-        .rng = &rng,
-        .leased = granted->reserved,
-        .leased_count = granted->reserved_count,
-        .trees = draft->trees,
-    };
-    while (draft->trees->failed == NULL && change_read(&reader, part->key, &seed, &operation)) {
-        rng_init(&rng, seed);
-        env.arena = workspace_arena(workspace);
-        if (operation.kind == OPERATION_INSTALL) {
-            change->staged_tree = clear_for_staged_tree(draft, &operation, &env);
-        } else {
-            (void)apply(draft, &operation, &env);
-        }
-        if (workspace_is_full(workspace) && draft->trees->failed == NULL) {
-            workspace_keep(workspace, draft);
-            workspace_collect(workspace);
-        }
-    }
-    draft_move(draft, &shard->scratch);
-    return reader_finished(&reader) && draft->is_changed;
-}
-
-/* Values that have arrived under the lock are merged with the transaction's result afterwards. A collection part cannot
- * be merged with one that is not stored, so the operations are applied to the copy's part, which must be the one that
- * they ran on. */
+/* Values that have arrived under the lock count as later writes. New elements cannot: a transaction that has not seen
+ * them could pop an item twice, or rename only a part of a collection. */
 static bool has_same_part(const struct object *read, const struct object *now) {
     return read->collection == NULL || now->collection == NULL
                ? read->collection == now->collection
                : read->collection->fingerprint == now->collection->fingerprint;
 }
 
-/* Returns false if the batch waits for the disk or has failed. */
-static bool replay_change(struct shard *shard, struct atomic_batch *batch, const struct held_message *granted,
-                          struct wall_time wall, struct change *change) {
-    struct request *request = change->request;
-    struct collection_access *access = collections_access(shard, request->partition, request->operation.key);
-    change->draft.trees = &access->env;
-    change->draft.object.collection = change->copy.object.collection;
-    bool is_replayed = replay(shard, granted, wall, change);
-    enum storage_status status = access->env.failed != NULL ? collections_recover(access) : STORAGE_FOUND;
-    workspace_clear(&shard->atomic_batches->workspace);
-    if (status == STORAGE_PENDING) {
-        request_await_disk(shard, request, WAIT_DISK);
-    } else if (status == STORAGE_ERROR) {
-        fail_with(shard, batch, result_refused(REASON_STORE_FAILED, VIEW(UNREADABLE_COPY_ERROR)));
-    } else if (!is_replayed) {
-        fail_with(
-            shard, batch,
-            result_refused(REASON_NONE, VIEW("ERR internal error: the transaction's changes to a key are malformed")));
-    }
-    return status == STORAGE_FOUND && is_replayed;
+/* A lock's id can occur again after a restart, but its actor cannot. */
+static bool is_of_lock(const struct key_delta *delta, const struct stamp *granted) {
+    return delta->locked_at.value == granted->time.value && delta->next_dot.actor == granted->dot.actor &&
+           delta->next_dot.n >= granted->dot.n;
 }
 
-/* The second half: the draft gets the staged tree, and the other replicas will get the write that cleared the key.
- * Returns false if the batch waits for the disk or has failed. */
-static bool install_staged_tree(struct shard *shard, struct atomic_batch *batch, struct change *change) {
-    struct request *request = change->request;
+/* Returns ABSENT if the delta is not for the key as it is now. */
+static enum storage_status take_delta(struct shard *shard, const struct atomic_batch *batch, struct wall_time wall,
+                                      struct change *change) {
+    const struct request *request = change->request;
+    const struct object *stored = &change->copy.object;
+    struct object read;
+    const struct held_message granted = merge_write_decode_lock(shard, request, &read);
+    if (!local_actor_equal(&change->copy.record.local, &request->write.version.before) ||
+        was_rewritten(&read, stored) || !has_same_part(&read, stored)) {
+        return STORAGE_ABSENT;
+    }
+    enum storage_status status = STORAGE_ABSENT;
+    if (!batch->has_deltas) {
+        const struct protocol_12_commands sent = {change->part.changes, wall,
+                                                  batch->is_decided ? &change->fingerprint : NULL};
+        read.collection = stored->collection;
+        status = protocol_12_make_delta(collections_access(shard, request->partition, request->operation.key), sent,
+                                        &granted, &read, &change->delta);
+    } else if (key_delta_decode(change->part.changes, &shard->scratch, &change->delta) &&
+               is_of_lock(&change->delta, &granted.stamp)) {
+        status = STORAGE_FOUND;
+    }
+    const bool makes_part =
+        status == STORAGE_FOUND && stored->collection == NULL && change->delta.object.collection != NULL;
+    return makes_part && !context_equal(&read.context, &stored->context) ? STORAGE_ABSENT : status;
+}
+
+/* Returns ABSENT if the delta cannot be merged completely, as when its staged tree has expired. */
+static enum storage_status merge_delta(struct shard *shard, struct change *change) {
+    const struct request *request = change->request;
+    const struct key_delta *delta = &change->delta;
     struct draft *draft = &change->draft;
-    struct collection_access *access = collections_access(shard, request->partition, request->operation.key);
-    struct object delta;
-    enum storage_status status = part_delta(&draft->object, &access->env, &shard->scratch, &delta)
-                                     ? staging_install(access, change->staged_tree, SIZE_MAX, &draft->object)
-                                     : collections_recover(access);
-    if (status == STORAGE_FOUND) {
-        draft->delta = staging_name_in_delta(&delta, change->staged_tree, &shard->scratch);
-        draft->has_delta = true;
-    } else if (status == STORAGE_PENDING) {
-        request_await_disk(shard, request, WAIT_DISK);
-    } else {
-        fail(shard, batch, OUTCOME_UNCHANGED);
+    struct collection_merge merge;
+    *draft = (struct draft){.stamp = {.dot = delta->next_dot, .time = delta->next_time},
+                            .rule = request_conflict_rule(shard, request),
+                            .is_changed = true};
+    if (delta->object.collection == NULL) {
+        draft->object = object_merge(&delta->object, &change->copy.object, draft->rule, &shard->scratch);
+        return change->copy.object.collection == NULL ? STORAGE_FOUND : STORAGE_ABSENT;
     }
-    return status == STORAGE_FOUND;
-}
-
-uint64_t atomic_batch_fingerprint(const struct draft *draft) {
-    const struct collection_part *part = draft->object.collection;
-    const uint64_t facts[] = {htole64(draft->stamp.dot.n), htole64(draft->stamp.time.value),
-                              htole64(draft->object.value_count), htole64(part != NULL ? part->fingerprint : 0)};
-    return hash64(view_of(facts, sizeof(facts)), 0);
-}
-
-/* The two results differ if only one of the nodes stores collections as trees yet. A staged tree is in no record. */
-static bool differs_from_record(const struct atomic_batch *batch, const struct change *change) {
-    return batch->fingerprints.size > 0 && change->staged_tree == 0 &&
-           change->fingerprint != atomic_batch_fingerprint(&change->draft);
+    enum storage_status status = merge_write_under_lock(shard, request, &change->copy, &delta->object, &merge);
+    if (status != STORAGE_FOUND || merge.progress == MERGE_BEHIND) {
+        return status == STORAGE_FOUND ? STORAGE_ABSENT : status;
+    }
+    draft->object = merge.object;
+    draft->delta = merge.object;
+    draft->delta.collection = delta->object.collection;
+    draft->has_delta = true;
+    if (delta->staged_tree != 0) {
+        draft->delta = staging_name_in_delta(&draft->delta, delta->staged_tree, &shard->scratch);
+        status = staging_install(collections_access(shard, request->partition, request->operation.key),
+                                 delta->staged_tree, SIZE_MAX, &draft->object);
+    }
+    return status == STORAGE_ERROR ? STORAGE_ABSENT : status;
 }
 
 /* Returns false if the batch waits for the disk or has failed. */
 static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct wall_time wall, struct change *change) {
-    struct request *request = change->request;
-    struct draft *draft = &change->draft;
-    const struct object *stored = &change->copy.object;
-    struct held_message granted;
-    struct object read = object_empty();
-    bool is_valid = held_message_decode(blob_view(&request->reply.object), &shard->scratch, &granted) &&
-                    (granted.object.size == 0 || object_decode(granted.object, &shard->scratch, &read));
-    ENSURE(is_valid);
-    *draft = (struct draft){
-        .object = read, .stamp = request->write.version.stamp, .rule = request_conflict_rule(shard, request)};
-    if (!local_actor_equal(&change->copy.record.local, &request->write.version.before) ||
-        was_rewritten(&read, stored) || !has_same_part(&read, stored)) {
-        fail(shard, batch, OUTCOME_UNCHANGED);
-        return false;
-    }
-    if (!replay_change(shard, batch, &granted, wall, change)) {
-        return false;
-    }
-    bool has_converted = stored->collection == NULL && draft->object.collection != NULL;
-    bool lacks_new_elements = has_converted && !context_equal(&read.context, &stored->context);
-    if (lacks_new_elements || differs_from_record(batch, change)) {
-        fail(shard, batch, OUTCOME_UNCHANGED);
-        return false;
-    }
-    draft->object = object_merge(&draft->object, stored, draft->rule, &shard->scratch);
-    if (change->staged_tree != 0 && !install_staged_tree(shard, batch, change)) {
+    const struct request *request = change->request;
+    const struct draft *draft = &change->draft;
+    if (!goes_on(shard, batch, change, take_delta(shard, batch, wall, change)) ||
+        !goes_on(shard, batch, change, merge_delta(shard, change))) {
         return false;
     }
     if (!context_fits(&draft->object.context)) {
@@ -368,17 +309,17 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     const uint64_t id = batch->id;
     const struct partition partition = changes[0].request->partition;
     struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
-    bool may_tear = count > 1 && batch->fingerprints.size == 0; /* a redo record would complete it */
+    bool may_tear = count > 1 && !batch->is_decided; /* a redo record would complete it */
     batch->is_committing = true;
     shard->atomic_batches->written++;
     shard->options.storage.begin_atomic(shard->options.storage.self);
     struct bundle_frame outer = bundle_begin(shard, partition);
     for (uint32_t i = 0; i < count; i++) {
         struct request *request = changes[i].request;
-        blob_give(&shard->blobs, &request->reply.object); /* replay() has copied what the draft needs of it */
-        request->write.arrivals = changes[i].staged_tree != 0 ? UINT32_MAX : changes[i].draft.arrivals;
+        blob_give(&shard->blobs, &request->reply.object);
+        request->write.arrivals = changes[i].delta.arrivals;
         keys[i] = changes[i].part.key;
-        may_tear = may_tear || changes[i].staged_tree != 0;
+        may_tear = may_tear || changes[i].delta.staged_tree != 0;
         commit_draft(shard, request, &changes[i].copy, &changes[i].draft, NULL, &(struct write_log){0});
     }
     bundle_end(shard, outer);
@@ -480,7 +421,10 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
-            unlock(shard, request, &part, settle->settle.is_decided);
+            unlock(shard, request,
+                   !settle->settle.is_decided  ? LOCK_UNUSED
+                   : settle->settle.is_written ? LOCK_WRITTEN
+                                               : ending_of(shard, &part, settle->settle.has_deltas));
         }
     }
 }
@@ -499,7 +443,7 @@ static void take_keys(struct shard *shard, const struct operation *settle, const
                 request->operation.deadline_ms = settle->deadline_ms;
             }
         } else if (request != NULL) {
-            unlock(shard, request, &part, false);
+            unlock(shard, request, LOCK_UNUSED);
         }
     }
 }
@@ -520,6 +464,8 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     batch->origin = asker;
     batch->message = blob_copy(&shard->blobs, settle.value);
     batch->fingerprints = blob_copy(&shard->blobs, settle.context);
+    batch->has_deltas = settle.settle.has_deltas;
+    batch->is_decided = settle.settle.is_decided;
     batch->count = survey.changed_keys;
     batch->pending = survey.changed_keys;
     map_insert(&shard->atomic_batches->map, &batch->node, batch->id);

@@ -10,15 +10,7 @@
 
 struct transaction_key;
 
-enum commit_stage {
-    STAGE_PREPARING,
-    STAGE_UNRECORDED, /* without a redo record; all others have one */
-    STAGE_STORING,
-    STAGE_INSTALLING, /* the destination of a transfer, on which the record depends */
-    STAGE_SETTLING,
-    STAGE_PAUSING,
-    STAGE_MERGING,
-};
+enum commit_stage { STAGE_PREPARING, STAGE_STORING, STAGE_BATCH, STAGE_MERGING };
 
 enum commit_state {
     COMMIT_UNDER_WAY,
@@ -32,16 +24,19 @@ enum two_phase_stage { TWO_PHASE_PLANNED, TWO_PHASE_PREPARING, TWO_PHASE_COMMITT
 
 struct transaction_commit {
     enum commit_stage stage;
-    struct redo *redo;      /* or NULL */
-    struct list_node *next; /* the first key whose batch has not been sent */
-    uint64_t label;         /* the garbage-collection epoch before the first key was locked */
+    struct redo *redo;             /* or NULL */
+    struct transaction_key *batch; /* a changed key of the atomic batch, or NULL if there is no batch */
+    bool is_one_slot;              /* the batch has all changed keys, and not only a transfer's destination */
+    bool is_decided;               /* the record has been sent */
+    bool has_transferred;          /* its transfer has finished under the present locks */
+    uint64_t label;                /* the garbage-collection epoch before the first key was locked */
     struct instant locking_since;
     uint64_t membership;                   /* the version of the membership log at that time */
     bool has_leaders_time;                 /* a leader has granted a lock, and its time has been taken */
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
     bool is_too_large;                     /* one key's change does not fit into a message */
-    /* Only for linearizable keys (two_phase.h). `stage` is then UNRECORDED. */
+    /* Only for linearizable keys (two_phase.h). `stage` then stays PREPARING. */
     enum two_phase_stage two_phase;
     bool has_published;
     struct transaction_key *primary; /* the first key of that partition; NULL if nothing is written */
@@ -50,13 +45,14 @@ struct transaction_commit {
 };
 
 struct key_commit {
-    enum write_obstacle obstacle;        /* as its lock holder has reported */
-    struct hybrid_time locked_at;        /* the timestamp that its lock was granted with */
-    struct redo_place entry;             /* in the redo record */
-    uint64_t fingerprint;                /* of the result that the transaction has computed */
-    const struct transaction_key *batch; /* the first key of the SETTLE that it was sent in */
-    struct wall_time judged_at;          /* linearizable: its leader counts what was due by then as expired */
-    struct wall_time relied_on;          /* linearizable: the latest expiry after that which the run has seen, or 0 */
+    enum write_obstacle obstacle; /* as its lock holder has reported */
+    struct hybrid_time locked_at; /* the timestamp that its lock was granted with */
+    size_t written_bytes;         /* of the operations that have changed it; 0: it is unchanged */
+    uint64_t staged_tree;         /* the id of the one that replaces it, or 0 */
+    uint64_t fingerprint;         /* protocol_12.h */
+    bool is_in_batch;             /* it has been sent in the atomic batch */
+    struct wall_time judged_at;   /* linearizable: its leader counts what was due by then as expired */
+    struct wall_time relied_on;   /* linearizable: the latest expiry after that which the run has seen, or 0 */
 };
 
 #endif

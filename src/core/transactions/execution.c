@@ -6,14 +6,14 @@
 #include "queues/woken_clients.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
+#include "transactions/protocol_12.h"
 #include "transactions/recipes.h"
 #include "transactions/runners.h"
 #include "transactions/transaction_group.h"
-#include "wire/group_message.h"
 #include "wire/limit_errors.h"
 #include "coordinator/large_writes.h"
 
-enum { KEPT_BUFFER_BYTES = 64 * 1024 };
+enum { KEPT_BUFFER_BYTES = 64 * 1024, WRITE_OVERHEAD_BYTES = 16 };
 
 /* ---- ending early ---- */
 
@@ -46,7 +46,7 @@ struct result execution_refusal(const struct execution *execution) {
 size_t execution_bytes(const struct execution *execution) {
     const struct execution_run *run = &execution->run;
     const bool asks_program = run->program != NULL && run->program->running_bytes != NULL;
-    return run->read_bytes + run->changed_bytes + run->logged_bytes + buffer_size(&execution->published) +
+    return run->read_bytes + run->changed_bytes + run->written_bytes + buffer_size(&execution->published) +
            buffer_size(&execution->events.records) + (asks_program ? run->program->running_bytes(run->state) : 0);
 }
 
@@ -164,12 +164,12 @@ static void record_change(struct execution_run *run, struct execution_key *key, 
     const struct collection_part *part = key->copy.object.collection;
     key->changed_bytes = object_value_bytes(&key->copy.object) + (part != NULL ? part_changed_bytes(part) : 0);
     run->changed_bytes += key->changed_bytes;
-    if (key->changes != NULL) {
-        size_t before = buffer_size(key->changes);
-        struct operation change = *operation;
-        change.event = KEY_EVENT_NONE; /* the lock holder raises no events, and may be too old to decode one */
-        change_add(key->changes, seed, &change);
-        run->logged_bytes += buffer_size(key->changes) - before;
+    if (key->written_bytes != NULL) {
+        *key->written_bytes += WRITE_OVERHEAD_BYTES + operation->value.size;
+        run->written_bytes += WRITE_OVERHEAD_BYTES + operation->value.size;
+    }
+    if (key->commands != NULL) {
+        protocol_12_add_command(key->commands, seed, operation);
     }
 }
 
@@ -207,7 +207,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     const uint32_t arrivals = key->copy.arrivals;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
-    struct result result = apply(&key->copy, operation, &env);
+    struct result result = draft_apply(&key->copy, operation, &env);
     key->encoded = reads_object && result.outcome == OUTCOME_DONE ? result.object : (struct view){0};
     key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation_is_read(operation) ? ACCESS_READ : 0;
     if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {

@@ -23,9 +23,10 @@ struct execution_key {
     struct draft copy;
     const struct view *reserved; /* elements that are on their way elsewhere (item_leases.h) */
     size_t reserved_count;
-    uint64_t absent_since;  /* at the lock holder (replica/absences.h) */
-    struct buffer *changes; /* gets the operations that change the copy (wire/group_message.h); may be NULL */
-    bool has_no_op;         /* coordinator/no_ops.h */
+    uint64_t absent_since;   /* at the lock holder (replica/absences.h) */
+    size_t *written_bytes;   /* counts the operations that change the copy; may be NULL */
+    struct buffer *commands; /* gets those operations (protocol_12.h); usually NULL */
+    bool has_no_op;          /* coordinator/no_ops.h */
     enum blocked_clients blocked;
     /* Set by execution_add_key(): */
     struct draft before;
@@ -53,6 +54,7 @@ struct execution_job {
     const struct script_message *message;
     struct wall_time wall; /* the time of all its commands */
     uint64_t seed;
+    bool has_transferred; /* the transfer that an earlier run asked for has finished under the same locks */
     const struct execution_host *host;
     void *self;
 };
@@ -79,7 +81,7 @@ struct execution_run {
     size_t key_count;
     size_t read_bytes;             /* of what the host has locked and fetched for it; the host keeps this up to date */
     size_t changed_bytes;          /* of the values of all copies that it has changed */
-    size_t logged_bytes;           /* of the operations that changed them */
+    size_t written_bytes;          /* of the operations that changed them, as an estimate of their deltas */
     size_t postponed_bytes;        /* that execution_reserve() did not get */
     size_t operations;             /* on keys */
     bool may_serve_blocked;        /* a key has got elements for them since execution_serve_blocked() */

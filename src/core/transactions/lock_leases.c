@@ -11,7 +11,7 @@ enum {
     /* A transaction that keeps losing its locks would otherwise never be answered. */
     EXTENDED_ATTEMPTS_MAX = 8,
     PERIODS_PER_LEASE = 4,
-    /* The lock holder and then the replicas repeat the run's work, and they may be slower or busier. */
+    /* The lock holder and then the replicas merge what the run has written, and they may be slower or busier. */
     COMMIT_TIME_PER_RUN_TIME = 8,
     COMMIT_EXTRA_MS_MAX = 60 * 1000,
     /* What is sent in one millisecond, in keys. A message costs as much as several, and a key that is skipped less. */

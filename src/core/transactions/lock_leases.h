@@ -22,7 +22,7 @@ enum { WORK_UNIT_NS = 30 * 1000 };
 /* Extends the transaction's time if it has earned that. No lock may have been asked for and not yet answered. */
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units);
 
-/* A lock holder replays a key's changes in one step, in which it cannot report progress. The commit of a long run
+/* A lock holder merges a key's delta in one step, in which it cannot report progress. The commit of a long run
  * therefore gets its time in advance. Returns true if this call has asked a forwarding node for that time. The commit
  * must then begin in a later step, so that the message leaves first. */
 bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *transaction);

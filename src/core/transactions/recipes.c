@@ -262,6 +262,9 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
         return replied(VIEW(":0\r\n"));
     }
     bool is_alone = execution->run.steps != STEPS_NEVER && operation->kind == OPERATION_STORE;
+    if (is_alone && execution->run.job.has_transferred) {
+        return leave_to_transfer(execution, operation, &recipe);
+    }
     bool is_readable = recipe.source_count == 0 ||
                        transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);

@@ -158,11 +158,10 @@ static void begin_piece(struct redo *redo) {
     redo->header.piece_count++;
 }
 
-static struct redo_place append_entry(struct redo *redo, const struct redo_entry *entry) {
-    const struct redo_place place = {redo->unwritten++, buffer_size(&redo->entries)};
+static void append_entry(struct redo *redo, const struct redo_entry *entry) {
+    redo->unwritten++;
     redo_entry_add(&redo->entries, entry);
     buffer_append_byte(&redo->is_written, 0);
-    return place;
 }
 
 /* The record must be as safe as the safest of its keys. */
@@ -175,8 +174,8 @@ static void raise_safety(const struct shard *shard, struct redo *redo, struct vi
     header->durability = keyspace->durability < header->durability ? keyspace->durability : header->durability;
 }
 
-struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry,
-                           const struct redo_lock *lock, uint64_t label, struct hybrid_time latest) {
+void redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, const struct redo_lock *lock,
+              uint64_t label, struct hybrid_time latest) {
     struct redo_header *header = &redo->header;
     size_t in_piece = buffer_size(&redo->entries) - piece_start(redo, header->piece_count - 1);
     if (in_piece > 0 && in_piece + entry->delta.size > PIECE_BYTES) {
@@ -186,7 +185,7 @@ struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct 
     raise_safety(shard, redo, entry->key);
     header->label = label < header->label ? label : header->label;
     header->latest = latest.value > header->latest.value ? latest : header->latest;
-    return append_entry(redo, entry);
+    append_entry(redo, entry);
 }
 
 void redo_set_condition(struct shard *shard, struct redo *redo, struct redo_condition condition) {
@@ -195,7 +194,7 @@ void redo_set_condition(struct shard *shard, struct redo *redo, struct redo_cond
     redo->header.condition = (struct redo_condition){blob_view(&redo->condition_key), condition.dot};
 }
 
-void redo_mark_written(struct redo *redo, uint32_t entry) {
+static void mark_written(struct redo *redo, uint32_t entry) {
     ENSURE(entry < buffer_size(&redo->is_written));
     redo->unwritten -= redo->is_written.data[entry] == 0 ? 1 : 0;
     redo->is_written.data[entry] = 1;
@@ -582,12 +581,6 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
         return;
     }
     redo->regions |= regions_of_result(shard, result);
-    if (redo->state == STATE_DECIDED) { /* an early merge, for which nothing waits */
-        if (result->outcome == OUTCOME_DONE) {
-            redo_mark_written(redo, index);
-        }
-        return;
-    }
     /* The next piece may be answered at once, and this function must then still find the record. */
     bool was_advancing = redo->is_advancing;
     redo->is_advancing = true;
@@ -599,7 +592,7 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
     } else {
         redo->round.awaited--;
         if (result->outcome == OUTCOME_DONE) {
-            redo_mark_written(redo, index);
+            mark_written(redo, index);
         }
     }
     redo->is_advancing = was_advancing;
@@ -662,19 +655,9 @@ void redo_store(struct shard *shard, struct redo *redo, const struct origin *ori
     begin_storing(shard, redo);
 }
 
-void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin) {
-    ENSURE(redo->state == STATE_DECIDED);
-    redo->waiter = *origin;
-    await_next_step(shard);
-}
-
-void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place) {
-    struct reader reader = entries_from(redo, place.offset);
-    struct redo_entry entry;
-    bool is_valid = redo_entry_read(&reader, &entry);
-    ENSURE(is_valid && redo->state == STATE_DECIDED);
-    const struct origin origin = origin_for(redo, place.number);
-    send_merge(shard, redo, &entry, NULL, &origin);
+void redo_mark_all_written(struct redo *redo) {
+    ENSURE(redo->state == STATE_DECIDED && redo->header.condition.dot.n == 0);
+    redo->unwritten = 0;
 }
 
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
@@ -731,7 +714,7 @@ static void replay(struct shard *shard, const struct kept_redo *kept) {
             begin_piece(redo);
         }
         while (redo_entry_read(&entries, &entry)) {
-            (void)append_entry(redo, &entry);
+            append_entry(redo, &entry);
         }
     }
     disown(shard, redo);

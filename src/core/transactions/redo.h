@@ -37,12 +37,6 @@
 
 struct redo;
 
-/* Where an entry is in its record. */
-struct redo_place {
-    uint32_t number;
-    size_t offset;
-};
-
 struct redos {
     struct map by_serial;
     struct map by_id;
@@ -69,8 +63,8 @@ void redos_figures(const struct shard *shard, const struct figure_list *list);
 /* `write_quorum` is the client's, or 0 for that of each key's keyspace. */
 struct redo *redo_new(struct shard *shard, uint64_t label, uint8_t write_quorum);
 /* `label` is the epoch in which the key was read, and `latest` the time of its writes. */
-struct redo_place redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry,
-                           const struct redo_lock *lock, uint64_t label, struct hybrid_time latest);
+void redo_add(struct shard *shard, struct redo *redo, const struct redo_entry *entry, const struct redo_lock *lock,
+              uint64_t label, struct hybrid_time latest);
 void redo_set_condition(struct shard *shard, struct redo *redo, struct redo_condition condition);
 
 enum redo_obstacle { REDO_NO_OBSTACLE, REDO_TOO_FEW_KEEPERS, REDO_EPOCH_IS_OVER, REDO_BACKLOG };
@@ -89,17 +83,14 @@ struct redo_client {
     uint32_t extra_ms; /* for each merge, because a run that took long has large deltas */
 };
 
-/* Each of these three answers the origin once, perhaps before it returns: with DONE, or with INDOUBT if `until` comes
- * first. redo_store() waits for W keepers, and redo_pause() only for the next step. redo_finish() merges the entries
- * that are not written, and gives up the caller's pointer. */
+/* Each of these two answers the origin once, perhaps before it returns: with DONE, or with INDOUBT if `until` comes
+ * first. redo_store() waits for W keepers. redo_finish() merges the entries that are not written, and gives up the
+ * caller's pointer. */
 void redo_store(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until);
-void redo_pause(struct shard *shard, struct redo *redo, const struct origin *origin);
 void redo_finish(struct shard *shard, struct redo *redo, const struct origin *origin, struct instant until,
                  struct redo_client client);
-/* Sends the entry's delta now. redo_finish() sends it again unless it has been acknowledged by then. */
-void redo_merge_early(struct shard *shard, const struct redo *redo, struct redo_place place);
-/* The entry's key was written through its lock, and is durable on W nodes. */
-void redo_mark_written(struct redo *redo, uint32_t entry);
+/* An atomic batch has written all entries to W nodes. */
+void redo_mark_all_written(struct redo *redo);
 
 /* Gives up the caller's pointer. A record that was sent is finished in the background, like a replay. */
 void redo_abandon(struct shard *shard, struct redo *redo);

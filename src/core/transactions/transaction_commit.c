@@ -10,7 +10,7 @@
 #include "regions/shipping.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
-#include "transactions/atomic_batch.h"
+#include "transactions/protocol_12.h"
 #include "transactions/redo.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transfer.h"
@@ -25,8 +25,7 @@
 enum { SETTLE_MS = WRITE_LEASE_MS };
 /* A SETTLE must fit into one message. */
 enum { SETTLE_BYTES_MAX = LIMIT_MESSAGE_BYTES - 1024 * 1024 };
-/* A batch is written in one step, so a larger one would keep other clients waiting. A commit sends about this much at
- * a time, too. */
+/* A batch is written in one step, so a larger one would keep other clients waiting. */
 enum { BATCH_KEYS_MAX = 1024, BATCH_BYTES_MAX = 8 * 1024 * 1024 };
 
 static struct transaction_key *key_of(const struct list_node *node) {
@@ -34,7 +33,7 @@ static struct transaction_key *key_of(const struct list_node *node) {
 }
 
 static bool is_changed(const struct transaction_key *key) {
-    return buffer_size(&key->changes) > 0;
+    return key->commit.written_bytes > 0;
 }
 
 static size_t settle_bytes(const struct transaction_key *key) {
@@ -42,7 +41,7 @@ static size_t settle_bytes(const struct transaction_key *key) {
 }
 
 static bool is_decided(const struct transaction *transaction) {
-    return transaction->commit.stage > STAGE_UNRECORDED;
+    return transaction->commit.is_decided;
 }
 
 static void refuse(struct shard *shard, struct transaction *transaction, enum outcome outcome, const char *error) {
@@ -56,25 +55,11 @@ static void refuse_large_slot(struct shard *shard, struct transaction *transacti
 
 /* ---- batches ---- */
 
-struct batch_size {
-    uint32_t keys;
-    size_t bytes;
-};
-
-static bool is_full(struct batch_size size) {
-    return size.keys >= BATCH_KEYS_MAX || size.bytes >= BATCH_BYTES_MAX;
-}
-
 enum batch_kind {
     BATCH_WRITES,
     BATCH_UNLOCKS_UNCHANGED, /* leaves out the keys that have changes */
     BATCH_UNLOCKS,
 };
-
-static bool fits_batch(const struct transaction_key *key, struct batch_size size, enum batch_kind kind) {
-    return kind != BATCH_WRITES || !is_decided(key->transaction) || size.keys == 0 ||
-           (!is_full(size) && size.bytes + settle_bytes(key) <= SETTLE_BYTES_MAX);
-}
 
 static uint32_t extra_commit_ms(const struct transaction *transaction) {
     return (uint32_t)((lock_leases_commit_deadline(transaction).ns - transaction->until.ns) / NS_PER_MS);
@@ -103,47 +88,55 @@ static void send_settle(struct shard *shard, struct transaction_key *first, stru
                                   .token = first->id});
 }
 
-/* Sends one SETTLE for a locked key and for those after it that have the same partition and holder. Nobody waits for
- * the answer to one that writes nothing. */
-static struct batch_size send_batch(struct shard *shard, struct transaction_key *first, enum batch_kind kind) {
-    const struct transaction *transaction = first->transaction;
-    struct batch_size size = {0};
+/* Whether the SETTLE of that kind takes a key. A changed key that is not in the batch waits for the record. */
+static bool takes(enum batch_kind kind, const struct transaction_key *key) {
+    const struct transaction_commit *commit = &key->transaction->commit;
+    return !is_changed(key) || kind == BATCH_UNLOCKS ||
+           (kind == BATCH_WRITES && (commit->is_one_slot || key == commit->batch));
+}
+
+/* Sends one SETTLE for the locked keys that have the same partition and holder as `lead`. Nobody waits for the answer
+ * to one that writes nothing. */
+static void send_batch(struct shard *shard, struct transaction_key *lead, enum batch_kind kind) {
+    const struct transaction *transaction = lead->transaction;
+    const bool writes = kind == BATCH_WRITES;
+    const bool has_deltas = !lead->first_in_partition->needs_commands;
     struct buffer parts = {0};
     struct buffer fingerprints = {0};
     bool has_changes = false;
     settle_begin(&parts, transaction->chance.wall);
-    for (struct transaction_key *key = first; key != NULL && fits_batch(key, size, kind);
-         key = key->next_in_partition) {
-        if (key->state != KEY_HELD || !transaction_keys_share_holder(first, key) ||
-            (kind == BATCH_UNLOCKS_UNCHANGED && is_changed(key))) {
+    for (struct transaction_key *key = lead->first_in_partition; key != NULL; key = key->next_in_partition) {
+        if (key->state != KEY_HELD || !transaction_keys_share_holder(lead, key) || !takes(kind, key)) {
             continue;
         }
-        struct view changes = kind == BATCH_WRITES ? buffer_view(&key->changes) : (struct view){0};
+        const struct view changes = writes ? buffer_view(&key->changes) : (struct view){0};
+        ENSURE(!writes || is_changed(key) == (changes.size > 0));
         settle_add(&parts, &(struct settle_part){.hold = key->hold, .key = blob_view(&key->name), .changes = changes});
-        if (changes.size > 0 && is_decided(transaction)) {
+        if (changes.size > 0 && is_decided(transaction) && !has_deltas) {
             write_u64(&fingerprints, key->commit.fingerprint);
         }
         has_changes = has_changes || is_changed(key);
-        size.keys++;
-        size.bytes += settle_bytes(key);
         key->state = KEY_FREE;
-        key->commit.batch = first;
+        key->commit.is_in_batch = writes;
     }
+    const bool is_written = transaction->commit.stage == STAGE_MERGING && !transaction->is_in_doubt;
     const struct operation operation = {
         .value = buffer_view(&parts),
         .context = buffer_view(&fingerprints),
-        .settle.is_decided = has_changes && is_decided(transaction),
+        .settle = {.is_decided = has_changes && is_decided(transaction),
+                   .has_deltas = has_deltas && writes,
+                   .is_written = has_deltas && has_changes && is_written},
     };
-    send_settle(shard, first, operation, has_changes && kind == BATCH_WRITES);
+    ENSURE(!operation.settle.is_written || transaction->awaited == 0);
+    send_settle(shard, lead, operation, writes);
     buffer_release(&parts);
     buffer_release(&fingerprints);
-    return size;
 }
 
 static void unlock_unchanged(struct shard *shard, struct transaction *transaction) {
     LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         if (key->state == KEY_HELD && !is_changed(key)) {
-            (void)send_batch(shard, key, BATCH_UNLOCKS_UNCHANGED);
+            send_batch(shard, key, BATCH_UNLOCKS_UNCHANGED);
         }
     }
 }
@@ -155,7 +148,7 @@ void transaction_unlock_all(struct shard *shard, struct transaction *transaction
     }
     LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         if (key->state == KEY_HELD) {
-            (void)send_batch(shard, key, BATCH_UNLOCKS);
+            send_batch(shard, key, BATCH_UNLOCKS);
         }
         buffer_clear(&key->changes);
     }
@@ -205,43 +198,57 @@ static bool share_slot(const struct transaction_key *a, const struct transaction
     return slot_of_key(blob_view(&a->name)).value == slot_of_key(blob_view(&b->name)).value;
 }
 
-enum commit_size { WRITES_NOTHING, WRITES_ONE_BATCH, WRITES_SEVERAL_BATCHES };
+struct changed_keys {
+    struct transaction_key *first;
+    uint32_t count; /* exact only if they fit one batch */
+    bool fit_one_batch;
+};
 
-/* Keys in different slots count as several batches even if they share a partition, which a client cannot know. Without
- * a record, a batch in doubt is torn if its only copy is lost while repair copies it key by key. */
-static enum commit_size size_of(const struct transaction *transaction) {
-    const struct transaction_key *first = NULL;
-    struct batch_size size = {0};
-    LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
+/* Keys in different slots do not fit one batch even if they share a partition, which a client cannot know. Without a
+ * record, a batch in doubt is torn if its only copy is lost while repair copies it key by key. */
+static struct changed_keys survey_changes(const struct transaction *transaction, size_t changed_bytes) {
+    struct changed_keys changed = {.fit_one_batch = true};
+    size_t bytes = 0;
+    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
         if (!is_changed(key)) {
             continue;
         }
-        first = first == NULL ? key : first;
-        if (is_full(size) || !transaction_keys_share_holder(first, key) || (key != first && !share_slot(first, key))) {
-            return WRITES_SEVERAL_BATCHES;
+        if (changed.count++ == 0) {
+            changed.first = key;
+        } else if (changed.count > BATCH_KEYS_MAX || bytes >= BATCH_BYTES_MAX || changed_bytes > SETTLE_BYTES_MAX / 2 ||
+                   !transaction_keys_share_holder(changed.first, key) || !share_slot(changed.first, key)) {
+            changed.fit_one_batch = false;
+            break;
         }
-        size.keys++;
-        size.bytes += settle_bytes(key);
+        bytes += key->name.size + key->commit.written_bytes;
     }
-    return first == NULL ? WRITES_NOTHING : WRITES_ONE_BATCH;
+    return changed;
 }
 
-/* The destination of a transfer gets its change only later. */
-static bool may_transfer(const struct transaction *transaction) {
-    return transaction->operation.transaction.in_steps;
-}
-
-void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes) {
+void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes,
+                             size_t changed_bytes) {
     struct transaction_commit *commit = &transaction->commit;
     abandon_record(shard, commit);
     commit->obstacle = OBSTACLE_NONE;
     commit->is_too_large = false;
-    enum commit_size size = size_of(transaction);
-    bool may_need_record =
-        size == WRITES_SEVERAL_BATCHES ||
-        (size == WRITES_ONE_BATCH && (publishes || may_transfer(transaction) || transaction_converts(transaction)));
-    if (may_need_record && !transaction->is_linearizable) {
+    commit->batch = NULL;
+    const struct changed_keys changed = survey_changes(transaction, changed_bytes);
+    if (transaction->is_linearizable || changed.count == 0) {
+        return;
+    }
+    /* A single key that has a record only because it publishes is faster without a batch. */
+    commit->is_one_slot = changed.fit_one_batch && !(publishes && changed.count == 1);
+    if (!commit->is_one_slot || publishes || transaction_converts(transaction)) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
+    }
+    if (commit->is_one_slot) {
+        commit->batch = changed.first;
+    } else if (commit->has_transferred && transaction->destination->commit.staged_tree != 0) {
+        /* No record can hold the tree, so this one applies only if the batch has installed it. */
+        commit->batch = transaction->destination;
+        redo_set_condition(
+            shard, commit->redo,
+            (struct redo_condition){blob_view(&commit->batch->name), transfer_staged_dot(transaction->transfer)});
     }
 }
 
@@ -253,35 +260,31 @@ static void note_obstacle(struct shard *shard, const struct transaction_key *key
     }
 }
 
-/* Returns false if a tree node is not in memory. */
-static bool record_key(struct shard *shard, struct transaction_key *key, const struct object *before,
-                       const struct draft *after, struct arena *arena) {
+static void record_key(struct shard *shard, struct transaction_key *key, const struct object *before,
+                       const struct draft *after, const struct object *delta) {
     struct transaction_commit *commit = &key->transaction->commit;
-    struct object delta = after->object;
-    if (delta.collection != NULL && !part_delta(&after->object, after->trees, arena, &delta)) {
-        return false;
-    }
-    note_obstacle(shard, key, before, &after->object);
     if (shard_traces_keys(shard)) {
         shard_trace(shard,
-                    &(struct trace_record){.kind = TRACE_REDO_DELTA, .key = blob_view(&key->name), .object = &delta});
+                    &(struct trace_record){.kind = TRACE_REDO_DELTA, .key = blob_view(&key->name), .object = delta});
     }
     buffer_clear(&shard->encoded);
-    object_encode(&shard->encoded, &delta);
+    object_encode(&shard->encoded, delta);
     const struct redo_entry entry = {blob_view(&key->name), key->commit.locked_at, buffer_view(&shard->encoded)};
     /* A lock holder that is a fallback has read a hint, which may be from an earlier epoch. */
     bool has_read_hint = after->stamp.mark != LABEL_FIRST && !object_is_absent(before);
     const struct redo_lock lock = {key->holder, {after->stamp.dot.actor, after->stamp.dot.n - 1}, after->arrivals};
-    key->commit.entry = redo_add(shard, commit->redo, &entry, &lock, has_read_hint ? before->mark : commit->label,
-                                 (struct hybrid_time){after->stamp.time.value - 1});
-    key->commit.fingerprint = atomic_batch_fingerprint(after);
-    commit->is_too_large |= entry.delta.size > SETTLE_BYTES_MAX || settle_bytes(key) > SETTLE_BYTES_MAX;
-    return true;
+    redo_add(shard, commit->redo, &entry, &lock, has_read_hint ? before->mark : commit->label,
+             (struct hybrid_time){after->stamp.time.value - 1});
+    commit->is_too_large |= entry.delta.size > SETTLE_BYTES_MAX;
 }
 
 bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key *key, const struct object *before,
                                     const struct draft *after, struct arena *arena) {
     struct transaction *transaction = key->transaction;
+    struct key_delta delta;
+    if (!draft_make_delta(after, key->commit.locked_at, key->commit.staged_tree, arena, &delta)) {
+        return false;
+    }
     if (shard->notify_flags != 0 && object_is_key(before) && !object_has_live(before, transaction->chance.wall)) {
         transaction->commit.expired = key;
     }
@@ -289,11 +292,20 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     struct hybrid_time last = {after->stamp.time.value - 1};
     clock_observe(&shard->clock, shard_wall(shard), last);
     flush_sum_carried(shard, last);
+    note_obstacle(shard, key, before, &after->object);
     if (transaction->is_linearizable) {
-        note_obstacle(shard, key, before, &after->object);
-        return two_phase_prepare_key(shard, key, after, arena);
+        two_phase_prepare_key(shard, key, after, delta.object);
+        return true;
     }
-    return !transaction_commit_has_record(transaction) || record_key(shard, key, before, after, arena);
+    if (transaction->commit.redo != NULL && delta.staged_tree == 0) {
+        record_key(shard, key, before, after, &delta.object);
+    }
+    if (key->first_in_partition->needs_commands) {
+        key->commit.fingerprint = protocol_12_fingerprint(after);
+    } else if (takes(BATCH_WRITES, key)) {
+        key_delta_encode(&key->changes, &delta);
+    }
+    return true;
 }
 
 /* ---- messages ---- */
@@ -313,57 +325,24 @@ static void send_messages(struct shard *shard, struct transaction *transaction) 
     blob_give(&shard->blobs, &messages);
 }
 
-/* ---- without a record ---- */
+/* ---- the stages ---- */
 
-static bool partitions_fit_messages(const struct transaction *transaction) {
-    LIST_FOR_EACH (const struct transaction_key, first, link, &transaction->keys) {
-        size_t bytes = 0;
-        for (const struct transaction_key *key = first->first_in_partition == first ? first : NULL; key != NULL;
-             key = key->next_in_partition) {
-            bytes += settle_bytes(key);
-        }
-        if (bytes > SETTLE_BYTES_MAX) {
-            return false;
-        }
+static bool batch_fits_message(const struct transaction_key *lead) {
+    size_t bytes = 0;
+    for (const struct transaction_key *key = lead->first_in_partition; key != NULL; key = key->next_in_partition) {
+        bytes += takes(BATCH_WRITES, key) ? settle_bytes(key) : 0;
     }
-    return true;
-}
-
-/* Sends the SETTLEs of the keys that are still locked. Returns false if there is none. The destination of a transfer
- * goes first, so that a failure cannot remove the source without it. */
-static bool send_next_round(struct shard *shard, struct transaction *transaction) {
-    const struct transaction_key *destination = transaction->transfer != NULL ? transaction->destination : NULL;
-    const bool destination_goes_first = destination != NULL && destination->state == KEY_HELD;
-    bool has_locks = false;
-    LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
-        has_locks = has_locks || key->state == KEY_HELD;
-        if (key->state == KEY_HELD && !transaction->must_restart &&
-            (!destination_goes_first || key->first_in_partition == destination->first_in_partition)) {
-            (void)send_batch(shard, key, BATCH_WRITES);
-        }
-    }
-    return has_locks;
+    return bytes <= SETTLE_BYTES_MAX;
 }
 
 static bool has_failed(const struct transaction *transaction) {
     return transaction->failure != OUTCOME_DONE || transaction->must_restart || transaction->is_in_doubt;
 }
 
-static enum commit_state failed_state(const struct transaction *transaction) {
-    if (transaction->has_written || transaction->is_in_doubt) {
-        return COMMIT_IN_DOUBT;
-    }
-    return transaction->must_restart ? COMMIT_LOST_LOCKS : COMMIT_REFUSED;
+/* If not, the commit is certain, or has not begun. */
+static bool depends_on_batch(const struct transaction_commit *commit) {
+    return commit->stage == STAGE_BATCH && !(commit->is_decided && commit->is_one_slot);
 }
-
-static enum commit_state advance_unrecorded(struct shard *shard, struct transaction *transaction) {
-    if (has_failed(transaction)) {
-        return failed_state(transaction);
-    }
-    return send_next_round(shard, transaction) ? COMMIT_UNDER_WAY : COMMIT_DONE;
-}
-
-/* ---- with a record ---- */
 
 /* The record's answer comes to a key that is not being written. */
 static struct origin await_record(const struct shard *shard, struct transaction *transaction, enum commit_stage stage) {
@@ -426,91 +405,71 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     }
 }
 
-static void send_next_window(struct shard *shard, struct transaction *transaction) {
+static void store_record(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
-    struct batch_size sent = {0};
-    commit->stage = STAGE_SETTLING;
-    while (commit->next != NULL && !is_full(sent)) {
-        struct transaction_key *key = key_of(commit->next);
-        commit->next = list_next(&transaction->keys, commit->next);
-        if (key->state == KEY_HELD && key->commit.batch == NULL) {
-            struct batch_size size = send_batch(shard, key, BATCH_WRITES);
-            sent.keys += size.keys;
-            sent.bytes += size.bytes;
-        }
+    const struct origin origin = await_record(shard, transaction, STAGE_STORING);
+    commit->is_decided = true;
+    if (commit->batch == NULL) {
+        redo_allow_one_step(shard, commit->redo);
     }
+    redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
 }
 
-static enum commit_state advance_installing(struct shard *shard, struct transaction *transaction) {
-    if (!has_failed(transaction)) {
-        send_next_window(shard, transaction);
-        return COMMIT_UNDER_WAY;
+/* A transfer keeps its sources locked, so that it can resume if the batch fails. */
+static void write_batch(struct shard *shard, struct transaction *transaction) {
+    transaction->commit.stage = STAGE_BATCH;
+    if (is_decided(transaction) && transaction_left_ms(shard, transaction) == 0) {
+        transaction->must_restart = depends_on_batch(&transaction->commit);
+        return;
     }
-    if (!transaction->is_in_doubt) {
-        redo_cancel(shard, transaction->commit.redo);
-        transaction->commit.redo = NULL;
-    }
-    return failed_state(transaction);
-}
-
-static enum commit_state advance_recorded(struct shard *shard, struct transaction *transaction) {
-    struct transaction_commit *commit = &transaction->commit;
-    bool has_window_left = commit->next != NULL && transaction_left_ms(shard, transaction) > 0;
-    if (commit->stage == STAGE_INSTALLING) {
-        return advance_installing(shard, transaction);
-    }
-    if (transaction->is_in_doubt || commit->stage == STAGE_MERGING) {
-        return transaction->is_in_doubt ? COMMIT_IN_DOUBT : COMMIT_DONE;
-    }
-    if (MUTANT(REDO_RESTARTS) && transaction->must_restart) {
-        return COMMIT_LOST_LOCKS;
-    }
-    if (transaction->published.size > 0) {
-        send_messages(shard, transaction);
-    } else if (commit->stage == STAGE_STORING && transaction->transfer != NULL) {
-        transaction->must_restart = !has_window_left;
-        commit->stage = STAGE_INSTALLING;
-        if (has_window_left) {
-            (void)send_batch(shard, transaction->destination, BATCH_WRITES);
-        }
-    } else if (has_window_left && commit->stage == STAGE_SETTLING) {
-        const struct origin origin = await_record(shard, transaction, STAGE_PAUSING);
-        redo_pause(shard, commit->redo, &origin);
-    } else if (has_window_left) {
-        send_next_window(shard, transaction);
-    } else {
-        struct redo *redo = commit->redo;
-        const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
+    send_batch(shard, transaction->commit.batch, BATCH_WRITES);
+    if (transaction->transfer == NULL) {
         unlock_unchanged(shard, transaction);
-        if (redo_took_one_step(redo)) {
-            LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
-                key->state = KEY_FREE; /* dropping the record ends the locks that are left */
-            }
+    }
+}
+
+static void merge_record(struct shard *shard, struct transaction *transaction) {
+    struct redo *redo = transaction->commit.redo;
+    const struct origin origin = await_record(shard, transaction, STAGE_MERGING);
+    unlock_unchanged(shard, transaction);
+    if (redo_took_one_step(redo)) {
+        LIST_FOR_EACH (struct transaction_key, key, link, &transaction->keys) {
+            key->state = KEY_FREE; /* dropping the record ends the locks that are left */
         }
+    }
+    transaction->commit.redo = NULL;
+    redo_finish(
+        shard, redo, &origin, lock_leases_commit_deadline(transaction),
+        (struct redo_client){transaction->origin, transaction->operation.deadline_ms, extra_commit_ms(transaction)});
+}
+
+static enum commit_state abort_commit(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    ENSURE(commit->stage == STAGE_PREPARING || depends_on_batch(commit));
+    if (commit->is_decided) {
+        redo_cancel(shard, commit->redo);
         commit->redo = NULL;
-        redo_finish(shard, redo, &origin, lock_leases_commit_deadline(transaction),
-                    (struct redo_client){transaction->origin, transaction->operation.deadline_ms,
-                                         extra_commit_ms(transaction)});
+    }
+    return transaction->must_restart ? COMMIT_LOST_LOCKS : COMMIT_REFUSED;
+}
+
+static enum commit_state advance_eventual(struct shard *shard, struct transaction *transaction) {
+    const struct transaction_commit *commit = &transaction->commit;
+    if (has_failed(transaction)) {
+        return transaction->is_in_doubt ? COMMIT_IN_DOUBT : abort_commit(shard, transaction);
+    }
+    if (commit->redo != NULL && commit->stage < STAGE_STORING) {
+        store_record(shard, transaction);
+    } else if (transaction->published.size > 0) {
+        send_messages(shard, transaction);
+    } else if (commit->batch != NULL && commit->stage < STAGE_BATCH) {
+        write_batch(shard, transaction);
+    } else if (commit->redo != NULL) {
+        merge_record(shard, transaction);
+    } else {
+        return COMMIT_DONE;
     }
     return COMMIT_UNDER_WAY;
-}
-
-/* ---- both ---- */
-
-/* A transfer's destination has no delta, so the record depends on a dot of its staged tree. */
-static bool keeps_record(struct shard *shard, struct transaction *transaction) {
-    if (!transaction_commit_has_record(transaction) || !may_transfer(transaction) || transaction->published.size > 0) {
-        return transaction_commit_has_record(transaction);
-    }
-    struct dot dot = transaction->transfer != NULL ? transfer_staged_dot(transaction->transfer) : (struct dot){0, 0};
-    if (size_of(transaction) != WRITES_SEVERAL_BATCHES || (transaction->transfer != NULL && dot.n == 0)) {
-        return false;
-    }
-    if (dot.n != 0) {
-        redo_set_condition(shard, transaction->commit.redo,
-                           (struct redo_condition){blob_view(&transaction->destination->name), dot});
-    }
-    return true;
 }
 
 /* Restarting would only repeat the transaction until its deadline. */
@@ -525,50 +484,24 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
     }
 }
 
-/* A commit in one slot has a record only because it publishes. Its keys must still reach each replica together. */
-static bool needs_batches(const struct transaction *transaction) {
-    return transaction->transfer != NULL || transaction_converts(transaction) ||
-           (transaction->key_count > 1 && size_of(transaction) == WRITES_ONE_BATCH);
-}
-
+/* The first stage begins in the same step as the checks. The holder of a batch without a record makes its own. */
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
-    struct transaction_commit *commit = &transaction->commit;
+    const struct transaction_commit *commit = &transaction->commit;
     transaction->phase = PHASE_COMMITTING;
     shard->transactions->commits++;
-    commit->stage = STAGE_UNRECORDED;
-    if (transaction->is_linearizable) {
+    if (transaction->is_linearizable || commit->redo != NULL) {
         check_before_deciding(shard, transaction);
+    }
+    if (transaction->is_linearizable) {
         return;
     }
-    if (keeps_record(shard, transaction)) {
-        check_before_deciding(shard, transaction);
-    } else {
-        abandon_record(shard, commit);
-    }
-    if (!transaction_commit_has_record(transaction) && !partitions_fit_messages(transaction)) {
+    if (commit->batch != NULL && !batch_fits_message(commit->batch)) {
         refuse_large_slot(shard, transaction);
     }
     if (shipping_is_on(shard)) {
         check_write_scope(shard, transaction);
     }
-    if (has_failed(transaction)) {
-        return;
-    }
-    transaction->is_asking = true;
-    if (transaction_commit_has_record(transaction)) {
-        const struct origin origin = await_record(shard, transaction, STAGE_STORING);
-        if (needs_batches(transaction)) {
-            commit->next = list_first(&transaction->keys);
-        } else {
-            redo_allow_one_step(shard, commit->redo);
-        }
-        redo_store(shard, commit->redo, &origin, lock_leases_commit_deadline(transaction));
-    } else if (transaction->published.size > 0) {
-        send_messages(shard, transaction); /* it has no record, so it writes nothing */
-    } else {
-        (void)send_next_round(shard, transaction);
-    }
-    transaction->is_asking = false;
+    (void)transaction_commit_advance(shard, transaction);
 }
 
 /* Messages are published only once the commit is certain. */
@@ -591,67 +524,43 @@ static enum commit_state advance_linearizable(struct shard *shard, struct transa
 
 enum commit_state transaction_commit_advance(struct shard *shard, struct transaction *transaction) {
     transaction->is_asking = true;
-    enum commit_state state = transaction->is_linearizable ? advance_linearizable(shard, transaction)
-                              : is_decided(transaction)    ? advance_recorded(shard, transaction)
-                                                           : advance_unrecorded(shard, transaction);
+    enum commit_state state =
+        transaction->is_linearizable ? advance_linearizable(shard, transaction) : advance_eventual(shard, transaction);
     transaction->is_asking = false;
     return state;
 }
 
 /* ---- answers ---- */
 
-static void take_unrecorded(struct shard *shard, struct transaction *transaction, const struct result *result) {
-    if (result->outcome == OUTCOME_DONE) {
-        transaction->has_written = true;
+static void take_batch_answer(struct shard *shard, struct transaction *transaction, const struct result *result) {
+    struct transaction_commit *commit = &transaction->commit;
+    /* The holder may not have looked at a SETTLE that was too old, and then still has its locks. */
+    const bool keeps_locks = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_BUSY;
+    for (struct transaction_key *key = commit->batch->first_in_partition; key != NULL; key = key->next_in_partition) {
+        if (key->commit.is_in_batch) {
+            key->state = keeps_locks ? KEY_HELD : KEY_FREE;
+        }
+    }
+    if (!depends_on_batch(commit)) {
+        if (result->outcome == OUTCOME_DONE) {
+            redo_mark_all_written(commit->redo);
+        }
     } else if (result->outcome == OUTCOME_INDOUBT) {
         transaction->is_in_doubt = true;
     } else if (result->outcome == OUTCOME_REFUSED) {
         transaction_take_failure(shard, transaction, result);
-    } else {
-        transaction->must_restart = true; /* nothing was written there */
+    } else if (result->outcome != OUTCOME_DONE) {
+        transaction->must_restart = true; /* nothing was written */
     }
-}
-
-/* A failed batch's keys are unlocked, or block other writers until their deltas arrive. Those deltas therefore do not
- * wait for the other batches. */
-static void merge_batch_early(struct shard *shard, const struct transaction_key *first) {
-    struct transaction *transaction = first->transaction;
-    const bool was_asking = transaction->is_asking;
-    transaction->is_asking = true;
-    for (const struct transaction_key *key = first; key != NULL && key->commit.batch == first;
-         key = key->next_in_partition) {
-        if (is_changed(key)) {
-            redo_merge_early(shard, transaction->commit.redo, key->commit.entry);
-        }
-    }
-    transaction->is_asking = was_asking;
 }
 
 void transaction_commit_answered(struct shard *shard, struct transaction_key *first, const struct result *result) {
     struct transaction *transaction = first->transaction;
-    const enum commit_stage stage = transaction->commit.stage;
     if (transaction->is_linearizable) {
         two_phase_answered(shard, transaction, result);
-        return;
-    }
-    if (stage == STAGE_STORING || stage == STAGE_PAUSING || stage == STAGE_MERGING) {
+    } else if (transaction->commit.stage == STAGE_BATCH) {
+        take_batch_answer(shard, transaction, result);
+    } else {
         transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
-        return;
-    }
-    /* The holder may not have looked at a SETTLE that was too old, and then still has its locks. */
-    bool keeps_locks = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_BUSY;
-    bool is_in_record = stage == STAGE_SETTLING;
-    for (struct transaction_key *key = first; key != NULL && key->commit.batch == first; key = key->next_in_partition) {
-        key->state = keeps_locks ? KEY_HELD : KEY_FREE;
-        if (is_in_record && result->outcome == OUTCOME_DONE && is_changed(key)) {
-            redo_mark_written(transaction->commit.redo, key->commit.entry.number);
-        }
-    }
-    if (is_in_record && result->outcome != OUTCOME_DONE &&
-        (transaction->awaited > 0 || transaction->commit.next != NULL)) {
-        merge_batch_early(shard, first);
-    }
-    if (!is_in_record || (MUTANT(REDO_RESTARTS) && result->outcome == OUTCOME_UNCHANGED)) {
-        take_unrecorded(shard, transaction, result);
     }
 }

@@ -81,7 +81,7 @@ bool execution_count_once(struct execution *execution) {
 }
 
 static size_t effect_bytes(const struct execution *execution) {
-    return execution->run.logged_bytes + buffer_size(&execution->published);
+    return execution->run.written_bytes + buffer_size(&execution->published);
 }
 
 /* Returns false if the run cannot be committed. */

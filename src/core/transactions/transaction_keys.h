@@ -38,13 +38,14 @@ struct transaction_key {
     uint64_t absent_since; /* replica/absences.h */
     struct node_id holder;
     struct partition partition;
-    struct buffer changes;
+    struct buffer changes; /* as they are sent to its holder; empty if only a redo record has them */
     struct buffer fetched; /* tree nodes from the lock holder, for a repeated run under the same lock */
     struct key_commit commit;
     struct used_key *used;   /* by the present run (transaction_run.c), or NULL */
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
     uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
+    bool needs_commands;             /* likewise: that holder may not take deltas (protocol_12.h) */
     bool is_guess;                   /* only a rehearsal has used it so far */
     bool has_blocked;                /* clients, when it was locked */
     bool awaits_regions;             /* no_op_keys.h */
@@ -139,7 +140,6 @@ struct transaction {
     bool is_linearizable;  /* its first key is */
     bool is_mixed;         /* another key has a different consistency or home, so it must be refused */
     bool meets_switch;     /* a key's keyspace is switching, so keys that seem mixed may not be */
-    bool has_written;
     bool is_in_doubt;
     uint8_t regions; /* in which it has locked or written keys, as in `struct result` */
     struct key_filter no_ops;

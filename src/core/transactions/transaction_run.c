@@ -7,6 +7,8 @@
 #include "transactions/locked_nodes.h"
 #include "transactions/runners.h"
 #include "transactions/transaction_commit.h"
+#include "transactions/drafts.h"
+#include "transactions/transfer.h"
 #include "transactions/two_phase.h"
 #include "transactions/own_copies.h"
 #include "base/mutant.h"
@@ -147,7 +149,8 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
                 .reserved_count = held.reserved_count,
                 .absent_since = locked->absent_since,
                 .blocked = locked->has_blocked ? BLOCKED_WAITING : BLOCKED_NOBODY,
-                .changes = &locked->changes},
+                .written_bytes = &locked->commit.written_bytes,
+                .commands = locked->first_in_partition->needs_commands ? &locked->changes : NULL},
         .run = run,
         .locked = locked,
         .trees = {.load = load_node,
@@ -234,10 +237,33 @@ static bool prepare_key(struct transaction_run *run, struct used_key *used) {
     return runner_poll(run->runner);
 }
 
+static bool awaits_transfer(const struct transaction_run *run) {
+    const struct execution_run *finished = &run->runner->execution.run;
+    return finished->transfer.kind != OPERATION_NONE && !finished->job.has_transferred;
+}
+
+/* Returns false if the run must end. */
+static bool write_transferred(struct transaction_run *run) {
+    struct execution *execution = &run->runner->execution;
+    const struct operation write = transfer_write(run->transaction->transfer, &execution->memory);
+    if (write.kind == OPERATION_NONE) {
+        return true;
+    }
+    execution->events.flags = 0; /* the command has raised its events already */
+    run->transaction->destination->commit.staged_tree = operation_staged_tree(&write);
+    const struct result result = execution_apply_to_key(execution, &write);
+    return result.outcome != OUTCOME_REFUSED || execution_refuse(execution, result.reason, result.detail);
+}
+
 static bool prepare_commit(struct transaction_run *run) {
-    transaction_commit_plan(run->shard, run->transaction, buffer_size(&run->runner->execution.published) > 0);
+    const struct execution *execution = &run->runner->execution;
+    if (execution->run.transfer.kind != OPERATION_NONE && !write_transferred(run)) {
+        return false;
+    }
+    transaction_commit_plan(run->shard, run->transaction, buffer_size(&execution->published) > 0,
+                            execution->run.changed_bytes);
     for (struct execution_key *key = run->runner->execution.run.first_key; key != NULL; key = key->next) {
-        if (buffer_size(key->changes) > 0 && !prepare_key(run, used_key_of(key))) {
+        if (*key->written_bytes > 0 && !prepare_key(run, used_key_of(key))) {
             return false;
         }
     }
@@ -251,7 +277,7 @@ static void run_job(void *argument) {
         run->transaction->rehearsals++;
         run->state = RUN_MUST_REPEAT;
     }
-    is_done = is_done && run->state == RUN_SUSPENDED && prepare_commit(run);
+    is_done = is_done && run->state == RUN_SUSPENDED && (awaits_transfer(run) || prepare_commit(run));
     if (run->state == RUN_SUSPENDED) {
         run->state = is_done ? RUN_FINISHED : RUN_REFUSED;
     }
@@ -277,6 +303,7 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
                                       .message = &run->message,
                                       .wall = transaction->chance.wall,
                                       .seed = transaction->chance.seed,
+                                      .has_transferred = transaction->commit.has_transferred,
                                       .host = &run->host,
                                       .self = run};
     execution_begin(shard, execution, &job);
@@ -383,9 +410,10 @@ void transaction_run_end(struct transaction *transaction) {
     for (struct execution_key *key = runner->execution.run.first_key; run->has_missed && key != NULL; key = key->next) {
         locked_nodes_release(&used_key_of(key)->nodes);
     }
-    for (struct execution_key *key = runner->execution.run.first_key; run->state == RUN_MUST_REPEAT && key != NULL;
-         key = key->next) {
-        buffer_clear(key->changes);
+    const bool runs_again = run->state == RUN_MUST_REPEAT || awaits_transfer(run);
+    for (struct execution_key *key = runner->execution.run.first_key; runs_again && key != NULL; key = key->next) {
+        *key->written_bytes = 0;
+        buffer_clear(&used_key_of(key)->locked->changes);
         used_key_of(key)->locked->used = NULL;
     }
     transaction->run = NULL;

@@ -16,6 +16,7 @@
 #include "transactions/commit_pause.h"
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
+#include "transactions/protocol_12.h"
 #include "transactions/runners.h"
 #include "transactions/single_key.h"
 #include "transactions/transaction_commit.h"
@@ -384,7 +385,7 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
 
 /* ---- after the run ---- */
 
-/* The run has left one write to a transfer. Its other changes wait until that has finished. */
+/* The run has left one write to a transfer. When that has finished, a second run makes all deltas. */
 static void begin_transfer(struct shard *shard, struct transaction *transaction, const struct operation *write) {
     struct transfer_lock *locks = ARENA_ARRAY(&shard->scratch, struct transfer_lock, transaction->key_count);
     struct transfer_lock *lock = locks;
@@ -418,8 +419,35 @@ static void begin_transfer(struct shard *shard, struct transaction *transaction,
     timers_schedule(&shard->timers, &transaction->alarm.timer, instant_after_ns(shard_now(shard), 1));
 }
 
+/* The run has expected elements. If there are none, the destination is deleted or left alone. */
+static void correct_transfer_events(struct shard *shard, struct transaction *transaction, struct view reply) {
+    const struct transaction_key *destination = transaction->destination;
+    const struct key_events deletion = {destination->commit.written_bytes > 0 ? 1 : 0, {KEY_EVENT_DEL}};
+    if (deletion.count == 0 || view_equal(reply, VIEW(":0\r\n"))) {
+        buffer_clear(&shard->encoded);
+        event_records_add(&shard->encoded, shard->notify_flags, &deletion, blob_view(&destination->name));
+        blob_give(&shard->blobs, &transaction->events);
+        transaction->events = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
+    }
+}
+
+static void commit_transfer(struct shard *shard, struct transaction *transaction) {
+    struct view reply = transfer_reply(shard, transaction->transfer);
+    if (reply.size > 0) {
+        blob_give(&shard->blobs, &transaction->reply);
+        transaction->reply = blob_copy(&shard->blobs, reply);
+    }
+    correct_transfer_events(shard, transaction, reply);
+    transaction_run_end(transaction);
+    transaction_commit_begin(shard, transaction);
+}
+
 static void finish_run(struct shard *shard, struct transaction *transaction) {
     const struct execution *execution = transaction_run_execution(transaction);
+    if (transaction->commit.has_transferred && execution->run.transfer.kind != OPERATION_NONE) {
+        commit_transfer(shard, transaction);
+        return;
+    }
     const size_t bytes = execution_large_bytes(shard, execution, &transaction->operation);
     if (execution->run.postponed_bytes > 0 ||
         large_writes_must_wait(shard, &transaction->operation, &transaction->origin, bytes)) {
@@ -441,7 +469,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.logged_bytes == 0 && transaction->published.size == 0 &&
+    if (execution->run.written_bytes == 0 && transaction->published.size == 0 &&
         (!transaction->is_linearizable || MUTANT(READS_NOT_CONFIRMED))) {
         end_done(shard, transaction);
     } else {
@@ -454,7 +482,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
 
 static bool must_await_backup(const struct shard *shard, struct transaction *transaction) {
     const struct execution *execution = transaction_run_execution(transaction);
-    return (execution->run.logged_bytes > 0 || execution->run.transfer.kind != OPERATION_NONE) &&
+    return (execution->run.written_bytes > 0 || execution->run.transfer.kind != OPERATION_NONE) &&
            commit_pause_holds_back(shard, transaction);
 }
 
@@ -624,11 +652,12 @@ static void take_turn(struct shard *shard, struct alarm *alarm) {
 /* ---- answers ---- */
 
 /* Keys of one partition that have different holders cannot be written together. */
-static void note_holder(struct transaction_key *key) {
+static void note_holder(const struct shard *shard, struct transaction_key *key) {
     struct transaction_key *first = key->first_in_partition;
     if (first->holder_attempt != key->transaction->attempt) {
         first->holder_attempt = key->transaction->attempt;
         first->partition_holder = key->holder;
+        first->needs_commands = protocol_12_is_needed(shard, key->holder);
     } else if (!node_id_equal(first->partition_holder, key->holder)) {
         key->transaction->must_restart = true;
     }
@@ -657,7 +686,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
             transaction_queue_note_wait(shard, &transaction->operation);
         }
         transaction->waits_alone = false;
-        note_holder(key);
+        note_holder(shard, key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {
         note_collision(shard, key);
     } else if (result->outcome == OUTCOME_INDOUBT || result->outcome == OUTCOME_DONE) {
@@ -723,29 +752,6 @@ static void on_key_answer(struct shard *shard, uint64_t token, const struct resu
 
 /* ---- transfers ---- */
 
-/* The run has expected elements. If there are none, the destination is deleted or left alone. */
-static void correct_transfer_events(struct shard *shard, struct transaction *transaction, struct view reply) {
-    const struct transaction_key *destination = transaction->destination;
-    const struct key_events deletion = {buffer_size(&destination->changes) > 0 ? 1 : 0, {KEY_EVENT_DEL}};
-    if (deletion.count == 0 || view_equal(reply, VIEW(":0\r\n"))) {
-        buffer_clear(&shard->encoded);
-        event_records_add(&shard->encoded, shard->notify_flags, &deletion, blob_view(&destination->name));
-        blob_give(&shard->blobs, &transaction->events);
-        transaction->events = blob_copy(&shard->blobs, buffer_view(&shard->encoded));
-    }
-}
-
-static void commit_transfer(struct shard *shard, struct transaction *transaction) {
-    struct view reply = transfer_reply(shard, transaction->transfer);
-    if (reply.size > 0) {
-        blob_give(&shard->blobs, &transaction->reply);
-        transaction->reply = blob_copy(&shard->blobs, reply);
-    }
-    transfer_write_change(shard, transaction->transfer, &transaction->destination->changes);
-    correct_transfer_events(shard, transaction, reply);
-    transaction_commit_begin(shard, transaction);
-}
-
 static void end_transfer_round(struct shard *shard, struct transaction *transaction) {
     enum transfer_state state = transfer_end_round(shard, transaction->transfer);
     if (!lock_leases_extend_transfer(shard, transaction, transfer_deadline(transaction->transfer)) ||
@@ -754,7 +760,8 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
     } else if (state == TRANSFER_FAILED) {
         end_with(shard, transaction, OUTCOME_REFUSED, transfer_error(transaction->transfer));
     } else if (state == TRANSFER_FINISHED) {
-        commit_transfer(shard, transaction);
+        transaction->commit.has_transferred = true;
+        transaction->phase = PHASE_LOCKING;
     } else if (state == TRANSFER_LOST_LOCKS) {
         transaction->must_restart = true;
         rest_and_restart(shard, transaction);

@@ -476,28 +476,28 @@ struct view transfer_error(const struct transfer *transfer) {
     return buffer_view(&transfer->error);
 }
 
-void transfer_write_change(struct shard *shard, const struct transfer *transfer, struct buffer *changes) {
+struct operation transfer_write(const struct transfer *transfer, struct arena *arena) {
     const struct transfer_sources *sources = &transfer->sources;
     struct view elements = buffer_view(&sources->output);
     struct buffer value = {0};
-    struct operation write = {.kind = OPERATION_INSTALL};
+    struct operation write = {.kind = OPERATION_INSTALL, .key = transfer->locks[transfer->destination].key};
     bool is_empty = transfer->staged_count == 0 && elements.size == 0;
     if (buffer_size(&sources->error) > 0 || (is_empty && !transfer->destination_exists)) {
-        return;
+        return (struct operation){.kind = OPERATION_NONE};
     }
     if (transfer->staged_count > 0) {
         install_request_encode(
             &value, &(struct install_request){transfer->append.tree, sources->kind, {sources->recipe.expires_at_ms}});
         write.value = buffer_view(&value);
     } else {
-        write =
-            recipe_write(write.key, sources->kind, elements, sources->recipe.expires_at_ms, &value, &shard->scratch);
+        write = recipe_write(write.key, sources->kind, elements, sources->recipe.expires_at_ms, &value, arena);
     }
     if (sources->recipe.backdated_to.value != 0) {
         operation_backdate(&write, transfer->append.time);
     }
-    change_add(changes, 0, &write);
+    write.value = arena_copy(arena, write.value);
     buffer_release(&value);
+    return write;
 }
 
 struct dot transfer_staged_dot(const struct transfer *transfer) {

@@ -1,7 +1,7 @@
 /* A transfer follows a recipe (types/recipe.h) that is too large for one step, while its transaction has all keys
  * locked. It works in rounds of bounded size. Each round extends the locks, reads the next slices of the sources from
  * their lock holders, and appends the next chunk of the result to a staged tree at each replica of the destination
- * (replica/staging.h). The transaction then commits as usual, with a small write that installs that tree.
+ * (replica/staging.h). The transaction then runs once more, and commits a small delta that names that tree.
  *
  *     transfer_new() --> RUNNING --> FINISHED --the commit finds a lock broken--+
  *                         | ^ |                                                 |
@@ -56,8 +56,8 @@ struct instant transfer_next_round(const struct shard *shard, const struct trans
 struct instant transfer_deadline(const struct transfer *transfer);
 /* FAILED: the error. Nothing was written. */
 struct view transfer_error(const struct transfer *transfer);
-/* FINISHED: appends the change of the destination (wire/group_message.h), if there is one. */
-void transfer_write_change(struct shard *shard, const struct transfer *transfer, struct buffer *changes);
+/* FINISHED: the write of the destination, or an OPERATION_NONE. */
+struct operation transfer_write(const struct transfer *transfer, struct arena *arena);
 /* FINISHED: a dot that the destination has only if the staged tree was installed. Its `n` is 0 if there is no tree. */
 struct dot transfer_staged_dot(const struct transfer *transfer);
 /* FINISHED: the reply of a recipe that is a command, in scratch memory. It is empty for other recipes. */

@@ -28,13 +28,9 @@ bool two_phase_use_key(struct shard *shard, struct transaction_key *key, const s
     return expiry_time_between(object, key->transaction->chance.wall, key->commit.judged_at, &shard->scratch).ms == 0;
 }
 
-bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
-                           struct arena *arena) {
+void two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
+                           struct object delta) {
     struct transaction_commit *commit = &key->transaction->commit;
-    struct object delta = after->object;
-    if (delta.collection != NULL && !part_delta(&after->object, after->trees, arena, &delta)) {
-        return false;
-    }
     rely_on(key, &after->object, (struct wall_time){0}, &shard->scratch);
     /* A restore keeps old timestamps, but the key must count as written now (consensus/expiry_time.h). */
     delta.context.greatest = hybrid_time_max(delta.context.greatest, key->commit.locked_at);
@@ -43,7 +39,6 @@ bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, con
     buffer_clear(&key->changes);
     two_phase_change_begin(&key->changes, &(struct two_phase_change){after->stamp.dot.n - 1, after->arrivals, {0}});
     object_encode(&key->changes, &delta);
-    return true;
 }
 
 /* ---- partitions ---- */

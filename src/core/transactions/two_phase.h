@@ -17,9 +17,9 @@
 
 /* The run has begun to use the key's object. Returns false if the transaction's time is too early for it. */
 bool two_phase_use_key(struct shard *shard, struct transaction_key *key, const struct object *object);
-/* Replaces the key's `changes` with their delta. Returns false if a tree node is not in memory. */
-bool two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
-                           struct arena *arena);
+/* Encodes the delta of the draft as the key's `changes`. */
+void two_phase_prepare_key(struct shard *shard, struct transaction_key *key, const struct draft *after,
+                           struct object delta);
 
 /* Does what comes next, when the transaction awaits no answer. COMMIT_DONE leaves its messages to be published. */
 enum commit_state two_phase_advance(struct shard *shard, struct transaction *transaction);
