@@ -24,6 +24,36 @@ def test_two_regions():
     upgrade_two_regions(OLD, PROTOCOL)
 
 
+def commit_in_every_way(node, tag):
+    """The key `elsewhere` keeps each script at the client's node, so its atomic batch goes to another one."""
+    count, queue, large, renamed = (f"{{{tag}}}{name}" for name in ("count", "queue", "large", "renamed"))
+    write = "redis.call('RPUSH', KEYS[2], redis.call('INCR', KEYS[1]))"
+    with node.connect() as connection:
+        for script in (write, write + " redis.call('PUBLISH', 'news', 1)", write + " redis.call('INCR', KEYS[3])"):
+            connection.command("EVAL", script, 3, count, queue, "elsewhere")
+        assert connection.command("LRANGE", queue, 0, -1) == [b"1", b"2", b"3"]
+        connection.command("SADD", large, *(f"{number:01000}" for number in range(700)))
+        assert connection.command("RENAME", large, renamed) == "OK"
+        assert connection.command("RENAME", renamed, f"moved{tag}") == "OK"
+        assert [connection.command("SCARD", key) for key in (large, renamed, f"moved{tag}")] == [0, 0, 700]
+
+
+def test_commits_between_the_releases():
+    with mock.patch.object(harness, "BINARY", OLD), Cluster(4, settings=SETTINGS) as cluster:
+        for node in cluster.nodes[:2]:
+            assert node.stop() == 0
+            node.binary = BINARY
+            node.start()
+            cluster.wait_ready(30, [node])
+        cluster.wait_in_sync()
+        for number in range(32):
+            commit_in_every_way(cluster.nodes[number % 4], number)
+        cluster.wait_in_sync()
+        for node in cluster.nodes:
+            assert node.ask("GET", "elsewhere") == b"32"
+            assert b"gramme_collection_transfers:16\r" in node.ask("INFO", "everything")
+
+
 def test_an_empty_node_asks_a_seed_of_the_other_release():
     for seed_binary, node_binary in ((OLD, BINARY), (BINARY, OLD)):
         with mock.patch.object(harness, "BINARY", OLD), Cluster(2, settings=SETTINGS) as cluster:
