@@ -11,6 +11,7 @@ struct endpoint {
     struct buffer greeting; /* acceptor: bytes before that */
     struct list queue;      /* of deliveries: what was sent to this end, in order */
     uint64_t last_due_ns;
+    bool is_within_message; /* only some packets of a message have arrived */
 };
 
 struct connection {
@@ -36,6 +37,7 @@ struct delivery {
     enum delivery_kind kind;
     uint32_t to; /* end */
     struct blob bytes;
+    bool has_more_packets;
 };
 
 void network_init(struct network *network, struct world *world, struct cluster *cluster, struct rng rng) {
@@ -174,11 +176,12 @@ static void deliver(struct world *world, struct world_event *event) {
         return;
     }
     if (!list_node_linked(&delivery->queued) &&
-        fate_of(connection, delivery->to, blob_view(&delivery->bytes)) == FATE_HELD) {
+        (end->is_within_message || fate_of(connection, delivery->to, blob_view(&delivery->bytes)) == FATE_HELD)) {
         /* All held messages wait for the same tick, which keeps their order. */
         world_schedule(world, &delivery->event, NS_PER_MS - world->now.ns % NS_PER_MS);
         return;
     }
+    end->is_within_message = delivery->has_more_packets;
     network->deliveries++;
     world_note(world, "deliver", connection->number, delivery->to, blob_view(&delivery->bytes));
     if (end->node != NULL && delivery->kind == DELIVERY_END) {
@@ -258,6 +261,23 @@ static struct delivery *send_delivery(struct network *network, struct connection
 
 /* ---- sending ---- */
 
+/* A message can take seconds on a narrow link. As with TCP, the receiver gets its packets meanwhile, and so does not
+ * take the link for silent. */
+static void send_bytes(struct network *network, struct connection *connection, uint32_t to, struct view bytes,
+                       bool in_order) {
+    enum { PACKET_BYTES = 1448 };
+    const uint32_t *ends = connection->nodes;
+    const struct node *nodes = network->cluster->nodes;
+    const bool is_narrow = nodes[ends[0]].bytes_per_ms != 0 || nodes[ends[1]].bytes_per_ms != 0 ||
+                           link_between(network, ends[1 - to], ends[to])->bytes_per_ms != 0;
+    while (in_order && is_narrow && bytes.size > PACKET_BYTES) {
+        const struct view packet = view_slice(bytes, 0, PACKET_BYTES);
+        send_delivery(network, connection, to, DELIVERY_BYTES, packet, true)->has_more_packets = true;
+        bytes = view_slice(bytes, PACKET_BYTES, bytes.size - PACKET_BYTES);
+    }
+    send_delivery(network, connection, to, DELIVERY_BYTES, bytes, in_order);
+}
+
 /* Bytes of the frames that make up the first message. */
 static size_t message_bytes(struct view bytes) {
     size_t position = 0;
@@ -308,8 +328,7 @@ static void send_frames(struct network *network, struct connection *connection, 
             network->lost++;
             continue;
         }
-        send_delivery(network, connection, to, DELIVERY_BYTES, message,
-                      is_hello || (!faults->overtakes && fate != FATE_HELD));
+        send_bytes(network, connection, to, message, is_hello || (!faults->overtakes && fate != FATE_HELD));
         if (message.data[4] == MESSAGE_SHIPMENT && rng_chance(&network->rng, faults->late_per_million)) {
             send_late(network, connection, to, message);
         }
@@ -318,7 +337,7 @@ static void send_frames(struct network *network, struct connection *connection, 
         bool may_double = !is_hello && message.data[4] != MESSAGE_OPERATION;
         if (may_double && (fate == FATE_DUPLICATED || rng_chance(&network->rng, faults->duplicate_per_million))) {
             network->doubled++;
-            send_delivery(network, connection, to, DELIVERY_BYTES, message, !faults->overtakes);
+            send_bytes(network, connection, to, message, !faults->overtakes);
         }
     }
 }
@@ -326,7 +345,7 @@ static void send_frames(struct network *network, struct connection *connection, 
 static void send_pieces(struct network *network, struct connection *connection, uint32_t to, struct view bytes) {
     while (bytes.size > 0) {
         size_t size = (size_t)rng_between(&network->rng, 1, bytes.size);
-        send_delivery(network, connection, to, DELIVERY_BYTES, view_slice(bytes, 0, size), true);
+        send_bytes(network, connection, to, view_slice(bytes, 0, size), true);
         bytes = view_slice(bytes, size, bytes.size - size);
     }
 }

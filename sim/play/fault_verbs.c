@@ -155,6 +155,11 @@ static void delay(struct player *player, struct view *line) {
     }
 }
 
+static void set_bandwidth(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    node_set_bandwidth(node, (uint32_t)play_take_number(player, line));
+}
+
 /* The build collects these NAME=NUMBER pairs from the headers in src/wire. Linters run without them. */
 #ifndef MESSAGE_KINDS
 #define MESSAGE_KINDS ""
@@ -230,6 +235,7 @@ const struct verb play_fault_verbs[] = {
     {"split", .run = split},
     {"block", .run = block},
     {"delay", .run = delay},
+    {"bandwidth", .run = set_bandwidth},
     {"hold", .run = hold},
     {"drop", .run = drop},
     {"duplicate", .run = duplicate},
