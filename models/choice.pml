@@ -1,266 +1,269 @@
 /*
- * How the next entry of the chain is chosen: by single-decree Paxos among the voters, once per version.
+ * The membership Paxos (src/core/members/council.h): three voters choose one entry for each version, and lose disks.
  *
- * Messages are kept for ever and may be read at any time, more than once, or never: so each is lost, late and doubled
- * in some run. Proposers keep nothing: one that crashed is one that takes no more steps. Ballot b belongs to proposer
- * b % 2, who proposes entry 1 + b % 2 unless it must adopt another. A ballot is used once: see MUTANT_USES_AGAIN. The
- * lowest needs no promises.
+ * Each ballot has its own entry and its own proposer, a member that stores nothing and can give up at any time. Ballots
+ * start in any order. A request can arrive long after its proposer has given up, but not after a restart of its
+ * receiver. A vote may be counted much later, even after its voter was wiped.
+ *
+ * A wiped voter has a handshake with each member, one at a time, and then asks the other voters to promise a barrier
+ * (vote_barrier.h). Proposer p has the ballot 2p + 2, and barriers have the odd ones.
  */
 
 #ifndef VERSIONS
 #define VERSIONS 1
 #endif
-#ifndef BALLOTS
-#define BALLOTS 4
+#ifndef PROPOSERS
+#define PROPOSERS 3
 #endif
-/* How often a disk is lost, one after the other or at once, and whose: voters are alike, so one can stand for all. */
 #ifndef WIPES
 #define WIPES 0
 #endif
+/* The set of voters that can be wiped. Voters are alike, so one can stand for all. */
 #ifndef WIPED
 #define WIPED 1
 #endif
+#ifndef CRASHES
+#define CRASHES 0
+#endif
 
 #define VOTERS 3
+#define ALL_VOTERS 7
+#define ALL_MEMBERS ((1 << (VOTERS + PROPOSERS)) - 1)
 #define HAS(set, i) (((set) >> (i)) & 1)
+#define ADD(set, i) set = set | (1 << (i))
+#define REMOVE(set, i) set = set & ~(1 << (i))
 #define COUNT(set) (HAS(set, 0) + HAS(set, 1) + HAS(set, 2))
-#define MAJORITY 2
+#define RAISE(x, y) x = ((y) > x -> (y) : x)
+#define BALLOT(p) (2 * (p) + 2)
 
-/* One row per version and ballot; version v, counted from 1, has the rows from (v - 1) * BALLOTS on. */
-#define ROWS (VERSIONS * BALLOTS)
-#define ROW(v, b) (((v) - 1) * BALLOTS + (b) - 1)
+mtype = { UNUSED, PREPARING, ACCEPTING, ENDED };
 
-/* Messages: who promised the ballot, and what each said it had accepted before; what is proposed; who accepted it. */
-byte promised_by[ROWS];
-byte said_ballot[ROWS * VOTERS];
-byte proposed[ROWS];
-byte accepted_by[ROWS];
+/* The proposers. With two versions, all compete for the second, and the voters learn the first entry at any time. */
+#define CONTESTED (VERSIONS - 1)
+mtype phase[PROPOSERS] = UNUSED;
+byte agreed[PROPOSERS];
+byte adopted[PROPOSERS];        /* the greatest ballot that a promise carried */
+byte entry[PROPOSERS];
+byte in_flight[PROPOSERS];      /* the voters that its ACCEPT can still reach */
+byte chosen;
 
-/* What a voter has on its disk, per version: the greatest ballot promised, and the greatest accepted. */
-byte promised[VERSIONS * VOTERS];
-byte accepted[VERSIONS * VOTERS];
-byte adopted[VOTERS];           /* so many entries are known to it to be chosen */
-byte chosen[VERSIONS];
+/* The voters. Ballots and entries are those of the contested version. */
+byte version[VOTERS];
+byte promised[VOTERS];          /* in memory */
+byte stored_promise[VOTERS];
+byte accepted[VOTERS];
+byte abstain_below[VOTERS];
 
-#define CELL(v, a) (((v) - 1) * VOTERS + (a))
+/* The voter that is wiped. The next disk is lost only when all other voters vote again. */
+#define NOBODY 255
+byte wiped = NOBODY;
+byte greeted;
+bit is_being_chosen;
+byte barrier = 1;
+byte barrier_promised;
+bit has_found_entry;
 
-#if WIPES
-#define NEVER 255
 byte wipes = WIPES;
-byte floor[VOTERS];             /* votes only for greater versions; NEVER while nobody told it enough */
-byte told[VOTERS];              /* who told it, since it lost its disk, how far it has come itself */
-byte farthest[VOTERS];
-#define VOTES(v, a) (adopted[a] >= (v) - 1 && floor[a] != NEVER && floor[a] < (v))
-#else
-#define VOTES(v, a) (adopted[a] >= (v) - 1)
-#endif
+byte crashes = CRASHES;
 
-/* With CONTEND_LAST only the last version sees more than one ballot: the others are there to be chosen and learned. */
-#ifdef CONTEND_LAST
-#define EARLIER(STEP, v, b)
-#else
-#define EARLIER(STEP, v, b) STEP(v, b)
-#endif
-#if VERSIONS == 1
-#define FIRST(STEP) STEP(1, 1)
-#define EACH_VERSION(STEP, b) STEP(1, b)
-#elif VERSIONS == 2
-#define FIRST(STEP) STEP(1, 1) STEP(2, 1)
-#define EACH_VERSION(STEP, b) EARLIER(STEP, 1, b) STEP(2, b)
-#else
-#define FIRST(STEP) STEP(1, 1) STEP(2, 1) STEP(3, 1)
-#define EACH_VERSION(STEP, b) EARLIER(STEP, 1, b) EARLIER(STEP, 2, b) STEP(3, b)
-#endif
-#if BALLOTS == 2
-#define EACH(STEP) FIRST(STEP) EACH_VERSION(STEP, 2)
-#elif BALLOTS == 3
-#define EACH(STEP) FIRST(STEP) EACH_VERSION(STEP, 2) EACH_VERSION(STEP, 3)
-#else
-#define EACH(STEP) FIRST(STEP) EACH_VERSION(STEP, 2) EACH_VERSION(STEP, 3) EACH_VERSION(STEP, 4)
-#endif
+#define REMEMBERS(i) (wiped != (i) && abstain_below[i] <= CONTESTED)
+#define VOTES(i) (REMEMBERS(i) && version[i] == CONTESTED)
+#define IS_PROPOSING(p) (phase[p] == PREPARING || phase[p] == ACCEPTING)
 
-/* The voter that accepted under the greatest ballot decides what may be proposed. */
-inline propose(v, b) {
-    highest = 0;
-    a = 0;
-    do
-    :: a < VOTERS ->
-        if
-        :: HAS(promised_by[ROW(v, b)], a) && said_ballot[ROW(v, b) * VOTERS + a] > highest ->
-            highest = said_ballot[ROW(v, b) * VOTERS + a]
-        :: else
-        fi;
-        a++
-    :: else -> break
-    od;
-#ifdef MUTANT_PROPOSES_OWN
-    highest = 0;
-#endif
-    proposed[ROW(v, b)] = (highest > 0 -> proposed[ROW(v, highest)] : 1 + (b) % 2);
-    highest = 0;
-    a = 0
+inline reset_barrier() {
+    barrier = 1;
+    barrier_promised = 0;
+    has_found_entry = 0
 }
 
-#ifdef MUTANT_USES_AGAIN
-/* It crashed, forgot that the ballot was used, and its client wants something else now. */
-#define USE_AGAIN(v, b) :: d_step { proposed[ROW(v, b)] == 1 + (b) % 2 && !used_again -> \
-    used_again = 1; proposed[ROW(v, b)] = 2 - (b) % 2 }
-bit used_again;
-#else
-#define USE_AGAIN(v, b)
+inline learn(learner) {
+    version[learner]++;
+    if
+    :: wiped == learner -> is_being_chosen = 0; reset_barrier()
+    :: else
+    fi
+}
+
+inline greet(member, its_version, is_agreeing) {
+    if
+    :: its_version > version[wiped] -> learn(wiped)
+    :: else
+    fi;
+#ifndef MUTANT_IGNORES_HANDSHAKES
+    is_being_chosen = is_being_chosen || ((is_agreeing) && its_version == version[wiped]);
 #endif
+    ADD(greeted, member)
+}
+
+/* ---- proposers ---- */
 
 #ifdef MUTANT_MINORITY
 #define PROMISES 1
 #else
-#define PROMISES MAJORITY
+#define PROMISES 2
 #endif
 
-#define PROPOSE(v, b) \
-    :: d_step { \
-        proposed[ROW(v, b)] == 0 && ((b) == 1 || COUNT(promised_by[ROW(v, b)]) >= PROMISES) -> propose(v, b) \
-    } \
-    USE_AGAIN(v, b)
-
-proctype proposers() {
-    byte highest, a;
+proctype proposer(byte p) {
 end:
     do
-    EACH(PROPOSE)
+    :: d_step {
+        phase[p] == PREPARING && COUNT(agreed[p]) >= PROMISES ->
+#ifdef MUTANT_PROPOSES_OWN
+        adopted[p] = 0;
+#endif
+        entry[p] = (adopted[p] > 0 -> entry[adopted[p] / 2 - 1] : p + 1);
+        phase[p] = ACCEPTING;
+        in_flight[p] = ALL_VOTERS;
+        agreed[p] = 0;
+        adopted[p] = 0
+    }
+    :: d_step {
+        phase[p] == ACCEPTING && COUNT(agreed[p]) >= 2 ->
+        assert(chosen == 0 || chosen == entry[p]);
+        chosen = entry[p];
+        phase[p] = ENDED;
+        agreed[p] = 0
+    }
+    :: d_step { IS_PROPOSING(p) -> phase[p] = ENDED; agreed[p] = 0; adopted[p] = 0 }
+#ifdef MUTANT_USES_AGAIN
+    :: d_step { phase[p] == ENDED && entry[p] == p + 1 -> phase[p] = ACCEPTING; entry[p] = PROPOSERS + 1 }
+#endif
+    /* A proposer that has ended may have crashed, and forgotten which entries it knew. */
+    :: d_step {
+        wiped != NOBODY && !HAS(greeted, VOTERS + p) ->
+        greet(VOTERS + p, IS_PROPOSING(p) * CONTESTED, IS_PROPOSING(p))
+    }
     od
 }
 
+/* ---- voters ---- */
+
 #ifdef MUTANT_ACCEPTS_OLDER
-#define ACCEPTABLE(v, b) true
+#define ACCEPTABLE(p) true
 #else
-#define ACCEPTABLE(v, b) (promised[CELL(v, i)] <= (b))
+#define ACCEPTABLE(p) (promised[i] <= BALLOT(p))
 #endif
 
-/* A voter answers a ballot that it has not promised to refuse. */
-#define VOTE(v, b) \
+#define VOTE(p) \
     :: d_step { \
-        (b) > 1 && VOTES(v, i) && promised[CELL(v, i)] < (b) && !HAS(promised_by[ROW(v, b)], i) -> \
-        promised[CELL(v, i)] = b; \
-        said_ballot[ROW(v, b) * VOTERS + i] = accepted[CELL(v, i)]; \
-        promised_by[ROW(v, b)] = promised_by[ROW(v, b)] | (1 << i) \
+        VOTES(i) && promised[i] < BALLOT(p) -> \
+        promised[i] = BALLOT(p); \
+        stored_promise[i] = BALLOT(p); \
+        if \
+        :: phase[p] == UNUSED || phase[p] == PREPARING -> \
+            phase[p] = PREPARING; ADD(agreed[p], i); RAISE(adopted[p], accepted[i]) \
+        :: else \
+        fi \
     } \
     :: d_step { \
-        VOTES(v, i) && proposed[ROW(v, b)] != 0 && ACCEPTABLE(v, b) && accepted[CELL(v, i)] < (b) && \
-        !HAS(accepted_by[ROW(v, b)], i) -> \
-        promised[CELL(v, i)] = b; \
-        accepted[CELL(v, i)] = b; \
-        accepted_by[ROW(v, b)] = accepted_by[ROW(v, b)] | (1 << i); \
+        VOTES(i) && HAS(in_flight[p], i) && ACCEPTABLE(p) -> \
+        promised[i] = BALLOT(p); \
+        stored_promise[i] = BALLOT(p); \
+        accepted[i] = BALLOT(p); \
         if \
-        :: COUNT(accepted_by[ROW(v, b)]) >= MAJORITY -> \
-            assert(chosen[(v) - 1] == 0 || chosen[(v) - 1] == proposed[ROW(v, b)]); \
-            chosen[(v) - 1] = proposed[ROW(v, b)] \
+        :: phase[p] == ACCEPTING -> ADD(agreed[p], i) \
         :: else \
         fi \
     }
 
-#if WIPES
-/*
- * How far a voter has come: the greatest version for which it has accepted something, or may have with a disk that is
- * lost. That it has adopted version v says less: v may be chosen, and one voter may be voting for v + 1, while all
- * others have only accepted v.
- */
-inline look_how_far(j) {
-    far = 0;
-    v = 1;
-    do
-    :: v <= VERSIONS ->
-        if
-        :: accepted[CELL(v, j)] > 0 -> far = v
-        :: else
-        fi;
-        v++
-    :: else -> break
-    od;
-#ifdef MUTANT_TELLS_ADOPTED
-    far = 0;
-#endif
-    far = (adopted[j] > far -> adopted[j] : far);
-#ifndef MUTANT_TELLS_NOT_ITS_FLOOR
-    far = (floor[j] > far -> floor[j] : far);
-#endif
-    v = 0
+/* A vote can be on disk before the log that it follows. */
+inline restart() {
+    REMOVE(in_flight[0], i);
+    REMOVE(in_flight[1], i);
+    REMOVE(in_flight[PROPOSERS - 1], i);
+    promised[i] = stored_promise[i];
+    version[i] = 0;
+    if
+    :: wiped == i -> greeted = 1 << i; is_being_chosen = 0; reset_barrier()
+    :: else
+    fi
 }
 
-/* With the store that is lost it may have voted for the version after that, and for none later. */
-#ifdef MUTANT_ABSTAINS_TOO_LITTLE
-#define BEYOND 0
+#ifdef MUTANT_BARRIER_TOO_EARLY
+#define SENDS_BARRIER (wiped != NOBODY)
 #else
-#define BEYOND 1
+#define SENDS_BARRIER (wiped != NOBODY && greeted == ALL_MEMBERS)
 #endif
 
-/* It counts what it is told in answer to the question that it asked after the loss, nothing heard before. */
-#ifdef MUTANT_HEARD_BEFORE
-#define ASKS(i) true
+#if defined(MUTANT_NO_BARRIER)
+#define BARRIER_IS_COMPLETE true
+#elif defined(MUTANT_NO_BARRIER_TO_ABSTAIN)
+#define BARRIER_IS_COMPLETE (COUNT(barrier_promised) == VOTERS - 1 || is_being_chosen)
 #else
-#define ASKS(i) (floor[i] == NEVER)
+#define BARRIER_IS_COMPLETE (COUNT(barrier_promised) == VOTERS - 1)
 #endif
 
-#define TELL(j) \
-    :: d_step { \
-        j != i && ASKS(i) && !HAS(told[i], j) && floor[j] != NEVER -> \
-        look_how_far(j); \
-        farthest[i] = (far > farthest[i] -> far : farthest[i]); \
-        told[i] = told[i] | (1 << j); \
-        far = 0; \
-        if \
-        :: floor[i] == NEVER && COUNT(told[i]) >= MAJORITY -> \
-            floor[i] = farthest[i] + BEYOND; \
-            told[i] = 0; \
-            farthest[i] = 0 \
-        :: else \
-        fi \
-    }
+#ifdef MUTANT_HIDES_LATER_VOTE
+#define HAS_LATER_VOTE false
+#else
+#define HAS_LATER_VOTE (version[i] < CONTESTED && stored_promise[i] > 0)
+#endif
 
-inline wipe(j) {
-    v = 1;
-    do
-    :: v <= VERSIONS ->
-        promised[CELL(v, j)] = 0;
-        accepted[CELL(v, j)] = 0;
-        v++
-    :: else -> break
-    od;
-    v = 0;
-    adopted[j] = 0;
-#ifdef MUTANT_VOTES_AT_ONCE
-    floor[j] = 0;
-#else
-    floor[j] = NEVER;
+/* Before the contested version, every voter counts as having accepted the entry. */
+#define HAS_ACCEPTED (version[i] < CONTESTED || accepted[i] > 0)
+
+inline answer_barrier() {
+    if
+    :: version[i] == CONTESTED && promised[i] > barrier ->
+        barrier = promised[i] | 1;
+#ifndef MUTANT_KEEPS_LOWER_PROMISES
+        barrier_promised = 0
 #endif
-#ifdef MUTANT_HEARD_BEFORE
-    floor[j] = (COUNT(told[j]) >= MAJORITY -> farthest[j] + BEYOND : NEVER)
-#else
-    told[j] = 0;
-    farthest[j] = 0
+    :: else ->
+#ifndef MUTANT_BARRIER_ONLY_ASKS
+        promised[i] = (version[i] == CONTESTED -> barrier : promised[i]);
 #endif
+#ifndef MUTANT_IGNORES_FOUND_ENTRY
+        has_found_entry = has_found_entry || HAS_ACCEPTED;
+#endif
+        ADD(barrier_promised, i)
+    fi
 }
-#endif
 
 proctype voter(byte i) {
-#if WIPES
-    byte v, far;
-#endif
 end:
     do
-    EACH(VOTE)
-    :: d_step { adopted[i] < VERSIONS && chosen[adopted[i]] != 0 -> adopted[i]++ }
-#if WIPES
-    TELL(0)
-    TELL(1)
-    TELL(2)
-    :: d_step { wipes > 0 && HAS(WIPED, i) -> wipes--; wipe(i) }
+    VOTE(0)
+    VOTE(1)
+#if PROPOSERS > 2
+    VOTE(2)
 #endif
+    :: d_step { version[i] < CONTESTED -> learn(i) }
+    :: d_step { crashes > 0 -> crashes--; restart() }
+    :: d_step {
+        wipes > 0 && HAS(WIPED, i) && REMEMBERS((i + 1) % VOTERS) && REMEMBERS((i + 2) % VOTERS) ->
+        wipes--;
+        stored_promise[i] = 0;
+        accepted[i] = 0;
+        abstain_below[i] = 0;
+#ifndef MUTANT_VOTES_AT_ONCE
+        wiped = i;
+#endif
+        restart()
+    }
+    :: d_step { wiped != NOBODY && !HAS(greeted, i) -> greet(i, version[i], HAS_ACCEPTED) }
+    :: d_step {
+        SENDS_BARRIER && wiped != i && !HAS(barrier_promised, i) && version[i] == version[wiped] && !HAS_LATER_VOTE ->
+        answer_barrier()
+    }
+    :: d_step {
+        wiped == i && greeted == ALL_MEMBERS && BARRIER_IS_COMPLETE ->
+        abstain_below[i] = version[i] + (is_being_chosen || has_found_entry);
+        wiped = NOBODY;
+        greeted = 0;
+        is_being_chosen = 0;
+        reset_barrier()
+    }
     od
 }
 
 init {
     atomic {
-        run proposers();
+        run proposer(0);
+        run proposer(1);
+#if PROPOSERS > 2
+        run proposer(2);
+#endif
         run voter(0);
         run voter(1);
         run voter(2)

@@ -173,6 +173,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
         witness_tell(shard, &link->output);
         impairment_greet(shard, link);
         cluster_tables_on_link_up(shard, link);
+        council_link_up(shard);
         recovery_link_up(shard, link);
         readiness_update(shard);
         entry_node_update(shard);

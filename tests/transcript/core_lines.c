@@ -494,6 +494,10 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CONSENSUS_PREPARE:
         print_format(&rig->log, "prepare");
         break;
+    case MESSAGE_CONSENSUS_PROMISE:
+    case MESSAGE_CONSENSUS_REFUSED:
+        print_format(&rig->log, frame->kind == MESSAGE_CONSENSUS_PROMISE ? "promise" : "ballot refused");
+        break;
     case MESSAGE_CONSENSUS_ACCEPT:
     case MESSAGE_CONSENSUS_ACCEPTED:
         print_format(&rig->log, frame->kind == MESSAGE_CONSENSUS_ACCEPT ? "accept" : "accepted");

@@ -21,7 +21,20 @@ static void comes_up(struct rig *rig, uint32_t member) {
     assert_true(peer_first_is_up(rig->shard, (struct member_index){(uint16_t)member}));
 }
 
-static void a_new_store_abstains_until_everybody_has_greeted_it(void **state) {
+static void send_word(struct rig *rig, char peer, struct consensus_word word) {
+    struct buffer frames = {0};
+    word.version = roster_version(rig->shard);
+    message_encode_consensus(&frames, &word);
+    peer_sends(rig, peer, 0, false, &frames);
+    buffer_release(&frames);
+    disk_done(rig);
+}
+
+static void promises_barrier(struct rig *rig, char peer, uint64_t counter) {
+    send_word(rig, peer, (struct consensus_word){.kind = MESSAGE_CONSENSUS_PROMISE, .ballot = {.counter = counter}});
+}
+
+static void a_new_store_abstains_until_all_have_greeted_it_and_promised(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.log_is_new = true, .stays_alone = true});
     pass_ms(rig, 500);
@@ -29,6 +42,9 @@ static void a_new_store_abstains_until_everybody_has_greeted_it(void **state) {
     comes_up(rig, 1);
     assert_int_equal(abstains_below(rig), COUNCIL_ABSTAINS_FROM_ALL);
     comes_up(rig, 2);
+    promises_barrier(rig, 'B', 1);
+    assert_true(rig->shard->council->paxos.is_wiped);
+    promises_barrier(rig, 'C', 1);
     assert_int_equal(abstains_below(rig), ring_version(rig->ring)); /* nothing that it may have forgotten counts */
     rig_free(rig);
 }
@@ -39,6 +55,9 @@ static void while_an_entry_is_chosen_it_abstains_from_that(void **state) {
     rig->hello_agreeing = true; /* it may have voted for it */
     comes_up(rig, 1);
     comes_up(rig, 2);
+    promises_barrier(rig, 'B', 1);
+    assert_true(rig->shard->council->paxos.is_wiped);
+    promises_barrier(rig, 'C', 1);
     assert_int_equal(abstains_below(rig), ring_version(rig->ring) + 1);
     rig_free(rig);
 }
@@ -58,18 +77,62 @@ static void started_again_it_abstains_still(void **state) {
     assert_true(roster_has_heard(rig->shard));
     assert_true(rig->shard->council->paxos.is_wiped);
     comes_up(rig, 2);
+    promises_barrier(rig, 'B', 1);
+    assert_true(rig->shard->council->paxos.is_wiped);
+    promises_barrier(rig, 'C', 1);
     assert_false(rig->shard->council->paxos.is_wiped);
     buffer_release(&promise);
     rig_free(rig);
 }
 
-static void send_word(struct rig *rig, char peer, struct consensus_word word) {
-    struct buffer frames = {0};
-    word.version = roster_version(rig->shard);
-    message_encode_consensus(&frames, &word);
-    peer_sends(rig, peer, 0, false, &frames);
-    buffer_release(&frames);
-    disk_done(rig);
+static struct rig *wiped_and_greeted(void) {
+    struct rig *rig = rig_new((struct rig_options){.log_is_new = true, .stays_alone = true});
+    comes_up(rig, 1);
+    comes_up(rig, 2);
+    return rig;
+}
+
+/* The ACCEPT reached this node before it lost its disk, and C only after C's handshake. */
+static void it_abstains_from_an_entry_that_was_accepted_after_the_handshakes(void **state) {
+    (void)state;
+    struct rig *rig = wiped_and_greeted();
+    const struct ballot late = {4, rig->ids[1], 1};
+    send_word(rig, 'C', (struct consensus_word){.kind = MESSAGE_CONSENSUS_REFUSED, .ballot = late});
+    pass_ms(rig, 300);
+    promises_barrier(rig, 'B', 5);
+    send_word(rig, 'C',
+              (struct consensus_word){
+                  .kind = MESSAGE_CONSENSUS_PROMISE, .ballot = {.counter = 5}, .accepted = late, .entry = VIEW("x")});
+    assert_int_equal(abstains_below(rig), ring_version(rig->ring) + 1);
+    rig_free(rig);
+}
+
+/* An ACCEPT of the ballot that C has promised may be on its way to B. */
+static void a_refused_barrier_is_raised_at_every_member(void **state) {
+    (void)state;
+    struct rig *rig = wiped_and_greeted();
+    promises_barrier(rig, 'B', 1);
+    send_word(rig, 'C', (struct consensus_word){.kind = MESSAGE_CONSENSUS_REFUSED, .ballot = {4, rig->ids[2], 1}});
+    pass_ms(rig, 300);
+    promises_barrier(rig, 'C', 5);
+    promises_barrier(rig, 'B', 1);
+    assert_int_equal(abstains_below(rig), COUNCIL_ABSTAINS_FROM_ALL);
+    promises_barrier(rig, 'B', 5);
+    assert_int_equal(abstains_below(rig), ring_version(rig->ring));
+    rig_free(rig);
+}
+
+static void a_barrier_stops_a_late_accept_without_a_write_to_disk(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    send_word(rig, 'C', (struct consensus_word){.kind = MESSAGE_CONSENSUS_PREPARE, .ballot = {.counter = 5}});
+    send_word(
+        rig, 'B',
+        (struct consensus_word){.kind = MESSAGE_CONSENSUS_ACCEPT, .ballot = {4, rig->ids[1], 1}, .entry = VIEW("x")});
+    says(rig, "C: promise", "B: ballot refused");
+    assert_false(council_is_agreeing(rig->shard));
+    assert_int_equal(buffer_size(&rig->disk.promise), 0);
+    rig_free(rig);
 }
 
 /* B may have counted a majority and answered its operator before it died. */
@@ -103,7 +166,10 @@ static void a_voter_finishes_the_entry_of_a_proposer_that_has_died(void **state)
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_store_abstains_until_everybody_has_greeted_it),
+        cmocka_unit_test(a_new_store_abstains_until_all_have_greeted_it_and_promised),
+        cmocka_unit_test(it_abstains_from_an_entry_that_was_accepted_after_the_handshakes),
+        cmocka_unit_test(a_refused_barrier_is_raised_at_every_member),
+        cmocka_unit_test(a_barrier_stops_a_late_accept_without_a_write_to_disk),
         cmocka_unit_test(while_an_entry_is_chosen_it_abstains_from_that),
         cmocka_unit_test(started_again_it_abstains_still),
         cmocka_unit_test(a_voter_finishes_the_entry_of_a_proposer_that_has_died),

@@ -123,8 +123,30 @@ static void promise(struct consensus *consensus, struct member_index from, struc
     }
 }
 
+/* The answer is no vote, so even a wiped member gives it. The promise is not stored, because the messages that it must
+ * stop are already on their way to this process. A member that has voted on a later version must learn that one first.
+ */
+static void answer_barrier(struct consensus *consensus, struct member_index from, struct ballot ballot) {
+    const struct consensus_acceptor *acceptor = &consensus->acceptor;
+    struct consensus_word word = {.kind = MESSAGE_CONSENSUS_PROMISE, .version = consensus->version, .ballot = ballot};
+    if (acceptor->version > consensus->version) {
+        abstain(consensus, from, ballot);
+    } else if (ballot_compare(ballot, acceptor->promised) < 0) {
+        refuse(consensus, from);
+    } else {
+        promise(consensus, from, ballot);
+        word.accepted = acceptor->accepted;
+        word.entry = blob_view(&acceptor->entry);
+        answer(consensus, from, &word);
+    }
+}
+
 static void acceptor_receive(struct consensus *consensus, struct member_index from, const struct consensus_word *word) {
     struct consensus_acceptor *acceptor = &consensus->acceptor;
+    if (word->kind == MESSAGE_CONSENSUS_PREPARE && ballot_is_barrier(word->ballot)) {
+        answer_barrier(consensus, from, word->ballot);
+        return;
+    }
     if (!member_set_has(&consensus->voters, consensus->self) || acceptor->is_broken) {
         return;
     }

@@ -18,10 +18,11 @@
  *      acceptor: PREPARE of at least the ballot promised: promise it, keep, then PROMISE with what was accepted
  *                ACCEPT of at least the ballot promised: accept it, keep, then ACCEPTED
  *                either of a lesser one: REFUSED with the one promised
+ *                PREPARE of a barrier (vote_barrier.h): likewise, but every member answers, and keeps nothing
  *
- * What holds: no PROMISE and no ACCEPTED leaves before the state it speaks of is durable. A proposal carries the entry
- * of the greatest ballot that was accepted among its promises, and the proposer's own only if there is none. No two
- * proposals have the same ballot. Time steers when to try again, and nothing else: a late tick costs a round.
+ * What holds: a proposer gets no PROMISE or ACCEPTED before the state it speaks of is durable. A proposal carries the
+ * entry of the greatest ballot that was accepted among its promises, and the proposer's own only if there is none. No
+ * two proposals have the same ballot. Time steers when to try again, and nothing else: a late tick costs a round.
  *
  * A voter that has lost its votes answers ABSTAINS. If too few are left for a majority, all the remaining voters
  * together form the quorum. It overlaps every other quorum that still has a member who remembers its vote.

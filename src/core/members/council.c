@@ -96,6 +96,8 @@ static void advance(struct shard *shard) {
         }
     }
     shard->council->open_since = (struct instant){0};
+    shard->council->is_being_chosen = false;
+    shard->council->barrier = (struct vote_barrier){0};
     paxos_host_advance(&shard->council->paxos, roster_version(shard), voters, count);
 }
 
@@ -115,10 +117,12 @@ void council_log_is_to_be_kept(struct shard *shard) {
 
 static void try_rejoin(struct shard *shard) {
     struct council *council = shard->council;
-    bool is_in_progress = council->is_being_chosen && council->greatest >= roster_version(shard);
-    if (!cluster_tables_await_first_version(shard) &&
-        paxos_host_try_rejoin(&council->paxos, council->greatest, is_in_progress)) {
-        paxos_host_store_abstention(&council->paxos, council->paxos.machine.abstain_below);
+    struct paxos_host *paxos = &council->paxos;
+    if (paxos->is_wiped && paxos_host_all_have_reported(paxos) && vote_barrier_advance(&council->barrier, paxos) &&
+        !cluster_tables_await_first_version(shard)) {
+        const bool is_in_progress = council->is_being_chosen || council->barrier.has_found_entry;
+        (void)paxos_host_try_rejoin(paxos, roster_version(shard), is_in_progress);
+        paxos_host_store_abstention(paxos, paxos->machine.abstain_below);
     }
     shard->tables->is_store_new = council->paxos.is_wiped;
 }
@@ -134,7 +138,6 @@ void council_init(struct shard *shard) {
     if (has_forgotten) {
         council->paxos.is_wiped = true;
         council->abstention_is_kept = shard->options.log_is_kept;
-        council->greatest = roster_version(shard);
     }
     advance(shard);
     try_rejoin(shard);
@@ -189,20 +192,27 @@ void council_greeted(struct shard *shard, struct member_index member, const stru
     if (hello->shard_index != 0) {
         return;
     }
-    if (hello->membership > council->greatest) {
-        council->greatest = hello->membership;
-        council->is_being_chosen = false;
-    }
-    council->is_being_chosen =
-        council->is_being_chosen || (hello->is_agreeing && hello->membership == council->greatest);
+    /* The peer's log is not newer, or the handshake would have waited for it. */
+    council->is_being_chosen |= hello->is_agreeing && hello->membership == roster_version(shard);
     member_set_add(&council->heard, member);
-    try_rejoin(shard);
+}
+
+void council_link_up(struct shard *shard) {
+    if (shard_is_first(shard)) {
+        try_rejoin(shard);
+    }
 }
 
 void council_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    struct council *council = shard->council;
     struct consensus_word word;
-    if (shard_is_first(shard) && message_decode_consensus(kind, body, &word)) {
-        paxos_host_receive(&shard->council->paxos, source, &word);
+    if (!shard_is_first(shard) || source->lane == NULL || !message_decode_consensus(kind, body, &word)) {
+        return;
+    }
+    paxos_host_receive(&council->paxos, source, &word);
+    if (council->paxos.is_wiped) {
+        vote_barrier_receive(&council->barrier, &council->paxos, source->lane->peer->member, &word);
+        try_rejoin(shard);
     }
 }
 

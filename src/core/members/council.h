@@ -2,23 +2,21 @@
  *
  *      an operator's change, or the next phase of a move --> propose --> chosen by a majority of the voters --> roster
  *
- * Members report their version to a wiped voter in the handshake, and say whether the next entry is in progress. If no
- * member says so, the voter need not abstain: a member that meets a new process drops the votes of the old one. The
- * abstention is stored with the log, so that a wiped voter still abstains after another crash.
+ * A wiped voter takes two steps before it votes again. First, each member says in its handshake whether the next entry
+ * is in progress. Then all members promise a barrier (vote_barrier.h). If either step finds an entry in progress, the
+ * voter abstains from that entry. The abstention is stored with the log, so that it survives another crash.
  *
- * One case is not excluded: an ACCEPT has reached the wiped voter, and is still on its way to another voter when all
- * handshakes are over. That needs a lost disk and a restart within the five seconds for which a link may be silent.
- * Asking all other voters for a promise before the first vote would exclude it. */
+ * models/choice.pml checks these rules. */
 #ifndef GRAMME_CORE_MEMBERS_COUNCIL_H
 #define GRAMME_CORE_MEMBERS_COUNCIL_H
 
-#include "members/paxos_host.h"
+#include "members/vote_barrier.h"
 #include "shared/driver.h"
 #include "shared/origin.h"
 
 struct message_hello;
 
-/* Kept as the version of a promise: before everybody has greeted this node. */
+/* Kept as the version of a promise: while this node counts as wiped. */
 #define COUNCIL_ABSTAINS_FROM_ALL CONSENSUS_VERSION_MOST
 
 /* First shards only. */
@@ -26,8 +24,8 @@ struct council {
     struct paxos_host paxos;
     bool abstention_is_kept; /* the store says that this voter is wiped */
     struct member_set heard; /* while it abstains: members that have greeted this process */
-    uint64_t greatest;       /* version that one of them knew ... */
-    bool is_being_chosen;    /* ... and the entry after it was under way */
+    bool is_being_chosen;    /* one of them said that the next entry was in progress */
+    struct vote_barrier barrier;
     /* What is proposed here: for an operator who waits, or by this node itself. */
     bool is_proposing;
     bool is_asked;
@@ -44,6 +42,7 @@ void council_beat(struct shard *shard);
 void council_adopt(struct shard *shard);
 void council_greeted(struct shard *shard, struct member_index member, const struct message_hello *hello,
                      bool is_new_run);
+void council_link_up(struct shard *shard);
 void council_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body);
 
 /* This store may have forgotten a vote, and has not heard from everybody yet. */

@@ -125,7 +125,7 @@ void paxos_host_finish_writes(struct paxos_host *host) {
 
 /* ---- a wiped voter ---- */
 
-static bool all_have_reported(const struct paxos_host *host) {
+bool paxos_host_all_have_reported(const struct paxos_host *host) {
     const struct shard *shard = host->shard;
     for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
         struct member_index member = {(uint16_t)index};
@@ -138,7 +138,7 @@ static bool all_have_reported(const struct paxos_host *host) {
 }
 
 bool paxos_host_try_rejoin(struct paxos_host *host, uint64_t latest, bool is_in_progress) {
-    if (!host->is_wiped || !all_have_reported(host)) {
+    if (!host->is_wiped || !paxos_host_all_have_reported(host)) {
         return false;
     }
     host->is_wiped = false;
@@ -166,7 +166,7 @@ void paxos_host_try_resume(struct paxos_host *host) {
     struct consensus *machine = &host->machine;
     if (!host->is_wiped && consensus_abstains_openly(machine) &&
         (consensus_needs_all(machine) || (consensus_all_abstain(machine) && is_voter_with_lowest_id(host))) &&
-        all_have_reported(host)) {
+        paxos_host_all_have_reported(host)) {
         consensus_resume(machine);
     }
 }

@@ -64,6 +64,7 @@ void paxos_host_on_durable(struct paxos_host *host, uint64_t id, bool is_durable
 /* Reports to the machine the writes that ended at once. The machine cannot be told from within its own call. */
 void paxos_host_finish_writes(struct paxos_host *host);
 
+bool paxos_host_all_have_reported(const struct paxos_host *host);
 /* Lets a wiped voter vote again if all members have reported, and returns whether that happened in this call. `latest`
  * is the greatest version that they reported. `is_in_progress` says that the entry after it may have votes. */
 bool paxos_host_try_rejoin(struct paxos_host *host, uint64_t latest, bool is_in_progress);
