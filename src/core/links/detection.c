@@ -49,6 +49,31 @@ static void verdicts_receive(struct shard *shard, struct view body) {
     ENSURE(reader_finished(&reader)); /* it never left this process */
 }
 
+static void mail_signs_of_life(struct shard *shard) {
+    struct detection *detection = shard->detection;
+    for (size_t index = 0; index < ring_member_count(shard->ring); index++) {
+        const uint64_t bytes = shard->peers[index].bytes_received;
+        if (detection->is_missed[index] && bytes != detection->bytes_received[index]) {
+            struct buffer *output = mail_output(shard, 0);
+            const size_t frame = frame_begin(output, MESSAGE_VERDICTS);
+            write_bytes(output, view_of(shard->peers[index].id.bytes, sizeof(struct node_id)));
+            frame_end(output, frame);
+        }
+        detection->bytes_received[index] = bytes;
+    }
+}
+
+static void sign_of_life_receive(struct shard *shard, struct view body) {
+    struct reader reader = reader_of(body);
+    struct node_id id;
+    struct member_index member;
+    read_into(&reader, id.bytes, sizeof(id.bytes));
+    if (reader_finished(&reader) && ring_find_member(shard->ring, id, &member) &&
+        ring_is_awaited(shard->ring, member)) {
+        detection_heard(shard, member);
+    }
+}
+
 /* ---- the detector's port ---- */
 
 static void port_send(void *self, struct member_index to, const struct detector_word *word) {
@@ -98,6 +123,7 @@ void detection_init(struct shard *shard) {
         return;
     }
     detection->shown = ARENA_ZEROED(&shard->permanent, struct member_verdict, capacity);
+    detection->bytes_received = ARENA_ZEROED(&shard->permanent, uint64_t, capacity);
 }
 
 void detection_adopt(struct shard *shard) {
@@ -112,6 +138,7 @@ void detection_adopt(struct shard *shard) {
 
 void detection_beat(struct shard *shard) {
     if (!shard_is_first(shard)) {
+        mail_signs_of_life(shard);
         return;
     }
     detector_tick(&shard->detection->detector, shard_now(shard));
@@ -160,6 +187,8 @@ void detection_receive(struct shard *shard, const struct source *source, uint8_t
     if (kind == MESSAGE_VERDICTS) {
         if (source->lane == NULL && !shard_is_first(shard)) {
             verdicts_receive(shard, body);
+        } else if (source->lane == NULL) {
+            sign_of_life_receive(shard, body);
         }
         return;
     }

@@ -1,5 +1,6 @@
 /* The failure detector's place in a shard: shard 0 runs it, over its small lanes to shard 0 of the peers, and mails the
- * verdicts to the node's other shards, together with the peers that it misses (keepalive.h). */
+ * verdicts to the node's other shards, together with the peers that it misses (keepalive.h). Those shards report back
+ * when they hear from a missed peer, because one long message can take up all of a narrow link. */
 #ifndef GRAMME_CORE_LINKS_DETECTION_H
 #define GRAMME_CORE_LINKS_DETECTION_H
 
@@ -16,6 +17,7 @@ struct member_verdict {
 struct detection {
     struct detector detector;     /* shard 0 */
     struct member_verdict *shown; /* other shards: as last mailed */
+    uint64_t *bytes_received;     /* other shards: from each member, at the last tick */
     uint32_t shown_health;
     struct instant mailed;
     bool *is_missed;      /* by member */
