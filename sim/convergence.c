@@ -40,10 +40,11 @@ static void note_parked_puts(struct convergence *convergence, const struct node 
     for (uint32_t at = 0; node->is_up && at < node->shard_count; at++) {
         struct map_cursor cursor = {0};
         for (struct map_node *each; (each = map_each(&node->shards[at].shard->parking->parked, &cursor)) != NULL;) {
-            const struct parked *parked = CONTAINER_OF(each, struct parked, node);
-            if (parked->receive == replica_on_put &&
-                history_find_key(convergence->history, blob_view(&parked->key)) != NULL) {
-                note_recorded(convergence, blob_view(&parked->key));
+            LIST_FOR_EACH (struct parked, parked, link, &CONTAINER_OF(each, struct key_queue, node)->parked) {
+                if (parked->receive == replica_on_parked_put &&
+                    history_find_key(convergence->history, blob_view(&parked->key)) != NULL) {
+                    note_recorded(convergence, blob_view(&parked->key));
+                }
             }
         }
     }

@@ -131,6 +131,12 @@ static bool merge_next_delta(struct merging *merging) {
 struct merge_result orset_merge(struct orset *set, const struct update *update, struct view from) {
     upkeep_merge_registers(set, &update->state.registers);
     seen_hear_of(set, update->state.partial);
+    /* A sender repeats a delta that is not confirmed in time. A slow replica that merged each repetition in full would
+     * never confirm one in time again. */
+    if (update->applied.count > 0 && dot_set_covers(set->header.state.context, update->applied)) {
+        seen_hear_of(set, update->state.context);
+        return (struct merge_result){.is_repeated = true};
+    }
     struct merging merging = {.set = set, .update = update, .dead = removal_of_dead(set)};
     if (update->applied.count > 0 && from.size == 0 && merge_next_delta(&merging)) {
         return merging.result;

@@ -19,6 +19,7 @@ struct merge_result {
     /* What the replica has now seen for all keys that were merged; meaningless if there were none. */
     struct dot_set common;
     bool has_merged;
+    bool is_repeated; /* the replica had applied this delta already, so its pieces were skipped */
 };
 
 /* Merges the part of an update from a key on, or all of it if `from` is empty. Pieces of single keys never pause, so a

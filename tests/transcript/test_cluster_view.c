@@ -184,6 +184,8 @@ static const char *const released_figures[] = {
     "gramme_collection_catch_up_bytes",
     "gramme_collection_catch_ups",
     "gramme_collection_catch_ups_completed",
+    "gramme_collection_delta_queue_bytes",
+    "gramme_collection_deltas_refused",
     "gramme_collection_node_requests",
     "gramme_collection_nodes_awaited",
     "gramme_collection_nodes_read",

@@ -32,13 +32,12 @@ struct job {
     struct list_node queued;
     struct list_node expected;
     struct alarm alarm;
-    struct alarm priority;       /* is scheduled while the job goes before long merges */
-    struct instant frozen_since; /* 0 unless the job waits behind long tasks */
     enum job_state state;
     enum catch_up_urgency urgency; /* with which it started */
     bool has_client;               /* a client may begin to wait for it later */
     bool is_abandoned;
     bool ends_handoff;
+    bool replaces_deltas;
     bool is_slow;
     struct instant slow_from;
     struct partition partition;
@@ -54,7 +53,7 @@ struct job {
     struct catch_up progress;
 };
 
-static alarm_handler on_alarm, on_priority_over;
+static alarm_handler on_alarm;
 static parked_handler on_loaded;
 
 void catch_ups_init(struct shard *shard) {
@@ -192,7 +191,6 @@ static void end(struct shard *shard, struct job *job) {
     struct catch_up_queue *queue = job->queue;
     queue->running -= job->urgency != CATCH_UP_FOR_CLIENT ? 1 : 0;
     timers_cancel(&shard->timers, &job->alarm.timer);
-    timers_cancel(&shard->timers, &job->priority.timer);
     map_remove(&jobs->by_id, &job->by_id);
     map_remove(&jobs->by_key, &job->by_key);
     blob_give(&shard->blobs, &job->key);
@@ -210,7 +208,6 @@ static struct job *new_job(struct shard *shard, struct partition partition, stru
     struct job *job = pool_take(&jobs->pool);
     *job = (struct job){
         .alarm = {.ring = on_alarm},
-        .priority = {.ring = on_priority_over},
         .partition = partition,
         .family = replica_family(shard, partition),
         .from = from,
@@ -224,13 +221,18 @@ static struct job *new_job(struct shard *shard, struct partition partition, stru
     return job;
 }
 
-void catch_ups_begin(struct shard *shard, struct partition partition, struct view key, struct member_index from,
-                     const struct collection_merge *merge, enum catch_up_urgency urgency) {
-    struct catch_ups *jobs = shard->catch_ups;
+static struct job *find_job_from(const struct shard *shard, struct view key, struct member_index from) {
     struct job *job = first_job_of_key(shard, key);
     while (job != NULL && !member_index_equal(job->from, from)) {
         job = next_job_of_key(map_next(&job->by_key), key);
     }
+    return job;
+}
+
+void catch_ups_begin(struct shard *shard, struct partition partition, struct view key, struct member_index from,
+                     const struct collection_merge *merge, enum catch_up_urgency urgency) {
+    struct catch_ups *jobs = shard->catch_ups;
+    struct job *job = find_job_from(shard, key, from);
     if (job == NULL && (jobs->by_id.size < CATCH_UPS_MAX || urgency == CATCH_UP_FOR_CLIENT)) {
         job = new_job(shard, partition, key, from);
         if (merge->progress == MERGE_BEHIND) {
@@ -247,6 +249,25 @@ void catch_ups_begin(struct shard *shard, struct partition partition, struct vie
         job->urgency = urgency;
         start(shard, job);
     }
+}
+
+void catch_ups_begin_after_refusal(struct shard *shard, struct partition partition, struct view key,
+                                   struct member_index from, bool replaces_deltas) {
+    catch_ups_begin(shard, partition, key, from, &(struct collection_merge){.progress = MERGE_DIFFERS},
+                    CATCH_UP_IN_BACKGROUND);
+    struct job *job = find_job_from(shard, key, from);
+    if (job != NULL) {
+        blob_give(&shard->blobs, &job->target);
+        job->replaces_deltas = job->replaces_deltas || replaces_deltas;
+    }
+}
+
+bool catch_ups_replace_deltas(const struct shard *shard, struct view key) {
+    struct job *job = first_job_of_key(shard, key);
+    while (job != NULL && !job->replaces_deltas) {
+        job = next_job_of_key(map_next(&job->by_key), key);
+    }
+    return job != NULL;
 }
 
 void catch_ups_abandon_partition(struct shard *shard, struct partition partition) {
@@ -276,31 +297,6 @@ void catch_ups_key_changed(struct shard *shard, struct partition partition, stru
     if (first_job_of_key(shard, key) != NULL && replica_is_awaited(shard, key)) {
         collection_work_add(shard, partition, key, WORK_WAKE);
     }
-}
-
-/* ---- sharing the key with long merges ---- */
-
-bool catch_ups_have_priority(const struct shard *shard, struct view key) {
-    struct job *job = first_job_of_key(shard, key);
-    while (job != NULL && !timer_is_scheduled(&job->priority.timer)) {
-        job = next_job_of_key(map_next(&job->by_key), key);
-    }
-    return job != NULL;
-}
-
-static void update_priority(struct shard *shard, struct job *job) {
-    const struct instant now = shard_now(shard);
-    if (replica_is_frozen(shard, blob_view(&job->key))) {
-        job->frozen_since = job->frozen_since.ns == 0 ? now : job->frozen_since;
-    } else if (job->frozen_since.ns != 0) {
-        timers_schedule(&shard->timers, &job->priority.timer, instant_after_ns(now, now.ns - job->frozen_since.ns));
-        job->frozen_since.ns = 0;
-    }
-}
-
-static void on_priority_over(struct shard *shard, struct alarm *alarm) {
-    const struct job *job = CONTAINER_OF(alarm, struct job, priority);
-    catch_ups_key_changed(shard, job->partition, blob_view(&job->key));
 }
 
 /* ---- the receiver ---- */
@@ -435,8 +431,17 @@ static bool is_key_being_fetched(const struct shard *shard, const struct job *wa
     return false;
 }
 
+/* A delta that was refused meanwhile may concern a range that the job had passed already. The new job queues behind
+ * those of other keys. */
+static void end_and_repeat(struct shard *shard, struct job *job) {
+    const struct partition partition = job->partition;
+    const struct member_index from = job->from;
+    const struct view key = arena_copy(&shard->scratch, blob_view(&job->key));
+    end(shard, job);
+    catch_ups_begin_after_refusal(shard, partition, key, from, false);
+}
+
 static void advance(struct shard *shard, struct job *job) {
-    update_priority(shard, job);
     if (job->state == JOB_WAITING && is_key_being_fetched(shard, job)) {
         wait_a_moment(shard, job);
         return;
@@ -448,6 +453,8 @@ static void advance(struct shard *shard, struct job *job) {
     enum storage_status status = job->state == JOB_ASKING ? ask(shard, job) : work_on_copy(shard, job);
     if (status == STORAGE_PENDING) {
         replica_park(shard, blob_view(&job->key), on_loaded, job->by_id.hash);
+    } else if (status == STORAGE_ABSENT && job->replaces_deltas) {
+        end_and_repeat(shard, job);
     } else if (status != STORAGE_FOUND) {
         end(shard, job);
     }
@@ -546,6 +553,8 @@ void catch_ups_figures(const struct shard *shard, const struct figure_list *list
     figure_level(list, VIEW("gramme_collection_catch_ups"), jobs->by_id.size);
     figure_count(list, VIEW("gramme_collection_catch_ups_completed"), jobs->completed);
     figure_count(list, VIEW("gramme_collection_catch_up_bytes"), jobs->bytes_received);
+    figure_level(list, VIEW("gramme_collection_delta_queue_bytes"), shard->parking->delta_bytes);
+    figure_count(list, VIEW("gramme_collection_deltas_refused"), jobs->refused_deltas);
     figure_count(list, VIEW("gramme_collection_nodes_read"), shard->tree_nodes->reads);
     figure_count(list, VIEW("gramme_collection_nodes_awaited"), shard->tree_nodes->waits);
     figure_count(list, VIEW("gramme_collection_nodes_written"), shard->tree_nodes->writes);

@@ -31,7 +31,7 @@ struct catch_ups {
     struct compressor compressor;
     struct buffer converted; /* an update that was compressed or decompressed */
     struct pool pool;
-    uint64_t begun, completed, bytes_received;
+    uint64_t begun, completed, bytes_received, refused_deltas;
 };
 
 enum catch_up_urgency {
@@ -46,16 +46,17 @@ void catch_ups_release(struct shard *shard);
 /* After a merge that was not complete. `from` may be this node, for a hint of a partition that it now holds. */
 void catch_ups_begin(struct shard *shard, struct partition partition, struct view key, struct member_index from,
                      const struct collection_merge *merge, enum catch_up_urgency urgency);
+/* After a delta was refused (delta_limit.h). With `replaces_deltas`, more may be refused until the catch-up ends, and a
+ * second one follows to fetch those. */
+void catch_ups_begin_after_refusal(struct shard *shard, struct partition partition, struct view key,
+                                   struct member_index from, bool replaces_deltas);
+bool catch_ups_replace_deltas(const struct shard *shard, struct view key);
 /* The key's record is being deleted or has lost data, so what its catch-ups have merged no longer counts. */
 void catch_ups_abandon(struct shard *shard, struct view key);
 void catch_ups_abandon_partition(struct shard *shard, struct partition partition);
 /* Whether a catch-up of the key has been fetching for longer than a client should wait. Whatever is parked on the key
  * runs again when that becomes true. */
 bool catch_ups_are_slow(const struct shard *shard, struct view key);
-/* Whether a long merge must park on the key instead of freezing it. A catch-up that has waited behind long tasks goes
- * first for as long as it has waited. Gaps make merges slow, so a replica that queued each step of its catch-up behind
- * all new deltas could fall further and further behind. */
-bool catch_ups_have_priority(const struct shard *shard, struct view key);
 /* A delta was stored, which may be what a read was waiting for. */
 void catch_ups_key_changed(struct shard *shard, struct partition partition, struct view key);
 

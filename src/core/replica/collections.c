@@ -4,7 +4,6 @@
 #include "orset/merge.h"
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
-#include "replica/catch_ups.h"
 #include "replica/collection_work.h"
 #include "replica/long_tasks.h"
 #include "replica/staging.h"
@@ -127,11 +126,8 @@ static enum merge_progress progress_of(const struct orset *set, const struct obj
                                        const struct update *update, const struct merge_result *result) {
     const struct orset_state *own = &set->header.state;
     bool is_paused = result->paused_at.size > 0;
-    if (incoming->collection != NULL && incoming->collection->form == PART_UPDATE) {
-        /* A redo record sends its delta until it is acknowledged, and the merge would pause at the same key each time.
-         */
-        bool has_it = is_paused && update->applied.count > 0 && dot_set_covers(own->context, update->applied);
-        return is_paused && !has_it ? MERGE_BEHIND : MERGE_COMPLETE;
+    if (collections_is_delta(incoming)) {
+        return is_paused ? MERGE_BEHIND : MERGE_COMPLETE;
     }
     if (MUTANT(LATEST_DOT) && update->state.context.count == 1) {
         const struct dot_run run = update->state.context.runs[0];
@@ -174,7 +170,6 @@ static enum storage_status install_staged(struct collection_access *access, cons
 }
 
 struct part_merge {
-    bool is_long; /* it runs in a long task */
     struct object theirs;
     struct update update;
     struct merge_result result;
@@ -196,12 +191,6 @@ static void merge_parts(struct part_merge *merge, const struct object *copy, str
     if (merge->theirs.collection == NULL) {
         update_claim_deletion(&merge->update, &merge->theirs, arena);
     }
-    /* A sender repeats a delta that is not confirmed in time. A slow replica that merged each repetition in full would
-     * never confirm one in time again. */
-    if (merge->is_long && merge->update.applied.count > 0 && orset_has_applied(merge->set, &merge->update.state) &&
-        dot_set_covers(merge->set->header.state.context, merge->update.applied)) {
-        merge->update.piece_count = 0;
-    }
     merge->result = orset_merge(merge->set, &merge->update, (struct view){0});
     if (part_is_complete(merge->set, env)) {
         merge->merged = part_commit(&ours, merge->set);
@@ -212,11 +201,10 @@ static void merge_in_task(struct long_task *task) {
     merge_parts(task->data, &task->object, &task->trees, &task->work);
 }
 
-static bool is_long_delta(const struct shard *shard, const struct object *incoming) {
+bool collections_is_long_delta(const struct shard *shard, const struct object *incoming) {
     enum { DELTA_BYTES_PER_ELEMENT = 32 };
-    const struct collection_part *part = incoming->collection;
-    return part != NULL && part->form == PART_UPDATE &&
-           part->bytes.size / DELTA_BYTES_PER_ELEMENT > shard->options.long_write_elements;
+    return collections_is_delta(incoming) &&
+           incoming->collection->bytes.size / DELTA_BYTES_PER_ELEMENT > shard->options.long_write_elements;
 }
 
 /* NULL if the caller must park on the key. */
@@ -229,9 +217,6 @@ static const struct part_merge *merge_long_delta(struct collection_access *acces
         access->env.failed = task->trees.failed;
         return task->data;
     }
-    if (catch_ups_have_priority(shard, access->key)) {
-        return NULL;
-    }
     struct buffer encoded = {0};
     object_encode(&encoded, incoming);
     task = long_task_begin(shard, access->partition, access->key, copy, name, merge_in_task);
@@ -239,7 +224,6 @@ static const struct part_merge *merge_long_delta(struct collection_access *acces
     bool is_valid = object_decode(arena_copy(&task->inputs, buffer_view(&encoded)), &task->inputs, &merge->theirs);
     ENSURE(is_valid);
     buffer_release(&encoded);
-    merge->is_long = true;
     task->data = merge;
     return NULL;
 }
@@ -258,7 +242,7 @@ static enum storage_status finish_merge(struct collection_access *access, const 
     const struct orset *set = merge->set;
     const struct update *update = &merge->update;
     *ret_merge = (struct collection_merge){
-        .adds_elements = has_cells(update),
+        .adds_elements = !merge->result.is_repeated && has_cells(update),
         .has_gaps = !dot_set_covers(set->header.state.context, update->state.partial),
         .progress = progress_of(set, incoming, update, &merge->result),
         .target = update->state,
@@ -314,7 +298,7 @@ enum storage_status collections_merge_completely(struct shard *shard, struct par
 enum storage_status collections_merge_any_size(struct shard *shard, struct partition partition, struct view key,
                                                const struct copy *copy, const struct object *incoming,
                                                struct collection_merge *ret_merge) {
-    if (!is_long_delta(shard, incoming)) {
+    if (!collections_is_long_delta(shard, incoming)) {
         return collections_merge(shard, partition, key, copy, incoming, ret_merge);
     }
     struct collection_access *access = collections_access(shard, partition, key);

@@ -51,6 +51,13 @@ static inline bool collections_are_involved(const struct object *a, const struct
     return a->collection != NULL || b->collection != NULL;
 }
 
+static inline bool collections_is_delta(const struct object *incoming) {
+    return incoming->collection != NULL && incoming->collection->form == PART_UPDATE;
+}
+
+/* Whether collections_merge_any_size() needs a long task for it. */
+bool collections_is_long_delta(const struct shard *shard, const struct object *incoming);
+
 /* Merges another node's object with the copy, and stores nothing. Returns FOUND, PENDING or ERROR. */
 enum storage_status collections_merge(struct shard *shard, struct partition partition, struct view key,
                                       const struct copy *copy, const struct object *incoming,

@@ -1,4 +1,5 @@
-/* Work that waits until storage has read a key. It is then resumed, for each key in the order of arrival. */
+/* Work that waits until storage has read a key, or a long task has ended. Each key has one queue, which is resumed in
+ * the order of arrival. */
 #ifndef GRAMME_CORE_REPLICA_PARKING_H
 #define GRAMME_CORE_REPLICA_PARKING_H
 
@@ -15,8 +16,7 @@ typedef void parked_handler(struct shard *shard, const struct parked *parked);
 typedef void message_handler(struct shard *shard, const struct source *source, struct view body);
 
 struct parked {
-    struct map_node node;
-    struct list_node ready;
+    struct list_node link;
     parked_handler *resume;
     message_handler *receive;
     struct blob key;
@@ -24,12 +24,21 @@ struct parked {
     struct source source;
     struct blob body;
     bool has_frozen_key; /* see replica_freeze() */
+    bool is_delta;       /* see replica_park_delta() */
+};
+
+struct key_queue {
+    struct map_node node;
+    struct list parked; /* never empty */
+    size_t delta_bytes; /* without the delta that a long task is merging */
 };
 
 struct parking {
-    struct map parked; /* struct parked by the hash of its key */
+    struct map parked; /* struct key_queue by the hash of its key */
     struct map frozen; /* struct frozen_key, likewise */
     struct pool pool;
+    struct pool queue_pool;
+    size_t delta_bytes; /* of all parked deltas */
 };
 
 void replica_parking_init(struct shard *shard);
@@ -40,6 +49,11 @@ struct parked *replica_park(struct shard *shard, struct view key, parked_handler
 /* The message is copied, and received again. */
 void replica_park_message(struct shard *shard, struct view key, message_handler *receive, const struct source *source,
                           struct view body);
+/* Likewise for a message that changes a collection. It counts towards the limits of delta_limit.h, and is not received
+ * again while the key is frozen. */
+void replica_park_delta(struct shard *shard, struct view key, message_handler *receive, const struct source *source,
+                        struct view body);
+size_t replica_parked_delta_bytes(const struct shard *shard, struct view key);
 /* Resumes whatever is parked on the key. Returns whether anything is parked there again. */
 bool replica_wake(struct shard *shard, struct view key);
 /* Whether something is parked on the key. Later work must then park too. */

@@ -4,6 +4,7 @@
 #include "links/lane.h"
 #include "links/progress.h"
 #include "replica/batch_pins.h"
+#include "replica/delta_limit.h"
 #include "replica/hint_count.h"
 #include "replica/hint_record.h"
 #include "replica/horizons.h"
@@ -345,8 +346,35 @@ static enum storage_status load_beside(struct shard *shard, const struct message
     return replica_load(shard, put->partition, put->key, ret_copy);
 }
 
+enum put_arrival { ARRIVED_NOW, ARRIVED_EARLIER /* and was parked */, ARRIVED_IN_GROUP /* that was admitted */ };
+
+static void refuse_delta(struct shard *shard, const struct source *source, const struct message_put *put) {
+    delta_limit_on_refused(shard, source, put, true);
+    turn_down(shard, source, put, ANSWER_FAILED);
+}
+
+/* Once its task has begun, a long delta must be parked. */
+static bool refuses_before_merging(const struct shard *shard, const struct message_put *put,
+                                   const struct object *delta) {
+    return delta_limit_only_catches_up(shard, put->partition, put->key) ||
+           (collections_is_long_delta(shard, delta) && !delta_limit_has_room(shard, put->key));
+}
+
+static void park_put(struct shard *shard, const struct source *source, const struct message_put *put, bool is_delta,
+                     enum put_arrival arrival) {
+    if (is_delta && arrival == ARRIVED_NOW && !delta_limit_has_room(shard, put->key)) {
+        refuse_delta(shard, source, put);
+        return;
+    }
+    buffer_clear(&shard->encoded);
+    message_add_put(&shard->encoded, put);
+    (is_delta ? replica_park_delta : replica_park_message)(shard, put->key, replica_on_parked_put, source,
+                                                           buffer_view(&shard->encoded));
+}
+
 static void take_put(struct shard *shard, const struct source *source, const struct message_put *sent,
-                     bool is_admitted) {
+                     enum put_arrival arrival) {
+    const bool is_admitted = arrival == ARRIVED_IN_GROUP;
     struct message_put put = *sent;
     struct object incoming;
     struct copy copy;
@@ -370,6 +398,10 @@ static void take_put(struct shard *shard, const struct source *source, const str
     }
     incoming.mark = mark_of(&put);
     clock_observe(&shard->clock, shard_wall(shard), incoming.context.greatest);
+    if (collections_is_delta(&incoming) && arrival == ARRIVED_NOW && refuses_before_merging(shard, &put, &incoming)) {
+        refuse_delta(shard, source, &put);
+        return;
+    }
     struct collection_merge merge = {0};
     enum storage_status status = load_beside(shard, &put, &incoming, &copy);
     bool has_part =
@@ -381,9 +413,7 @@ static void take_put(struct shard *shard, const struct source *source, const str
                              : collections_merge_any_size(shard, put.partition, put.key, &copy, &incoming, &merge);
     }
     if (status == STORAGE_PENDING) {
-        buffer_clear(&shard->encoded);
-        message_add_put(&shard->encoded, sent);
-        replica_park_message(shard, put.key, replica_on_put, source, buffer_view(&shard->encoded));
+        park_put(shard, source, sent, collections_is_delta(&incoming), arrival);
     } else if (status == STORAGE_DAMAGED || status == STORAGE_ERROR) {
         turn_down(shard, source, &put, ANSWER_FAILED);
     } else if (is_old_delta || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
@@ -408,7 +438,14 @@ static void take_put(struct shard *shard, const struct source *source, const str
 void replica_put(struct shard *shard, const struct source *source, const struct message_put *put) {
     struct source asker = *source;
     asker.is_patient = (put->flags & PUT_PATIENT) != 0;
-    take_put(shard, &asker, put, false);
+    take_put(shard, &asker, put, ARRIVED_NOW);
+}
+
+void replica_on_parked_put(struct shard *shard, const struct source *source, struct view body) {
+    struct message_put put;
+    if (message_decode_put(body, &put)) {
+        take_put(shard, source, &put, ARRIVED_EARLIER);
+    }
 }
 
 void replica_on_put(struct shard *shard, const struct source *source, struct view body) {
@@ -457,17 +494,25 @@ static bool decode_own_put(struct shard *shard, struct view body, struct message
            replica_role(shard, ret_put->partition) != ROLE_NONE;
 }
 
-/* The group's first `loaded` puts have been loaded, and the next one waits for the disk. */
-static void park_group(struct shard *shard, const struct source *source, struct view body, struct view awaited,
-                       uint32_t loaded) {
+/* The group's first `loaded` puts have been loaded, and `next` must wait. Returns false if there is no room for that.
+ * No catch-up follows then, because it would fetch only a part of the group. */
+static bool park_group(struct shard *shard, const struct source *source, struct view body,
+                       const struct message_put *next, uint32_t loaded) {
+    const struct view awaited = next->key;
+    const bool is_delta = object_bytes_have_collection(next->object);
     struct reader reader = reader_of(body);
     struct message_put put;
-    replica_park_message(shard, awaited, replica_on_group, source, body);
+    if (is_delta && !delta_limit_has_room(shard, awaited)) {
+        delta_limit_on_refused(shard, source, next, false);
+        return false;
+    }
+    (is_delta ? replica_park_delta : replica_park_message)(shard, awaited, replica_on_group, source, body);
     for (uint32_t i = 0; i < loaded; i++) {
         if (decode_own_put(shard, read_bytes(&reader, read_u32(&reader)), &put)) {
             batch_pin_key(shard, awaited, put.partition, put.key);
         }
     }
+    return true;
 }
 
 /* One that is not at hand keeps all of them waiting, and where there is no room for all none is taken: else half of a
@@ -484,8 +529,11 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
         bool is_ours = decode_own_put(shard, read_bytes(&reader, read_u32(&reader)), &put);
         enum storage_status status = is_ours ? load_for_group(shard, &put, &copy, &lacks_tree) : STORAGE_ERROR;
         if (status == STORAGE_PENDING) {
-            park_group(shard, source, body, put.key, count);
-            return;
+            if (park_group(shard, source, body, &put, count)) {
+                return;
+            }
+            can_store_all = false;
+            break;
         }
         bool lacks_room =
             is_ours && replica_family(shard, put.partition) == STORAGE_HINTS && !hint_count_has_room(shard);
@@ -501,7 +549,7 @@ void replica_on_group(struct shard *shard, const struct source *source, struct v
         bool is_put = message_decode_put(read_bytes(&reader, read_u32(&reader)), &put);
         if (is_put && is_admitted) {
             load_asked(shard);
-            take_put(shard, source, &put, true);
+            take_put(shard, source, &put, ARRIVED_IN_GROUP);
             keys[taken++] = put.key;
         } else if (is_put) {
             turn_down(shard, source, &put, ANSWER_FAILED);

@@ -6,6 +6,7 @@
 #include "replica/replica.h"
 
 void replica_on_put(struct shard *shard, const struct source *source, struct view body);
+void replica_on_parked_put(struct shard *shard, const struct source *source, struct view body);
 /* Takes several writes in one step, once the disk has read all their keys. */
 void replica_on_group(struct shard *shard, const struct source *source, struct view body);
 /* Takes one decoded write, which is borrowed until this returns. */

@@ -76,6 +76,8 @@ static const struct {
     {"gramme_collection_catch_ups", NULL, "Large collections that this node is fetching from other replicas"},
     {"gramme_collection_catch_ups_completed", NULL, "Large collections that this node has brought up to date"},
     {"gramme_collection_catch_up_bytes", NULL, "Bytes received to bring large collections up to date"},
+    {"gramme_collection_delta_queue_bytes", NULL, "Writes to collections that wait to be merged at this replica"},
+    {"gramme_collection_deltas_refused", NULL, "Writes to collections that this replica refused because it lagged"},
     {"gramme_collection_transfers", NULL, "Large collections that this node has begun to write in steps"},
     {"gramme_collection_node_requests", NULL, "Times that a transaction has had to fetch tree nodes and run again"},
     {"gramme_collection_nodes_read", NULL, "Tree nodes of large collections that were read"},

@@ -93,6 +93,25 @@ static void test_a_flushed_ttl_does_not_expire_later_writes(void **state) {
     }
 }
 
+static void test_a_repeated_delta_loads_no_node_even_after_a_missed_write(void **state) {
+    (void)state;
+    struct number_name name;
+    struct replica *a = replica_new(1);
+    for (uint64_t i = 0; i < 500; i++) {
+        replica_set(a, VALUE_FIELD, number_name(&name, i), VIEW("old"));
+    }
+    struct replica *b = replica_copy(a, 2);
+    replica_set(a, VALUE_FIELD, number_name(&name, 1), VIEW("missed"));
+    replica_set(a, VALUE_FIELD, number_name(&name, 400), VIEW("new"));
+    replica_receive(b, a);
+    const size_t loads = b->loads;
+    replica_receive(b, a);
+    assert_true(loads > 0);
+    assert_int_equal(b->loads, loads);
+    (void)replica_catch_up(b, a);
+    assert_replicas_equal(a, b);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_replica_that_has_only_the_ttl_keeps_it, rig_teardown),
@@ -100,6 +119,7 @@ int main(void) {
         cmocka_unit_test_teardown(test_a_replica_that_has_lost_its_elements_keeps_the_ttl, rig_teardown),
         cmocka_unit_test_teardown(test_a_trim_and_a_deletion_spare_an_item_that_the_replica_missed, rig_teardown),
         cmocka_unit_test_teardown(test_a_flushed_ttl_does_not_expire_later_writes, rig_teardown),
+        cmocka_unit_test_teardown(test_a_repeated_delta_loads_no_node_even_after_a_missed_write, rig_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
