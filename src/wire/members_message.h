@@ -46,6 +46,8 @@ struct members_found {
 #define SEEK_WANTS_ADDRESSES "+addresses"
 /* From protocol 13 on, the number of the seeker's newest protocol follows the suffix. */
 enum { SEEK_PROTOCOL_DEFAULT = 12 };
+/* Returns the size of the valid suffix that follows the hash, or 0. Sets `*protocol` if the suffix names one. */
+size_t members_read_seek_suffix(struct view word, uint16_t *protocol);
 #define MEMBERS_RELEASE_TOO_OLD "WRONGCLUSTER the joining node's release is older than the cluster version; upgrade it"
 
 void members_write_found(struct buffer *buffer, const struct members_found *found);

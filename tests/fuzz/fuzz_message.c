@@ -465,6 +465,7 @@ static void check_request(uint8_t kind, struct view body) {
         break;
     case MESSAGE_CLUSTER_VERSION:
         (void)message_decode_cluster_version(body, &(uint16_t){0});
+        ENSURE(members_read_seek_suffix(body, &(uint16_t){0}) <= body.size);
         break;
     case MESSAGE_IMPAIRED:
         (void)message_decode_impaired(body);

@@ -468,6 +468,22 @@ static void print_publication(struct rig *rig, const struct frame *frame) {
     print_publish(rig, message.series);
 }
 
+static void print_notice(struct rig *rig, const struct frame *frame) {
+    switch (frame->kind) {
+    case MESSAGE_CLUSTER_VERSION:
+        print_format(&rig->log, "cluster version");
+        break;
+    case MESSAGE_SEEKER:
+        print_format(&rig->log, "a node waits to join");
+        break;
+    case MESSAGE_KEYSPACES:
+        print_format(&rig->log, "keyspaces of a later version");
+        break;
+    default:
+        fail_msg("a message of unknown kind %u", frame->kind);
+    }
+}
+
 static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     switch (frame->kind) {
     case MESSAGE_STAGE:
@@ -528,17 +544,8 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
     case MESSAGE_REPLY:
         print_question(rig, frame);
         break;
-    case MESSAGE_CLUSTER_VERSION:
-        print_format(&rig->log, "cluster version");
-        break;
-    case MESSAGE_SEEKER:
-        print_format(&rig->log, "a node waits to join");
-        break;
-    case MESSAGE_KEYSPACES:
-        print_format(&rig->log, "keyspaces of a later version");
-        break;
     default:
-        fail_msg("a message of unknown kind %u", frame->kind);
+        print_notice(rig, frame);
     }
 }
 

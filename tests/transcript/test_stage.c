@@ -5,6 +5,8 @@
 #include "shared/shard_state.h"
 #include "wire/stage_message.h"
 
+#include <stdio.h>
+
 #define ID_A "41000000000000000000000000000000"
 #define ID_B "42000000000000000000000000000000"
 #define ID_Z "5a000000000000000000000000000000"
@@ -158,6 +160,20 @@ static void a_stranger_is_told_nothing(void **state) {
     rig_free(rig);
 }
 
+static void a_malformed_protocol_of_a_seeker_is_refused(void **state) {
+    (void)state;
+    const char *const suffixes[] = {"+", "13", "+addressesx", "+addresses-1", "+addresses65536", "+addresses000013"};
+    struct rig *rig = rig_new((struct rig_options){0});
+    for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
+        char line[256];
+        (void)snprintf(line, sizeof(line), "GRAMME.MEMBERS SEEK %s %s %s zone 1 a:1 a:2 %s%s", ID_A, ID_A, ID_Z, ID_A,
+                       suffixes[i]);
+        client(rig, line);
+        says(rig, "client: -ERR...");
+    }
+    rig_free(rig);
+}
+
 static void who_waits_to_join_is_forgotten_when_silent(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
@@ -209,6 +225,7 @@ int main(void) {
         cmocka_unit_test(what_makes_no_sense_is_refused),
         cmocka_unit_test(what_was_not_seen_is_not_committed),
         cmocka_unit_test(a_stranger_is_told_nothing),
+        cmocka_unit_test(a_malformed_protocol_of_a_seeker_is_refused),
         cmocka_unit_test(who_waits_to_join_is_forgotten_when_silent),
         cmocka_unit_test(what_seekers_say_is_read_strictly),
     };

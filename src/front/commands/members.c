@@ -274,22 +274,6 @@ void run_gramme_members_finish_upgrade(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* Returns the size of the suffix that follows the hash, or 0 if there is no valid one. */
-static size_t read_seek_suffix(struct view word, uint16_t *protocol) {
-    enum { HASH_BYTES = NODE_ID_TEXT_SIZE - 1, DIGITS_MAX = 5 };
-    struct reader reader = reader_of(word);
-    (void)read_bytes(&reader, HASH_BYTES);
-    const bool has_suffix = view_equal(read_bytes(&reader, strlen(SEEK_WANTS_ADDRESSES)), VIEW(SEEK_WANTS_ADDRESSES));
-    const struct view digits = read_bytes(&reader, reader_left(&reader));
-    uint64_t number = *protocol;
-    if (!has_suffix || digits.size > DIGITS_MAX || (digits.size > 0 && !view_to_uint64(digits, &number)) ||
-        number > UINT16_MAX) {
-        return 0;
-    }
-    *protocol = (uint16_t)number;
-    return word.size - HASH_BYTES;
-}
-
 /* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+addresses[protocol]]] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
@@ -304,7 +288,7 @@ void run_gramme_members_seek(struct call *call) {
     read_member(&words, &event);
     const bool names_users = words.next < call->count;
     uint16_t protocol = SEEK_PROTOCOL_DEFAULT;
-    const size_t suffix_bytes = names_users ? read_seek_suffix(call->arguments[words.next], &protocol) : 0;
+    const size_t suffix_bytes = names_users ? members_read_seek_suffix(call->arguments[words.next], &protocol) : 0;
     const struct node_id users_hash = names_users ? read_suffixed_id(&words, suffix_bytes) : (struct node_id){0};
     if (!call->has_failed && words.next < call->count) {
         call_fail(call, VIEW("ERR syntax error"));

@@ -7,6 +7,7 @@ import subprocess
 import sys
 
 from harness import BINARY, Cluster, run_tests, wait_until
+from support.dynamodb_client import Client, definitions, key_schema
 from support.members import address, gramme_cluster, refusal
 from upgrade.test_old_data import has_counted_hints
 from workloads.rolling import RetryingLoad, check_history, wait_healthy
@@ -101,6 +102,28 @@ def test_a_finished_upgrade_outlives_restarts_and_excludes_the_older_protocol():
                                    stderr=subprocess.STDOUT, timeout=60, check=False)
             assert ended.returncode != 0 and event in ended.stdout and "cluster version" in ended.stdout, ended
             shutil.rmtree(last.folder)
+
+
+def test_a_restarted_node_has_all_features_while_a_member_is_down():
+    with Cluster(3, settings={**SETTINGS, "dynamodb-tables-grow": "yes"}, dynamodb=True) as cluster:
+        first, _, last = cluster.nodes
+        Client(first).create("orders", ["id"], {"id": "N"})
+        wait_healthy(first)
+        last.kill()
+        assert first.stop() == 0
+        first.start()
+        wait_until(lambda: has_counted_hints(first), "the node has started")
+        assert first.ask("SET", "has-quorum", 1) == "OK"
+        assert cluster_version(first) == 13
+        client = Client(first)
+        client.CreateTable(TableName="logged", KeySchema=key_schema("id"), AttributeDefinitions=definitions(id="N"),
+                           BillingMode="PAY_PER_REQUEST",
+                           StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
+        arn = client.DescribeTable(TableName="logged")["Table"]["LatestStreamArn"]
+        assert len(client.DescribeStream(StreamArn=arn)["StreamDescription"]["Shards"]) == 1
+        client.UpdateContinuousBackups(TableName="logged",
+                                       PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+        client.CreateBackup(TableName="orders", BackupName="daily")
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@ import sys
 from unittest import mock
 
 import harness
+from backup.test_backup import Folder, address, gramme
 from harness import BINARY, Cluster, run_tests
 from support.dynamodb_client import Client, canonical, item
 from upgrade.full_stop import upgrade_by_a_full_stop
@@ -48,6 +49,28 @@ def test_old_iterators_work_while_the_table_grows():
         assert not all("NextShardIterator" in page for page in pages), "the split has closed a shard"
         new.put_all("logged", items[20:])
         assert canonical(new.replay_stream("logged")) == canonical(items)
+
+
+def test_a_rollback_after_recovery_and_an_export():
+    with Folder() as folder, Cluster(1, settings=SETTINGS, dynamodb=True) as cluster:
+        node = cluster.nodes[0]
+        items = [item(id=number) for number in range(30)]
+        new = Client(node)
+        new.create("orders", ["id"], {"id": "N"}, buckets=2)
+        for is_enabled, written in ((True, items[:10]), (False, items[10:20])):
+            new.UpdateContinuousBackups(TableName="orders",
+                                        PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": is_enabled})
+            new.put_all("orders", written)
+        assert gramme("export", f"{folder}/s3", "--table", "orders", address(cluster)).returncode == 0
+        assert new.ListBackups(BackupType="ALL")["BackupSummaries"] == []
+        assert node.stop() == 0
+        node.binary = OLD
+        node.start()
+        cluster.wait_ready(30, [node])
+        old = Client(node)
+        old.put_all("orders", items[20:])
+        assert old.ListTables()["TableNames"] == ["orders"]
+        assert canonical(old.items("Scan", TableName="orders")) == canonical(items)
 
 
 if __name__ == "__main__":
