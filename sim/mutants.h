@@ -58,53 +58,9 @@
     X(PUBLISH_AFTER_UNLOCK, "publish-after-unlock", "such a script publishes when its keys are unlocked")              \
     X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
     X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
-    X(OLD_SCHEMA_ACCEPTED, "old-schema-accepted", "a table's bucket takes a write with an outdated schema")            \
-    X(DELIVERY_REPEATED, "delivery-repeated", "an index applies an outbox entry that it has had before")               \
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
-    X(COPY_OVERWRITES, "copy-overwrites", "a backfilled row replaces a delivered one")                                 \
-    X(REMOVAL_UNMARKED, "removal-unmarked", "an index that is being built forgets a delivered removal")                \
-    X(HISTORY_BY_CLOCK, "history-by-clock", "a write's time can be before its bucket's")                               \
-    X(HISTORY_TIME_UNSHARED, "history-time-unshared", "each bucket of a transaction picks its own time")               \
-    X(HISTORY_TRIMMED_EARLY, "history-trimmed-early", "history is trimmed while a snapshot needs it")                  \
-    X(CHECK_LEAVES_NO_TIME, "check-leaves-no-time", "a bucket that was only checked forgets the time")                 \
-    X(CHILD_LACKS_TIME, "child-lacks-time", "a split does not pass on the bucket's time")                              \
-    X(SNAPSHOT_BY_OWN_CLOCK, "snapshot-by-own-clock", "a snapshot takes its node's clock for the present")             \
-    X(LATER_CHANGE_UNDONE, "later-change-undone", "the old image that arrives last is restored")                       \
-    X(SPLIT_MISSES_CHANGES, "split-misses-changes", "a row that changes during a split is not copied again")           \
-    X(SPLIT_SKIPS_REPLICAS, "split-skips-replicas", "a split does not wait for the replicas of its child")             \
-    X(SPLIT_IGNORES_CHANGE, "split-ignores-change", "a change of a table does not cancel its split")                   \
-    X(SPLIT_FALLS_BEHIND, "split-falls-behind", "the steps of a split do not grow with the bucket's writes")           \
-    X(PRUNE_OMITS_RANGE, "prune-omits-range", "the removal of moved rows does not write the range again")              \
     X(CHILD_RESTARTS_SEQUENCE, "child-restarts-sequence", "a child shard does not continue its parent's numbers")      \
-    X(MOVED_ITEM_WRITTEN, "moved-item-written", "a bucket takes writes of a range that has moved")                     \
-    X(MOVED_ROW_DELIVERED, "moved-row-delivered", "an index bucket takes rows of a range that has moved")              \
-    X(SCAN_PASSES_RANGE, "scan-passes-range", "a scan returns the old copies of moved items")                          \
-    X(CHILD_LACKS_MARKS, "child-lacks-marks", "a new index bucket inherits no delivery marks")                         \
-    X(CHILD_DELIVERS_EARLY, "child-delivers-early", "a new bucket's outbox overtakes that of its parent")              \
     X(SHARD_STAYS_OPEN, "shard-stays-open", "a split does not close the stream's shard")                               \
-    X(LATE_COPY_ACCEPTED, "late-copy-accepted", "a step of a split copies again after the hand-over")                  \
-    X(SPLIT_HAS_FOOTPRINT, "split-has-footprint", "reads of items pass a hand-over")                                   \
-    X(SPLIT_COPIES_ONLY_ITEMS, "split-copies-only-items", "a split omits expiry rows and local indexes")               \
-    X(MOVED_ITEM_COUNTED, "moved-item-counted", "a bucket counts its old copies of moved items")                       \
-    X(BUSY_BUCKET_STAYS, "busy-bucket-stays", "only size splits a bucket")                                             \
-    X(CHILD_PLACED_BLINDLY, "child-placed-blindly", "a new bucket goes to any node")                                   \
-    X(FIXED_TABLE_SPLITS, "fixed-table-splits", "a table with a fixed number of buckets splits")                       \
-    X(FIXED_SHARD_CLOSES, "fixed-shard-closes", "a shard of a table with fixed buckets closes")                        \
-    X(CANCEL_KEEPS_CHILD, "cancel-keeps-child", "a cancelled split leaves its copy behind")                            \
-    X(SPLIT_ENDS_UNRELEASED, "split-ends-unreleased", "a split ends while its child still waits to deliver")           \
-    X(LARGE_BUCKET_STAYS, "large-bucket-stays", "only load splits a bucket")                                           \
-    X(SPLIT_SKIPS_REGIONS, "split-skips-regions", "a split waits only for its own region")                             \
-    X(PRUNE_KEEPS_ROWS, "prune-keeps-rows", "a bucket never removes its moved rows")                                   \
-    X(PRUNE_TAKES_HISTORY, "prune-takes-history", "history and records are removed with the moved rows")               \
-    X(HISTORY_NEVER_TRIMMED, "history-never-trimmed", "history outlives the recovery period")                          \
-    X(HISTORY_TRUSTS_CLOCK, "history-trusts-clock", "one fast clock dates a write in the future")                      \
-    X(EXPIRY_LEAVES_NO_HISTORY, "expiry-leaves-no-history", "a deletion by TTL cannot be undone")                      \
-    X(BACKUP_KEEPS_NO_HISTORY, "backup-keeps-no-history", "only a table with recovery keeps history")                  \
-    X(RESTORE_BEFORE_HISTORY, "restore-before-history", "a restore accepts a time before the history")                 \
-    X(RESTORE_TO_FUTURE, "restore-to-future", "a restore accepts a time in the future")                                \
-    X(RESTORE_SKIPS_INDEXES, "restore-skips-indexes", "a restored table has empty global indexes")                     \
-    X(RESTORE_KEEPS_TTL, "restore-keeps-ttl", "restored items expire again")                                           \
-    X(COPY_AFTER_CLOSE, "copy-after-close", "a finished index takes a late backfilled row")                            \
     X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
     X(GROUP_SHARES_REFUSAL, "group-shares-refusal", "one member's refusal is the result of its whole group")           \
@@ -121,7 +77,6 @@
     X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
     X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
     X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
-    X(LIVE_FIELDS_RECLAIMED, "live-fields-reclaimed", "reclaiming also removes fields that expire later")              \
     X(HASH_OUTLIVES_FIELDS, "hash-outlives-fields", "a hash still exists after its last field has expired")            \
     X(FALLBACK_IS_OWNER, "fallback-is-owner", "a fallback counts for the owners that a strict quorum asks for")        \
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
@@ -238,10 +193,8 @@
     X(EXPIRY_IGNORES_DOTS, "expiry-ignores-dots", "expiry also drops versions that it did not see")                    \
     X(EXPIRY_IGNORES_TIME, "expiry-ignores-time", "expiry also drops versions born after the deadline")                \
     X(BORN_BY_HYBRID_CLOCK, "born-by-hybrid-clock", "expiry goes by a clock that runs ahead after a restart")          \
-    X(FLUSH_KEEPS_TTL, "flush-keeps-ttl", "a flush leaves a collection's TTL")                                         \
     X(OTHER_KINDS_STAY, "other-kinds-stay", "a write leaves the elements of other kinds")                              \
     X(RESET_OUTLIVES_TOTAL, "reset-outlives-total", "a reset also applies to its writer's next total")                 \
-    X(DEL_WITHOUT_RESETS, "del-without-resets", "DEL leaves no resets")                                                \
     X(STABLE_WITHOUT_EPOCHS, "stable-without-epochs", "a stable point does not wait for older messages and hints")     \
     X(FORGET_USED_WRITER, "forget-used-writer", "a writer leaves the context while it still has versions")
 

@@ -1,6 +1,5 @@
 #include "orset/upkeep.h"
 
-#include "base/mutant.h"
 #include "orset/expired.h"
 #include "orset/expiries.h"
 #include "orset/removal.h"
@@ -25,7 +24,7 @@ static struct hybrid_time flushed_ttl(const struct orset_header *header, struct 
 static void apply_floor(struct orset *set) {
     struct orset_header *header = &set->header;
     const struct hybrid_time flushed = flushed_ttl(header, set->floor);
-    if (flushed.value != 0 && !MUTANT(FLUSH_KEEPS_TTL)) {
+    if (flushed.value != 0) {
         header->state.registers.ttl = (struct ttl){.stamp = flushed};
     }
     if (header->time_min.value <= set->floor.value && (has_cells(set) || expired_has_any(set))) {

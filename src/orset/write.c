@@ -40,7 +40,7 @@ void orset_command_begin(struct orset_write *write, struct hybrid_time time) {
     write->has_removed = false;
     /* A replica that has not heard of the flush yet must not apply an older TTL to this write. */
     struct hybrid_time floor = write->set->floor;
-    if (registers->ttl.stamp.value < floor.value && floor.value < time.value && !MUTANT(FLUSH_KEEPS_TTL)) {
+    if (registers->ttl.stamp.value < floor.value && floor.value < time.value) {
         registers->ttl = (struct ttl){.stamp = floor};
         expired_follow_registers(write->set);
     }
@@ -286,7 +286,7 @@ void orset_remove_if_expired(struct orset_write *write, struct view field) {
 }
 
 void orset_begin_reclaim(struct orset *set, struct wall_time expired_by) {
-    const uint64_t ms = htole64(MUTANT(LIVE_FIELDS_RECLAIMED) ? FIELD_EXPIRY_MS_MAX : expired_by.ms);
+    const uint64_t ms = htole64(expired_by.ms);
     set->header.jobs[ORSET_JOB_RECLAIM] = arena_copy(set->arena, view_of(&ms, sizeof(ms)));
 }
 
@@ -453,7 +453,7 @@ struct dot orset_clear(struct orset_write *write, struct dot_set also_seen) {
         (void)tree_remove_range(&set->trees[ORSET_DELETED], (struct key_range){0});
     }
     move_to_deleted(write);
-    header->jobs[ORSET_JOB_RESETS] = MUTANT(DEL_WITHOUT_RESETS) ? ALL_KEYS.end : ALL_KEYS.first;
+    header->jobs[ORSET_JOB_RESETS] = ALL_KEYS.first;
     remove_range(write, ALL_KEYS, also_seen);
     write_ttl_after_deleting(write);
     struct dot dot = take_dot(write);

@@ -339,7 +339,7 @@ static enum bucket_status evaluate_from(struct run *run, struct step *first) {
                                           ? program_read_rows(call, first->key, ranges, pages, count)
                                           : bucket_open(first->bucket, call, table, first->key, ranges, pages, count);
     for (size_t i = 0; i < count && status == BUCKET_DONE; i++) {
-        if (hash_has_moved(&first->bucket->state, row_hash(ranges[i].first)) && !MUTANT(MOVED_ITEM_WRITTEN)) {
+        if (hash_has_moved(&first->bucket->state, row_hash(ranges[i].first))) {
             return BUCKET_OLD_SCHEMA;
         }
         struct action_result *result = &steps[i]->action.result;
@@ -424,7 +424,7 @@ void actions_run(const struct program_call *call, struct delivered_marks *marks,
     }
     for (size_t i = 0; i < run.bucket_count; i++) {
         struct bucket *bucket = run.buckets[i];
-        const bool stores_time = run.has_changes && bucket->change_us != 0 && !MUTANT(CHECK_LEAVES_NO_TIME);
+        const bool stores_time = run.has_changes && bucket->change_us != 0;
         close_bucket(&run, bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time), marks);
     }
     if (status == BUCKET_DONE && run.token.size > 0 && !MUTANT(TOKEN_NOT_STORED)) {

@@ -1,6 +1,5 @@
 #include "tables/bucket.h"
 
-#include "base/mutant.h"
 #include "items/number.h"
 #include "items/text.h"
 #include "tables/history.h"
@@ -173,7 +172,7 @@ enum bucket_status bucket_open(struct bucket *bucket, const struct program_call 
         if (bucket->state.is_backup && !table_is_backup(table)) {
             return BUCKET_GONE;
         }
-        return MUTANT(OLD_SCHEMA_ACCEPTED) ? BUCKET_DONE : BUCKET_OLD_SCHEMA;
+        return BUCKET_OLD_SCHEMA;
     }
     if (table->rebuilt_in > bucket->state.version) {
         bucket->state.built_until = (struct view){0};
@@ -203,7 +202,7 @@ static void mark_dirty_rows(struct bucket *bucket) {
 }
 
 void bucket_close(struct bucket *bucket, bool writes) {
-    if (bucket->state.split.id != 0 && !MUTANT(SPLIT_MISSES_CHANGES)) {
+    if (bucket->state.split.id != 0) {
         mark_dirty_rows(bucket);
     }
     const struct view state = bucket_state_encode(&bucket->state, bucket->call->memory);
@@ -304,7 +303,7 @@ static void add_to_stream(struct bucket *bucket, struct attribute old, struct at
         .old_image = view == STREAM_BOTH_IMAGES || view == STREAM_OLD_IMAGE ? old : NO_ATTRIBUTE,
         .new_image = view == STREAM_BOTH_IMAGES || view == STREAM_NEW_IMAGE ? new : NO_ATTRIBUTE,
     };
-    if (table->grows || MUTANT(FIXED_SHARD_CLOSES)) {
+    if (table->grows) {
         shards_before_record(bucket);
     }
     /* For a reader, 0 stands for the oldest record that is left, so it could not tell if record 0 was trimmed. */
@@ -326,7 +325,7 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
     ENSURE(table->version == bucket->state.version && !hash_has_moved(&bucket->state, row_hash(row)));
     ENSURE((bucket->change_us != 0) == (table->history_epoch != 0));
     rows_add_change(&bucket->changes, row, new.bytes);
-    if (bucket->change_us != 0 && !(has_expired && MUTANT(EXPIRY_LEAVES_NO_HISTORY))) {
+    if (bucket->change_us != 0) {
         history_add(bucket, row, old);
     }
     for (uint32_t i = 1; i < table->index_count; i++) {

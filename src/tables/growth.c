@@ -1,7 +1,6 @@
 #include "tables/growth.h"
 
 #include "items/text.h"
-#include "base/mutant.h"
 #include "ring/regions.h"
 #include "tables/history.h"
 #include "tables/jobs.h"
@@ -86,8 +85,7 @@ struct bucket_size *buckets_measure(struct task *task, const struct table *table
             continue;
         }
         size->range = directory_range(table, index, bucket);
-        const struct view end =
-            row_prefix_of_hash(index, MUTANT(MOVED_ITEM_COUNTED) ? HASHES : size->range.end, task->arena);
+        const struct view end = row_prefix_of_hash(index, size->range.end, task->arena);
         const struct row_range ranges[] = {
             {.first = first, .end = end, .count_max = SAMPLED_ROWS, .bytes_max = SAMPLED_BYTES},
             {.first = first, .end = end, .is_backwards = true, .count_max = 1, .bytes_max = 1},
@@ -167,14 +165,14 @@ static enum split_need need_of(const struct shard *core, const struct table *tab
                                uint32_t runs, uint64_t percent, uint64_t percent_max) {
     const uint64_t factor = percent > OVERLOADED_PERCENT ? OVERLOADED_FACTOR : 1;
     const uint64_t per_shard = HASHES / (width_of(size->range) * shards_of_region(core) * factor);
-    const bool is_busy = per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS && !MUTANT(BUSY_BUCKET_STAYS);
+    const bool is_busy = per_shard < BUSY_PER_SHARD && runs > BUSY_RUNS;
     const bool is_wide = per_shard < (size->bytes > COSTLY_BYTES ? COSTLY_PER_SHARD : LARGE_PER_SHARD);
     uint64_t tagged;
     const bool is_tagged = view_to_uint64(attribute_get(table->tags, SPLIT_BYTES_TAG).bytes, &tagged);
     if (is_busy || size->bytes > (is_tagged ? tagged : HUGE_BYTES)) {
         return SPLIT_URGENT;
     }
-    if (is_tagged || !is_wide || size->bytes <= LARGE_BYTES || MUTANT(LARGE_BUCKET_STAYS)) {
+    if (is_tagged || !is_wide || size->bytes <= LARGE_BYTES) {
         return SPLIT_UNNEEDED;
     }
     return percent < percent_max && percent_max > OVERLOADED_PERCENT ? SPLIT_DEFERRED : SPLIT_USEFUL;
@@ -201,7 +199,7 @@ void growth_ignore_bursts(struct program_notes *notes) {
 void growth_consider(struct task *task, const struct table *table, uint32_t index, const struct bucket_size *sizes,
                      const uint32_t *runs, struct split_candidate *best) {
     const uint32_t count = directory_count(table, &table->indexes[index]);
-    if (count == BUCKETS_MAX || (!may_split(table) && !MUTANT(FIXED_TABLE_SPLITS))) {
+    if (count == BUCKETS_MAX || !may_split(table)) {
         return;
     }
     const struct shard *core = task->scheduler->core;
@@ -254,7 +252,7 @@ static struct split place_child(struct task *task, const struct table *table) {
         const struct view key = child_key(index, split, task->arena);
         const uint64_t percent =
             percent_of_share(ring, led, key) + (has_bad_replica(task->scheduler->core, key) ? BAD_REPLICA_PERCENT : 0);
-        if (percent < lowest || MUTANT(CHILD_PLACED_BLINDLY)) {
+        if (percent < lowest) {
             best = split;
             lowest = percent;
         }

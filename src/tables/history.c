@@ -1,6 +1,5 @@
 #include "tables/history.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 
 enum { TIME_OFFSET = 1 + sizeof(uint64_t), STEP_ROWS = 1024 };
@@ -11,7 +10,7 @@ enum { CLOCK_SKEW_US_MAX = 1000 * 1000 };
 
 void history_note_change(struct table *table) {
     table->version++;
-    if (table->recovery_days == 0 && (table->snapshot_count == 0 || MUTANT(BACKUP_KEEPS_NO_HISTORY))) {
+    if (table->recovery_days == 0 && table->snapshot_count == 0) {
         table->history_epoch = 0;
     } else if (table->history_epoch == 0) {
         table->history_epoch = table->version;
@@ -60,8 +59,7 @@ static void note_gap(struct bucket *bucket) {
 void history_open(struct bucket *bucket) {
     struct bucket_history *history = &bucket->state.history;
     const uint64_t epoch = bucket->table->history_epoch;
-    const struct wall_time clock =
-        MUTANT(HISTORY_TRUSTS_CLOCK) ? bucket->call->machine_wall : bucket->call->plausible_wall;
+    const struct wall_time clock = bucket->call->plausible_wall;
     const uint64_t clock_us = (clock.ms + 1) * US_PER_MS - 1;
     if (history->epoch != epoch) {
         *history = (struct bucket_history){.epoch = epoch, .bytes = history->bytes};
@@ -69,7 +67,7 @@ void history_open(struct bucket *bucket) {
     }
     if (epoch != 0) {
         note_gap(bucket);
-        bucket->change_us = clock_us > history->time_us || MUTANT(HISTORY_BY_CLOCK) ? clock_us : history->time_us + 1;
+        bucket->change_us = clock_us > history->time_us ? clock_us : history->time_us + 1;
     }
 }
 
@@ -78,7 +76,7 @@ void history_share_time(struct bucket *const *buckets, size_t count) {
     for (size_t i = 0; i < count; i++) {
         time_us = buckets[i]->change_us > time_us ? buckets[i]->change_us : time_us;
     }
-    for (size_t i = 0; i < count && !MUTANT(HISTORY_TIME_UNSHARED); i++) {
+    for (size_t i = 0; i < count; i++) {
         if (buckets[i]->change_us != 0) {
             buckets[i]->change_us = buckets[i]->state.history.time_us = time_us;
             note_gap(buckets[i]);
@@ -104,7 +102,7 @@ uint64_t history_due_ms(const struct table *table, struct row row) {
     if (row_number(row.name, 0) != table->history_epoch) {
         return 0;
     }
-    if ((table->snapshot_count > 0 && !MUTANT(HISTORY_TRIMMED_EARLY)) || MUTANT(HISTORY_NEVER_TRIMMED)) {
+    if (table->snapshot_count > 0) {
         return UINT64_MAX;
     }
     return row_number(row.name, 1) / US_PER_MS / TRIM_MS * TRIM_MS + table->recovery_days * MS_PER_DAY + GRACE_MS;

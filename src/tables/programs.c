@@ -1,6 +1,5 @@
 #include "tables/programs.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/split.h"
 
@@ -46,7 +45,7 @@ static void undo_changes(const struct row *rows, const struct row_page *markers,
         if (i == 0 || !view_equal(rows[i].name, rows[i - 1].name)) {
             earliest = row_page_value(markers[i]);
         }
-        if (earliest.size == 0 || view_compare(time, earliest) < 0 || MUTANT(LATER_CHANGE_UNDONE)) {
+        if (earliest.size == 0 || view_compare(time, earliest) < 0) {
             earliest = time;
             rows_add_change(changes, rows[i].name, read_bytes(&value, reader_left(&value)));
             rows_add_change(changes, marker_of(rows[i].name, arena), time);
@@ -79,8 +78,7 @@ static void add_rows(const struct program_call *call, enum copy_pass pass, struc
         return;
     }
     for (size_t i = 0; i < count; i++) {
-        if ((pages[i].total == 0 || rows[i].value.size == 0 || MUTANT(COPY_OVERWRITES)) &&
-            pages[count + i].total == 0) {
+        if ((pages[i].total == 0 || rows[i].value.size == 0) && pages[count + i].total == 0) {
             rows_add_change(changes, rows[i].name, rows[i].value);
         }
     }
@@ -110,7 +108,7 @@ static void run_copy(const struct program_call *call) {
         status = BUCKET_REJECTED;
     } else if (command > phase) {
         rows_add_change(&changes, COPY_ROW, view_of(&stored, 1));
-    } else if (command == COPY_ROWS && (phase == COPY_OPEN || MUTANT(COPY_AFTER_CLOSE))) {
+    } else if (command == COPY_ROWS && phase == COPY_OPEN) {
         add_rows(call, (enum copy_pass)pass, reader, &changes);
     } else if (phase > COPY_CLOSE) {
         pages[1] = (struct row_page){0}; /* the markers are those of a later pass */
@@ -153,11 +151,11 @@ static bool run_delivery(const struct program_call *call) {
         const uint64_t sequence = read_varint(&reader);
         const struct view row = read_sized(&reader);
         const struct view value = read_sized(&reader);
-        if (hash_has_moved(&bucket.state, row_hash(row)) && !MUTANT(MOVED_ROW_DELIVERED)) {
+        if (hash_has_moved(&bucket.state, row_hash(row))) {
             status = BUCKET_OLD_SCHEMA;
-        } else if (sequence >= first_new || MUTANT(DELIVERY_REPEATED)) {
+        } else if (sequence >= first_new) {
             rows_add_change(&bucket.changes, row, value);
-            if (value.size == 0 && copy_phase_of(pages[1]) == COPY_OPEN && !MUTANT(REMOVAL_UNMARKED)) {
+            if (value.size == 0 && copy_phase_of(pages[1]) == COPY_OPEN) {
                 rows_add_change(&bucket.changes, marker_of(row, call->memory), ROW_PRESENT);
             }
             next = sequence + 1;

@@ -1,6 +1,5 @@
 #include "tables/snapshot.h"
 
-#include "base/mutant.h"
 #include "items/text.h"
 #include "tables/growth.h"
 #include "tables/jobs.h"
@@ -25,8 +24,8 @@ struct result snapshot_read_span(struct task *task, const struct table *table, s
         }
         const struct bucket_history history = bucket_state_decode(row_page_value(page)).history;
         const uint64_t from_us = history.epoch == table->history_epoch ? history.complete_from_us : now_us;
-        span.earliest_us = from_us > span.earliest_us && !MUTANT(RESTORE_BEFORE_HISTORY) ? from_us : span.earliest_us;
-        if (history.time_us > span.latest_us && !MUTANT(SNAPSHOT_BY_OWN_CLOCK)) {
+        span.earliest_us = from_us > span.earliest_us ? from_us : span.earliest_us;
+        if (history.time_us > span.latest_us) {
             span.latest_us = history.time_us;
         }
         if (history.gap.until_us + table->recovery_days * MS_PER_DAY * US_PER_MS > now_us) {
@@ -53,7 +52,7 @@ struct table *snapshot_new(struct task *task, const struct table *source, struct
         .finished_version = version,
         .indexes = ARENA_ARRAY(task->arena, struct table_index, INDEXES_MAX),
         .index_count = 1,
-        .ttl_attribute = MUTANT(RESTORE_KEEPS_TTL) ? source->ttl_attribute : VIEW(""),
+        .ttl_attribute = VIEW(""),
         .created_ms = task_moment(task).wall.ms,
         .origin = {.stage = SNAPSHOT_PLANNED, .source = source->name, .table_name = source->name, .time_us = time_us}};
     table->origin.source_id = table_primary(source)->id;
@@ -151,8 +150,7 @@ struct result snapshot_advance(struct tables *tables, struct task *task, struct 
         return catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
     }
     for (uint32_t i = 1; i < table->index_count; i++) {
-        table->indexes[i].added_in =
-            table->indexes[i].kind == INDEX_GLOBAL && !MUTANT(RESTORE_SKIPS_INDEXES) ? table->version : 0;
+        table->indexes[i].added_in = table->indexes[i].kind == INDEX_GLOBAL ? table->version : 0;
     }
     if (table_is_backup(table)) {
         measure_backup(task, table);

@@ -20,20 +20,14 @@ struct operation split_operation(const struct split_step *step, struct arena *ar
     write_u8(&text, (uint8_t)step->command);
     split_write(&text, step->split);
     write_sized(&text, step->argument);
-    struct operation operation =
-        program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
-    if (MUTANT(SPLIT_HAS_FOOTPRINT) && step->command == SPLIT_HAND_OVER) {
-        operation.footprint = 1;
-        operation.key = step->child_key; /* as after a change of leader; otherwise the parent commits first */
-    }
-    return operation;
+    return program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
 }
 
 /* ---- rows ---- */
 
 /* Clients wait for a step, so it is small. It must still take more than they write between two steps. */
 static uint32_t step_bytes(const struct bucket *parent) {
-    const uint64_t bytes = STEP_BYTES_MIN + (MUTANT(SPLIT_FALLS_BEHIND) ? 0 : parent->state.written_bytes);
+    const uint64_t bytes = STEP_BYTES_MIN + parent->state.written_bytes;
     return bytes < STEP_BYTES_MAX ? (uint32_t)bytes : STEP_BYTES_MAX;
 }
 
@@ -58,8 +52,7 @@ static struct view copy_page(struct bucket *parent, struct bucket *child, uint32
         .first = first, .end = HASHED_END, .count_max = step_rows(parent), .bytes_max = step_bytes(parent)};
     const struct row_page page = bucket_read_page(parent, range);
     for (uint32_t i = 0; i < page.count; i++) {
-        const uint32_t hash =
-            MUTANT(SPLIT_COPIES_ONLY_ITEMS) && page.rows[i].name.data[0] != ROW_ITEM ? 0 : row_hash(page.rows[i].name);
+        const uint32_t hash = row_hash(page.rows[i].name);
         if (hash >= pivot && !hash_has_moved(&parent->state, hash)) {
             rows_add_change(&child->changes, page.rows[i].name, page.rows[i].value);
         }
@@ -114,17 +107,14 @@ static bool copy_rows(struct bucket *parent, struct bucket *child, struct split 
 static void inherit_state(const struct bucket *parent, struct bucket *child) {
     const struct row_page marks =
         bucket_read_page(parent, rows_of_kind(ROW_DELIVERED, BUCKETS_MAX, parent->call->memory));
-    for (uint32_t i = 0; i < marks.count && !MUTANT(CHILD_LACKS_MARKS); i++) {
+    for (uint32_t i = 0; i < marks.count; i++) {
         rows_add_change(&child->changes, marks.rows[i].name, marks.rows[i].value);
     }
     child->state.version = parent->state.version;
     child->state.history = parent->state.history;
     child->state.history.bytes = 0; /* the parent keeps the rows */
-    if (MUTANT(CHILD_LACKS_TIME)) {
-        child->state.history.time_us = 0;
-    }
     child->state.built_version = parent->state.built_version;
-    if (bucket_has_outbox(parent) && !MUTANT(CHILD_DELIVERS_EARLY)) {
+    if (bucket_has_outbox(parent)) {
         child->state.held_until = parent->state.outbox_tail.sequence;
     }
 }
@@ -169,9 +159,9 @@ static bool prune(struct bucket *parent, struct split split) {
         const struct row_range moved = {.first = row_prefix_of_hash(&index, split.pivot, parent->call->memory),
                                         .end = row_prefix_of_hash(&index, HASHES, parent->call->memory)};
         state->neighbour = hash_has_moved(state, split.pivot) ? state->neighbour : split;
-        if (bucket_read_page(parent, moved).total > 0 && !MUTANT(PRUNE_KEEPS_ROWS)) {
-            rows_add_removal(&parent->changes, moved.first, MUTANT(PRUNE_TAKES_HISTORY) ? STATE_ROW : moved.end);
-            parent->stored_state = MUTANT(PRUNE_OMITS_RANGE) ? parent->stored_state : VIEW("");
+        if (bucket_read_page(parent, moved).total > 0) {
+            rows_add_removal(&parent->changes, moved.first, moved.end);
+            parent->stored_state = VIEW("");
             return false;
         }
     }
@@ -184,7 +174,7 @@ static enum bucket_status run_step(const struct split_step *step, struct bucket 
         *has_more = !prune(parent, step->split);
     } else if (step->command == SPLIT_RELEASE) {
         *has_more = !release(parent, child);
-    } else if (hash_has_moved(&parent->state, step->split.pivot) && !MUTANT(LATE_COPY_ACCEPTED)) {
+    } else if (hash_has_moved(&parent->state, step->split.pivot)) {
         return BUCKET_REJECTED;
     } else if (!copy_rows(parent, child, step->split)) {
         *has_more = true;

@@ -1,7 +1,6 @@
 /* Runs the steps of a split (split.h), as a part of the table's change job. */
 #include "tables/jobs.h"
 
-#include "base/mutant.h"
 #include "ring/regions.h"
 #include "tables/growth.h"
 #include "tables/split.h"
@@ -55,7 +54,7 @@ static bool replicas_are_equal(struct task *task, struct view key, enum awaited_
     struct submission *copies = ARENA_ARRAY(task->arena, struct submission, member_count);
     size_t count = 0;
     for (uint32_t i = 0; i < member_count; i++) {
-        if (ring_is_awaited(ring, members[i]) && (!MUTANT(SPLIT_SKIPS_REGIONS) || ring_is_local(ring, members[i])) &&
+        if (ring_is_awaited(ring, members[i]) &&
             (awaited == AWAIT_ALL || core_member(task->scheduler->core, members[i]).is_reachable)) {
             copies[count++].operation =
                 (struct operation){.kind = OPERATION_INSPECT, .key = key, .target = ring_member(ring, members[i])->id};
@@ -76,7 +75,7 @@ static bool replicas_are_equal(struct task *task, struct view key, enum awaited_
 bool await_replicas(struct task *task, struct view key, enum awaited_replicas awaited) {
     struct bucket_state unused;
     bool goes_on = read_state(task, key, &unused).outcome == OUTCOME_DONE;
-    while (goes_on && !MUTANT(SPLIT_SKIPS_REPLICAS) && !replicas_are_equal(task, key, awaited)) {
+    while (goes_on && !replicas_are_equal(task, key, awaited)) {
         goes_on = task_sleep(task);
     }
     return goes_on;
@@ -119,7 +118,7 @@ static struct result release_child(struct tables *tables, struct task *task, con
         result = run_steps(task, step, 1);
     }
     tables_start_upkeep(tables, table, bucket_at(table, step.split.pivot));
-    return result.outcome == OUTCOME_DONE || MUTANT(SPLIT_ENDS_UNRELEASED) ? done : postponed;
+    return result.outcome == OUTCOME_DONE ? done : postponed;
 }
 
 /* Cancelling is safe, because a hand-over needs a definition that is not changing, and a change outlasts the plan. */
@@ -131,8 +130,8 @@ struct result split_finish(struct tables *tables, struct task *task, struct tabl
                               .child_key = child_key(index, table->plan, task->arena)};
     struct result result = done;
     if (directory_find(table, index, step.split.pivot).first != step.split.pivot) {
-        if (table_is_changing(table) && !MUTANT(SPLIT_IGNORES_CHANGE)) {
-            result = MUTANT(CANCEL_KEEPS_CHILD) ? done : remove_bucket_keys(task, &step.child_key, 1);
+        if (table_is_changing(table)) {
+            result = remove_bucket_keys(task, &step.child_key, 1);
             step.split.pivot = 0;
         } else {
             result = copy_and_hand_over(tables, task, table, step);

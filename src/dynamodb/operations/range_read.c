@@ -1,6 +1,5 @@
 #include "dynamodb/operations/range_read.h"
 
-#include "base/mutant.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -166,9 +165,7 @@ static struct submission *read_buckets(struct api_call *call, const struct range
     for (uint32_t i = 0; i < window; i++) {
         part = part_from(read, part.end);
         /* A bucket that has split still has the moved rows for a while. */
-        ranges[0].end = part.end < read->end_hash && !MUTANT(SCAN_PASSES_RANGE)
-                            ? row_prefix_of_hash(read->index, part.end, call->arena)
-                            : read->end;
+        ranges[0].end = part.end < read->end_hash ? row_prefix_of_hash(read->index, part.end, call->arena) : read->end;
         reads[i].operation =
             rows_read_operation(bucket_key_for_reads(read->table, read->index, part.bucket, call->arena),
                                 rows_query(ranges, count + 1, call->arena), read->is_consistent);

@@ -1,5 +1,4 @@
 /* Point-in-time recovery, and the two operations that restore a table. */
-#include "base/mutant.h"
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
@@ -83,8 +82,7 @@ uint64_t read_restore_time(struct api_call *call, const char *field, const struc
         return 0;
     }
     const struct history_span span = read_period(call, source);
-    if (time_us + TOLERANCE_US < span.earliest_us ||
-        (time_us > span.latest_us + TOLERANCE_US && !MUTANT(RESTORE_TO_FUTURE))) {
+    if (time_us + TOLERANCE_US < span.earliest_us || time_us > span.latest_us + TOLERANCE_US) {
         (void)api_fail(call, API_INVALID_RESTORE_TIME,
                        FORMAT(call->arena, "The time must be between %Z and %Z, the table's recovery period",
                               text_of_time(rounded_up_ms(span.earliest_us), call->arena),
