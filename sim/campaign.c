@@ -359,11 +359,10 @@ static bool kill_mutant(const struct campaign_options *options, struct crew *cre
                         double *ret_took_s) {
     double start_s = now_s();
     const uint64_t first = options->from + mutant_first_seed(mutant) - 1;
-    const bool has_scenario = mutant_run_options(&options->run, mutant, first).scenario_path != NULL;
     uint64_t seed = first;
     while (options->budget_s == 0 || now_s() - start_s < options->budget_s) {
         uint32_t place;
-        bool has_seeds = seed - first < (has_scenario ? 1 : options->count);
+        bool has_seeds = seed - first < options->count;
         if (!has_seeds && crew_is_idle(crew)) {
             break;
         }

@@ -172,8 +172,8 @@ const char *invariants_problem(const struct shard *shard) {
 
 void invariants_ensure(const struct shard *shard) {
     const char *problem = invariants_problem(shard);
-    /* These planted bugs must show that the checkers of results can fail. */
-    if (problem != NULL && !MUTANT(KEY_UNHELD) && !MUTANT(HOLD_ENDS_EARLY)) {
+    /* This planted bug must show that the checkers of results can fail. */
+    if (problem != NULL && !MUTANT(KEY_UNHELD)) {
         ensure_failed(problem, __FILE__, __LINE__);
     }
 }

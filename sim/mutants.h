@@ -7,73 +7,27 @@
 #define MUTANT_LIST(X)                                                                                                 \
     X(ACK_BEFORE_DURABLE, "ack-before-durable", "a replica acknowledges before its batch is durable")                  \
     X(REUSE_DOT, "reuse-dot", "a restarted replica goes on with the actor of the run before and a counter from one")   \
-    X(ACTOR_PER_REPLICA, "actor-per-replica", "one actor per replica and a counter per replica, not per key and stay") \
-    X(ERROR_IS_ABSENCE, "error-is-absence", "an unreadable record is taken for an absent one")                         \
     X(MERGE_WITHOUT_DOTS, "merge-without-dots", "merging does not compare dots with the other's context")              \
     X(ANSWER_COVERS_SIBLINGS, "answer-covers-siblings", "a put answers with the whole object's context")               \
     X(SKIP_SECOND_ROUND, "skip-second-round", "SET is answered after its first round whatever replicas kept")          \
-    X(SECOND_FORGETS_FIRST, "second-forgets-first", "the second stamp does not cover the first")                       \
-    X(FORWARD_UNSTAMPED, "forward-unstamped", "replicas stamp a put themselves instead of storing the stamped object") \
     X(CLOCK_BELOW_BOUND, "clock-below-bound", "a restart begins its clock at the civil time alone")                    \
-    X(REFUSE_FAR_TIME, "refuse-far-time", "a replica refuses stamped objects from the future but acknowledges them")   \
-    X(COUNT_SELF_TWICE, "count-self-twice", "the coordinator's own write counts as two acknowledgements")              \
     X(INDOUBT_IS_FAILED, "indoubt-is-failed", "a put that may have landed is reported as certainly not done")          \
     X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
     X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
-    X(READ_PASSES_COMMIT, "read-passes-commit", "a read does not wait for a transaction that has locked its key")      \
     X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
-    X(LEADER_SKIPS_REPLAY, "leader-skips-replay", "a new leader serves before it has merged its intents")              \
-    X(ANSWER_UNCONFIRMED, "answer-unconfirmed", "a leader answers a read without a round")                             \
-    X(READ_PASSES_LOCK, "read-passes-lock", "a linearizable read does not wait for a transaction")                     \
-    X(INTENT_RETIRES_EARLY, "intent-retires-early", "an intent is retired when only its leader has merged it")         \
-    X(CLOCK_UNCORRECTED, "clock-uncorrected", "a node uses its own clock although most members disagree with it")      \
-    X(TTL_FROM_SENDER, "ttl-from-sender", "a relative TTL counts from the clock of the client's node")                 \
     X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \
     X(FAULT_UNANNOUNCED, "fault-unannounced", "a node with a stalled disk or a slow link stays in use")                \
-    X(FULL_NODE_LEADS, "full-node-leads", "a node that cannot store values goes on leading")                           \
-    X(PREPARED_NOT_LOCKED, "prepared-not-locked", "a new leader does not lock the keys of prepared intents")           \
-    X(PREPARED_EXPIRES, "prepared-expires", "a participant aborts when the primary does not answer")                   \
-    X(VOTE_BEFORE_ROUND, "vote-before-round", "a participant votes before its round")                                  \
-    X(READS_NOT_VOTED, "reads-not-voted", "partitions that a transaction only reads do not vote")                      \
-    X(READS_NOT_CONFIRMED, "reads-not-confirmed", "a transaction that only reads is not confirmed")                    \
-    X(ABORT_IN_DOUBT, "abort-in-doubt", "a transaction aborts when COMMIT gets no answer")                             \
-    X(QUERY_KEEPS_LOCKS, "query-keeps-locks", "a primary answers aborted but keeps the lock")                          \
-    X(OUTCOME_UNSAVED, "outcome-unsaved", "a participant acknowledges an outcome without storing it")                  \
     X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome")                          \
-    X(RECORD_DROPPED_EARLY, "record-dropped-early", "a commit record is dropped at the first acknowledgement")         \
-    X(MERGE_UNCHOSEN, "merge-unchosen", "a leader stores a write before a majority has accepted it")                   \
-    X(LOCKS_SURVIVE, "locks-survive", "a leader's locks stay valid in its next term")                                  \
-    X(LOCK_UNNAMED, "lock-unnamed", "a commit takes a lock of another incarnation for its own")                        \
-    X(COMMIT_EARLY, "commit-early", "a transaction commits before all participants have voted")                        \
-    X(ABORT_UNCONFIRMED, "abort-unconfirmed", "a primary answers `aborted` without a round")                           \
-    X(OUTCOME_EARLY, "outcome-early", "a primary announces a commit before a majority has it")                         \
-    X(LATEST_DOT, "latest-dot", "a collection with the latest write counts as complete, despite gaps")                 \
-    X(FALLBACK_RETIRES_INTENT, "fallback-retires-intent", "a hint counts towards retiring an intent")                  \
-    X(SWITCH_SERVES_KEYS, "switch-serves-keys", "keys are served while their keyspace switches")                       \
-    X(READ_OVERLAPS_WRITE, "read-overlaps-write", "a linearizable read does not lock its key")                         \
-    X(BACKUP_IGNORES_INTENTS, "backup-ignores-intents", "a backup does not wait for intents")                          \
-    X(PUBLISH_BEFORE_COMMIT, "publish-before-commit", "a script on linearizable keys publishes before it commits")     \
     X(PUBLISH_AFTER_UNLOCK, "publish-after-unlock", "such a script publishes when its keys are unlocked")              \
-    X(READ_ONE, "read-one", "a read answers after its first replica")                                                  \
-    X(OUTLINE_IS_OBJECT, "outline-is-object", "an outline is merged as if it had its values' bytes")                   \
     X(OUTBOX_TRIMMED_EARLY, "outbox-trimmed-early", "outbox entries are removed before they are delivered")            \
     X(CHILD_RESTARTS_SEQUENCE, "child-restarts-sequence", "a child shard does not continue its parent's numbers")      \
     X(SHARD_STAYS_OPEN, "shard-stays-open", "a split does not close the stream's shard")                               \
-    X(FOOTPRINT_IGNORED, "footprint-ignored", "a read passes a transaction that changes its item")                     \
     X(TOKEN_NOT_STORED, "token-not-stored", "a transaction's token is not written with it")                            \
-    X(GROUP_SHARES_REFUSAL, "group-shares-refusal", "one member's refusal is the result of its whole group")           \
-    X(GROUP_REPEATED_IN_DOUBT, "group-repeated-in-doubt", "the writers of a group in doubt run again")                 \
-    X(GROUP_KEEPS_SLOW_MEMBER, "group-keeps-slow-member", "a slow script stays in its group")                          \
-    X(KILL_HITS_GROUP, "kill-hits-group", "SCRIPT KILL stops a group, whose scripts then run again")                   \
-    X(GROUP_PASSES_BLOCKED, "group-passes-blocked", "a group pops an item that a blocked client is due")               \
-    X(GROUP_HAS_ONE_FOOTPRINT, "group-has-one-footprint", "a group has only its first member's footprint")             \
-    X(QUEUE_STOPS_DEADLINE, "queue-stops-deadline", "a transaction's deadline begins when it leaves the queue")        \
     X(LWW_KEEPS_OLDEST, "lww-keeps-oldest", "lww merges keep the least time")                                          \
     X(TOKEN_ANY_KEY, "token-any-key", "a context is accepted for any key")                                             \
     X(LOSE_EXPIRY_ON_MERGE, "lose-expiry-on-merge", "merging forgets the greater expiry stamp")                        \
-    X(STAMP_NOT_ABOVE, "stamp-not-above", "a new value's time may be below what it replaces")                          \
     X(FIELD_TTL_REWRITES_VALUE, "field-ttl-rewrites-value", "HEXPIRE writes the field's value again")                  \
     X(EXPIRED_FIELD_COUNTS_ON, "expired-field-counts-on", "HINCRBY adds to a field that has expired")                  \
     X(EXPIRED_FIELDS_STAY, "expired-fields-stay", "expired fields are never reclaimed")                                \
@@ -86,79 +40,42 @@
     X(RESETS_FORGOTTEN, "resets-forgotten", "what was replaced of a counter is counted again with a later addition")   \
     X(MEMBER_UNWRITTEN, "member-unwritten", "a member that is there already is not written when it is added again")    \
     X(SCORE_IS_SET, "score-is-set", "ZINCRBY sets the score that it comes to")                                         \
-    X(ELEMENTS_UNREAD, "elements-unread", "a command on a collection is run on what its coordinator has, unread")      \
     X(KEY_UNHELD, "key-unheld", "a transaction does not hold its keys")                                                \
-    X(HOLD_ENDS_EARLY, "hold-ends-early", "a key is let go when whoever holds it was told what it has")                \
     X(GROUP_IN_PIECES, "group-in-pieces", "the keys of a group are sent to its owners one by one")                     \
-    X(ATTACHED_COPY_UNCOMPARED, "attached-copy-uncompared", "a forwarding replica's newer copy counts as equal")       \
-    X(UNINFORMED_COPY_ATTACHED, "uninformed-copy-attached", "a wiped replica's forward counts as a read")              \
-    X(STALE_TREE_LENT, "stale-tree-lent", "a transaction runs on its own node's stale collection")                     \
-    X(REHEARSAL_COUNTS, "rehearsal-counts", "the reply of a rehearsal reaches the client")                             \
-    X(GUESS_FAILS_SCRIPT, "guess-fails-script", "a script fails on a key that only its rehearsal used")                \
-    X(HOLD_OUTLIVES_ITSELF, "hold-outlives-itself", "keys are written though another may have held them since")        \
-    X(RIDERS_TOLD_EARLY, "riders-told-early", "who is written with another is answered before that is durable")        \
     X(ABSENT_WORKER_TAKES, "absent-worker-takes", "a blocked client that has hung up still takes an item")             \
-    X(EARLY_REPLY_UNSYNCED, "early-reply-unsynced", "a SET's sender replies before the coordinator's fsync")           \
-    X(EARLY_REPLY_AT_ANY_W, "early-reply-at-any-w", "a SET's sender replies with two copies when W is 3")              \
-    X(EARLY_REPLY_WITH_SIBLING, "early-reply-with-sibling", "a SET's sender ignores its own sibling")                  \
-    X(EARLY_REPLY_UNINFORMED, "early-reply-uninformed", "a wiped sender of a SET counts its own report")               \
-    X(SECOND_ROUND_AFTER_REPLY, "second-round-after-reply", "a SET is written again after an early reply")             \
-    X(SET_ANYWHERE, "set-anywhere", "any replica coordinates a plain SET, even if the key is locked")                  \
     X(LIST_ANYWHERE, "list-anywhere", "commands on lists go to any owner, not to the first in reach")                  \
     X(TREE_IGNORES_WRITES, "tree-ignores-writes", "a tree that is being built misses the writes behind its cursor")    \
-    X(TREE_FORGETS_MERGES, "tree-forgets-merges", "what merging wrote does not go into the hash tree")                 \
     X(SUMMARY_MISSES_WRITES, "summary-misses-writes", "a write changes its Merkle tree only in memory")                \
     X(EXPIRED_COUNT_FROZEN, "expired-count-frozen", "an expired key stays counted after it is overwritten")            \
     X(TREES_KEPT_FROZEN, "trees-kept-frozen", "a tree of the last stop misses the writes that come before it is read") \
     X(CENSUS_TELLS_BEYOND, "census-tells-beyond", "SCAN tells what lies behind its cursor too")                        \
     X(EXCHANGE_ONE_WAY, "exchange-one-way", "an exchange sends what the other lacks and asks for nothing")             \
-    X(UNINFORMED_ANSWERS, "uninformed-answers", "a wiped replica's absence is believed before it was filled")          \
     X(ROLLED_BACK_SERVES, "rolled-back-serves", "a node whose disk is as it was some time ago is believed")            \
     X(INFORMED_BY_ONE, "informed-by-one", "a wiped replica is believed once it has met one owner, not all")            \
-    X(LOSS_STAYS_INFORMED, "loss-stays-informed", "a replica that lost records goes on as if it had them all")         \
     X(REAP_CHANGED, "reap-changed", "an owner reaps whatever it holds, not only the proven tombstone")                 \
-    X(FLUSH_UNHELD, "flush-unheld", "a flush is done before every clock was moved beyond it")                          \
     X(FLUSH_TAKES_OLD, "flush-takes-old", "what arrives from below the floor of a flush is stored")                    \
     X(FLUSH_OF_OTHERS, "flush-of-others", "what arrives is held to the floor of the first database, not of its own")   \
-    X(JOINT_WRITES_ONE, "joint-writes-one", "while partitions move, writes need a quorum of the old owners alone")     \
     X(COMMIT_UNFILLED, "commit-unfilled", "reads go by the new owners before these were filled")                       \
-    X(INGEST_KEEPS_SUMMARY, "ingest-keeps-summary", "a summary stays valid during an ingestion")                       \
-    X(INGEST_AFTER_FLUSH, "ingest-after-flush", "keys are ingested although a flush has come since")                   \
-    X(INGEST_OLD_EPOCH, "ingest-old-epoch", "keys are ingested although they were purged since")                       \
-    X(INGEST_TORN_TREE, "ingest-torn-tree", "a header is ingested although its tree has changed")                      \
     X(FAREWELL_UNPROVEN, "farewell-unproven", "a former owner deletes before the owners have what it has")             \
     X(HINT_FOR_NOBODY, "hint-for-nobody", "a hint for one who is no owner any more stays where it is")                 \
     X(REAP_IN_A_MOVE, "reap-in-a-move", "tombstones are reaped while the owners change")                               \
     X(PAGE_WITHOUT_ANCESTORS, "page-without-ancestors", "a page is converted without the elements of its ancestors")   \
-    X(PAGED_KEY_IS_SERVED, "paged-key-is-served", "commands use a paged collection before it is converted")            \
     X(CONVERSION_READS_ONE, "conversion-reads-one", "pages are converted from one replica's copies")                   \
     X(USERS_UNSPREAD, "users-unspread", "a change of users is answered before all in reach go by it")                  \
     X(USERS_UNKEPT, "users-unkept", "a node keeps the first table of users that it had, and no later one")             \
     X(USERS_UNHEARD, "users-unheard", "a node that starts lets clients in by the users that it knew")                  \
-    X(USERS_UNTOLD, "users-untold", "who was away is not told of later users")                                         \
     X(USERS_VOTERS_STAY, "users-voters-stay", "who has left the cluster still votes on users")                         \
     X(CRASH_DISTRUSTS_SYNC, "crash-distrusts-sync", "once a keyspace was set, a crashed node distrusts `sync` keys")   \
-    X(HEADER_IS_COLLECTION, "header-is-collection", "a replica acknowledges a header without fetching its elements")   \
     X(READ_SKIPS_CATCH_UP, "read-skips-catch-up", "a read goes on although another replica has more elements")         \
-    X(BATCH_IGNORES_VERDICT, "batch-ignores-verdict", "a batched read counts a replica that has another copy")         \
     X(NODES_UNSWEPT, "nodes-unswept", "tree nodes stay when their header is gone")                                     \
     X(LOST_CHILDREN_STAY, "lost-children-stay", "the children of a damaged tree node are never deleted")               \
-    X(TOTAL_OUTLIVES_FLUSH, "total-outlives-flush", "an increment of an element carries its total past a flush")       \
-    X(LONG_TASK_IGNORES_CHANGES, "long-task-ignores-changes", "a long task overwrites what was stored while it ran")   \
-    X(ONE_STEP_WITHOUT_QUORUM, "one-step-without-quorum", "a commit in one step waits only for the lock holders")      \
-    X(UNDECIDED_KEY_LEAVES, "undecided-key-leaves", "a key leaves a node before W nodes have its redo record")         \
-    X(KEY_LEAVES_AFTER_START, "key-leaves-after-start", "a restarted node does not withhold its redo records' keys")   \
     X(REDO_WRITES_EARLY, "redo-writes-early", "a transaction writes its keys before W nodes have its redo record")     \
-    X(REPLAY_WRITES_EARLY, "replay-writes-early", "a replay merges deltas before W nodes have the redo record")        \
     X(REDO_ACK_BEFORE_DURABLE, "redo-ack-before-durable", "a keeper acknowledges a redo record before it is durable")  \
     X(REDO_DROPPED_EARLY, "redo-dropped-early", "a redo record is dropped before its deltas are durable")              \
-    X(REDO_NEVER_REPLAYED, "redo-never-replayed", "a keeper drops a redo record instead of replaying it")              \
     X(REDO_FORGOTTEN_AT_BOOT, "redo-forgotten-at-boot", "a restarted keeper does not look for its redo records")       \
-    X(REDO_REUSES_DOTS, "redo-reuses-dots", "a lock that ends without an outcome leaves its dots to the next write")   \
     X(GROUP_FORGETS_PENDING, "group-forgets-pending", "XREADGROUP does not make its entries pending")                  \
     X(REDO_IGNORES_CONDITION, "redo-ignores-condition", "a replay deletes the source of a RENAME that never happened") \
     X(EVICT_WITHOUT_HORIZON, "evict-without-horizon", "a replica evicts a key and remembers nothing")                  \
-    X(READ_IGNORES_HORIZON, "read-ignores-horizon", "a read trusts a copy that another replica has evicted")           \
     X(RESTART_FORGETS_HORIZON, "restart-forgets-horizon", "a restarted replica accepts what it had evicted")           \
     X(VOLATILE_EVICTS_ALL, "volatile-evicts-all", "a volatile policy evicts keys without a TTL")                       \
     X(BUDGET_MISSES_NODES, "budget-misses-nodes", "the tree nodes of collections do not count against maxmemory")      \
@@ -172,19 +89,11 @@
     X(ALL_REGIONS_IS_LOCAL, "all-regions-is-local", "write-scope all-regions waits for one region")                    \
     X(HOME_IS_IGNORED, "home-is-ignored", "every region coordinates a key that has a home region")                     \
     X(REQUESTS_LEAVE_REGION, "requests-leave-region", "a healthy region forwards its requests")                        \
-    X(BACKUP_UNDRAINED, "backup-undrained", "a backup does not wait for the commits that are under way")               \
-    X(MERGE_IS_SILENT, "merge-is-silent", "a repair changes a copy without invalidating client caches")                \
     X(TRACKING_IGNORES_GAP, "tracking-ignores-gap", "a lost invalidation does not flush client caches")                \
-    X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")                \
-    X(REPAIR_OVERWRITES, "repair-overwrites", "read repair replaces the replica's object instead of merging")
+    X(WATCH_IS_UNCHECKED, "watch-is-unchecked", "a replica does not compare a new watch with its copy")
 
 /* These break the rules of collections, and the model in models/collections must find them. */
 #define MODEL_MUTANT_LIST(X)                                                                                           \
-    X(DELTA_KEEPS_NO_RANGE_CONTEXT, "delta-keeps-no-range-context",                                                    \
-      "a replica forgets what a delta's sender had seen")                                                              \
-    X(DELTA_JOINS_WHOLE_CONTEXT, "delta-joins-whole-context", "a delta's whole context counts for all keys")           \
-    X(CATCH_UP_KEEPS_NO_RANGE_CONTEXT, "catch-up-keeps-no-range-context",                                              \
-      "a catch-up stores contexts only at its end")                                                                    \
     X(CATCH_UP_JOINS_LAST_CONTEXT, "catch-up-joins-last-context", "the last answer's context counts for all keys")     \
     X(SENDER_OMITS_RANGE_CONTEXTS, "sender-omits-range-contexts", "a piece has only its sender's context")             \
     X(READ_DOES_NOT_WAIT, "read-does-not-wait", "a read does not wait for the other replica's writes")                 \

@@ -1,6 +1,5 @@
 /* Greeting: how a link comes up (links/lane.h), and everything that the two ends tell each other for all modules when
  * it does; what a knock is answered; and the way of each message from there on. */
-#include "base/mutant.h"
 #include "routing/read_batch.h"
 #include "core/shard.h"
 #include "core/steps.h"
@@ -282,8 +281,8 @@ static void link_trade_tables(struct shard *shard, struct link *link, const stru
         link_wake(shard, link);
         keyspaces_tell(shard, &link->output);
     }
-    link->awaits_users = hello->tables[TABLE_USERS] > shard->users->table->version && !MUTANT(USERS_UNTOLD);
-    if (hello->tables[TABLE_USERS] < shard->users->table->version && !MUTANT(USERS_UNTOLD)) {
+    link->awaits_users = hello->tables[TABLE_USERS] > shard->users->table->version;
+    if (hello->tables[TABLE_USERS] < shard->users->table->version) {
         link_wake(shard, link);
         cluster_table_encode(shard->users->table, &link->output);
     }

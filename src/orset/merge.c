@@ -75,12 +75,6 @@ static struct view merge_cells(struct merging *merging, const struct piece *piec
 static void note_seen(struct merging *merging, struct key_range range, struct dot_set seen_by_them) {
     struct orset *set = merging->set;
     struct merge_result *result = &merging->result;
-    bool is_delta = merging->update->applied.count > 0;
-    if (is_delta ? MUTANT(DELTA_KEEPS_NO_RANGE_CONTEXT) : MUTANT(CATCH_UP_KEEPS_NO_RANGE_CONTEXT)) {
-        result->common = seen_by_them;
-        result->has_merged = true;
-        return;
-    }
     struct dot_set seen = dot_set_union(set->header.state.context, seen_add(set, range, seen_by_them), set->arena);
     result->common = result->has_merged ? dot_set_intersection(result->common, seen, set->arena) : seen;
     result->has_merged = true;
@@ -108,7 +102,7 @@ static bool merge_next_delta(struct merging *merging) {
     struct orset *set = merging->set;
     const struct update *update = merging->update;
     struct dot_set context = dot_set_union(set->header.state.context, update->applied, set->arena);
-    if (!dot_set_covers(context, update->state.context) && !MUTANT(DELTA_JOINS_WHOLE_CONTEXT)) {
+    if (!dot_set_covers(context, update->state.context)) {
         return false;
     }
     bool has_seen_more = !dot_set_covers(update->state.context, orset_seen_anywhere(set));

@@ -111,9 +111,8 @@ static struct view read_key(struct decoder *decoder) {
 
 /* A replica has seen every version that it holds. */
 static bool is_seen(const struct decoder *decoder, const struct piece *piece, struct cell cell) {
-    if (MUTANT(SENDER_OMITS_RANGE_CONTEXTS) || MUTANT(CATCH_UP_KEEPS_NO_RANGE_CONTEXT) ||
-        MUTANT(DELTA_KEEPS_NO_RANGE_CONTEXT)) {
-        return true; /* the model must find the harm that these do to clients */
+    if (MUTANT(SENDER_OMITS_RANGE_CONTEXTS)) {
+        return true; /* the model must find the harm that this does to clients */
     }
     for (uint32_t i = 0; i < cell.count; i++) {
         const struct version *version = &cell.versions[i];

@@ -2,7 +2,6 @@
 
 #include "base/codec.h"
 #include "base/heap.h"
-#include "base/mutant.h"
 #include "store/seal.h"
 
 enum bulk_state { BULK_STAGING, BULK_WAITING, BULK_RUNNING, BULK_INGESTED };
@@ -120,7 +119,7 @@ bool bulk_drop(struct bulks *bulks, struct partition partition, bool with_nodes,
 
 void bulks_note_removal(struct bulks *bulks, const struct record_name *name, struct view leaf_key) {
     struct bulk *bulk = name->family == LEAF_OBJECTS ? find(bulks, name->partition) : NULL;
-    if (bulk != NULL && bulk->state == BULK_STAGING && !MUTANT(INGEST_OLD_EPOCH)) {
+    if (bulk != NULL && bulk->state == BULK_STAGING) {
         leaf_batch_delete(&bulk->change.records, LEAF_OBJECTS, leaf_key);
     }
 }

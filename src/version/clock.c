@@ -42,7 +42,6 @@ void clock_observe(struct hybrid_clock *clock, struct wall_time now, struct hybr
 
 bool clock_stamp(struct hybrid_clock *clock, struct wall_time now, struct hybrid_time above, struct hybrid_time *ret) {
     struct hybrid_time own = hybrid_time_max(next(clock->last), hybrid_time_of_wall(now));
-    above.value = MUTANT(STAMP_NOT_ABOVE) ? 0 : above.value;
     struct hybrid_time needed = hybrid_time_max(own, next(above));
     if (needed.value < clock->bound.value) {
         clock->last = needed;

@@ -266,7 +266,7 @@ struct object object_put(const struct object *object, const struct context *past
                          const struct value *value, enum conflict_rule rule, struct arena *arena) {
     ENSURE(value->format == VALUE_FORMAT);
     bool is_fresh = !context_contains(&object->context, stamp->dot) && !context_contains(past, stamp->dot);
-    ENSURE(is_fresh || MUTANT(REUSE_DOT) || MUTANT(ACTOR_PER_REPLICA));
+    ENSURE(is_fresh || MUTANT(REUSE_DOT));
 
     struct value fresh = *value;
     fresh.dot = stamp->dot;

@@ -1,6 +1,5 @@
 #include "coordinator/agreement.h"
 
-#include "base/mutant.h"
 #include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
@@ -27,7 +26,7 @@ void agreement_await_term(struct shard *shard, struct request *request) {
 /* Followers end with the leader of their batch, and a merge only stores what is committed. */
 static bool ends_with_term(const struct request *request, struct partition partition) {
     return request->partition.value == partition.value && request_is_linearizable(request) &&
-           request->operation.kind != OPERATION_MERGE && !(MUTANT(LOCKS_SURVIVE) && request->state == REQUEST_LOCKED);
+           request->operation.kind != OPERATION_MERGE;
 }
 
 /* A request that ends may end others, so this collects their ids first. */

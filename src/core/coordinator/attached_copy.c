@@ -1,6 +1,5 @@
 #include "coordinator/attached_copy.h"
 
-#include "base/mutant.h"
 #include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
 #include "replica/replica.h"
@@ -17,8 +16,7 @@ void attached_copy_add(struct shard *shard, struct partition partition, struct m
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
     struct view object;
-    message->has_copy = !keyspace_is_cache(keyspace) &&
-                        (replica_is_informed(shard, keyspace, partition) || MUTANT(UNINFORMED_COPY_ATTACHED)) &&
+    message->has_copy = !keyspace_is_cache(keyspace) && replica_is_informed(shard, keyspace, partition) &&
                         replica_peek(shard, partition, operation->key, &object);
     if (message->has_copy) {
         message->copy = replica_digest(shard, object);

@@ -294,7 +294,7 @@ static enum step_outcome reserve_memory(struct shard *shard, const struct batch 
 static void start_relative_ttl(struct operation *operation, struct wall_time now) {
     if (operation_is_linearizable(operation) &&
         (operation->kind == OPERATION_PUT || operation->kind == OPERATION_EXPIRE) && operation->ttl.duration_ms != 0 &&
-        operation->ttl.duration_ms <= INT64_MAX - now.ms && !MUTANT(TTL_FROM_SENDER)) {
+        operation->ttl.duration_ms <= INT64_MAX - now.ms) {
         operation->expires_at_ms = now.ms + operation->ttl.duration_ms;
     }
 }
@@ -429,12 +429,8 @@ static void apply_followers(struct shard *shard, struct batch *batch) {
 
 static void commit(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
-    uint64_t planted_id = MUTANT(RIDERS_TOLD_EARLY) && leader->write.mode == WRITE_SHARED ? leader->id : 0;
     leader->write.arrivals = batch->draft.arrivals;
     commit_draft(shard, leader, batch->copy, &batch->draft, is_series(leader) ? NULL : &batch->effect, &batch->log);
-    if (planted_id != 0 && request_find(shard, planted_id) != NULL) {
-        request_finish_followers(shard, leader, &(struct result){.outcome = OUTCOME_DONE});
-    }
 }
 
 static void run_single(struct shard *shard, struct batch *batch) {

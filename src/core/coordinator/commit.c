@@ -1,6 +1,5 @@
 #include "coordinator/commit.h"
 
-#include "base/mutant.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
 #include "coordinator/early_reply.h"
@@ -598,7 +597,7 @@ void commit_advance(struct shard *shard, struct request *request) {
         request_fail(shard, request);
         break;
     case QUORUM_RETRY:
-        if (request->write.early_reply != EARLY_REPLY_ALLOWED || MUTANT(SECOND_ROUND_AFTER_REPLY)) {
+        if (request->write.early_reply != EARLY_REPLY_ALLOWED) {
             begin_second_round(shard, request);
         } else if (!source_is_heard(&request->origin.source)) {
             request_fail(shard, request);

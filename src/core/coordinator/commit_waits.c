@@ -1,6 +1,5 @@
 #include "coordinator/commit_waits.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "replica/replica_answers.h"
 
@@ -28,9 +27,8 @@ bool commit_waits_need(const struct shard *shard, const struct ring *ring, struc
 /* A transaction's key stays APPLYING while its batch waits for the disk. */
 static bool is_unsettled(const struct shard *shard, struct view key) {
     const struct request *holder = commit_waits_are_on(shard) ? key_lock_holder(shard, key) : NULL;
-    return holder != NULL && !MUTANT(READ_PASSES_COMMIT) &&
-           (holder->state == REQUEST_LOCKED || holder->state == REQUEST_PROPOSED ||
-            (holder->state == REQUEST_APPLYING && holder->operation.kind == OPERATION_LOCK));
+    return holder != NULL && (holder->state == REQUEST_LOCKED || holder->state == REQUEST_PROPOSED ||
+                              (holder->state == REQUEST_APPLYING && holder->operation.kind == OPERATION_LOCK));
 }
 
 static void answer(struct shard *shard, struct waiting_read *read) {

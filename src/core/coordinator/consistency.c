@@ -1,6 +1,5 @@
 #include "coordinator/consistency.h"
 
-#include "base/mutant.h"
 #include "consensus/leader.h"
 #include "shared/shard_state.h"
 
@@ -56,7 +55,7 @@ struct result consistency_refusal(const struct shard *shard, const struct operat
         const bool is_late = keyspace_is_linearizable(keyspace) && !keyspace->is_switching;
         return (struct result){.outcome = is_late ? OUTCOME_NOREPLICAS : OUTCOME_DONE};
     }
-    if (keyspace->is_switching && !MUTANT(SWITCH_SERVES_KEYS)) {
+    if (keyspace->is_switching) {
         return result_refused(REASON_NONE, VIEW(SWITCHING_ERROR));
     }
     if (operation_is_linearizable(operation) && !leaders_are_local(shard, keyspace)) {

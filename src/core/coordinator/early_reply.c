@@ -1,6 +1,5 @@
 #include "coordinator/early_reply.h"
 
-#include "base/mutant.h"
 #include "coordinator/router_choice.h"
 #include "links/lane.h"
 #include "replica/unsynced_batches.h"
@@ -16,7 +15,7 @@ static bool has_bare_result(const struct shard *shard, const struct request *req
 
 static bool needs_one_answer(const struct quorum *quorum) {
     return quorum->placements[PLACEMENT_OTHER].replica_count == 0 && quorum->sibling_reports == 1 &&
-           (quorum_answers_awaited(quorum) == 1 || MUTANT(EARLY_REPLY_AT_ANY_W));
+           quorum_answers_awaited(quorum) == 1;
 }
 
 /* The PUT must leave at once by the connection that brought the operation, whose id is valid only there. */
@@ -32,8 +31,8 @@ struct participant *early_reply_candidate(struct shard *shard, struct request *r
 void early_reply_allow(struct shard *shard, struct request *request) {
     const uint64_t age_us = (shard_now(shard).ns - request->begun.ns) / NS_PER_US + request->queued_us;
     const bool is_durable = quorum_self(&request->quorum)->state == PARTICIPANT_ANSWERED;
-    if ((!is_durable && !MUTANT(EARLY_REPLY_UNSYNCED)) || request->write.siblings.size > 0 ||
-        request->write.round != 1 || age_us >= EARLY_REPLY_MS_MAX * NS_PER_MS / NS_PER_US || age_us >= shard->slow_us) {
+    if (!is_durable || request->write.siblings.size > 0 || request->write.round != 1 ||
+        age_us >= EARLY_REPLY_MS_MAX * NS_PER_MS / NS_PER_US || age_us >= shard->slow_us) {
         return;
     }
     struct buffer *output = source_output(shard, &request->origin.source, 0);

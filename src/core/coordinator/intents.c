@@ -1,6 +1,5 @@
 #include "coordinator/intents.h"
 
-#include "base/mutant.h"
 #include "consensus/open_lists.h"
 #include "coordinator/agreement.h"
 #include "coordinator/key_lock.h"
@@ -155,8 +154,7 @@ static void submit_merge(struct shard *shard, const struct intent *intent, uint3
         .context = view_of(&epoch, sizeof(epoch)),
         .merge.holder = key->holder,
     };
-    const uint64_t id = MUTANT(MERGE_UNCHOSEN) && intent->state == INTENT_PROPOSED ? 0 : intent->id;
-    const struct origin origin = origin_of(&merger, id << TOKEN_KEY_BITS | index);
+    const struct origin origin = origin_of(&merger, intent->id << TOKEN_KEY_BITS | index);
     struct request *request = request_new(shard, &operation, &origin, intent->partition);
     if (index > 0) {
         agreement_count_as_part(shard, request);
@@ -191,7 +189,7 @@ static void check_recovered(struct shard *shard, struct partition partition) {
     }
     for (const struct intent *intent = intent_next(leader, NULL); intent != NULL;
          intent = intent_next(leader, intent)) {
-        if (intent->body.kind == INTENT_WRITE && intent->unmerged > 0 && !MUTANT(LEADER_SKIPS_REPLAY)) {
+        if (intent->body.kind == INTENT_WRITE && intent->unmerged > 0) {
             return;
         }
     }
@@ -209,9 +207,6 @@ static void on_merged(struct shard *shard, uint64_t token, bool is_overdue) {
     key->is_merged = true;
     key->holder = 0;
     intent->unmerged--;
-    if (MUTANT(INTENT_RETIRES_EARLY) && intent->unmerged == 0 && holder != NULL) {
-        remove_intent(shard, intent, HOLDERS_COMMITTED);
-    }
     if (holder != NULL && holder->agreement.kept == LOCK_KEPT) {
         holder->agreement.kept = LOCK_KEPT_AFTER_MERGE;
         timers_schedule(&shard->timers, &holder->deadline.timer, instant_after_ms(shard_now(shard), KEPT_LOCK_MS));
@@ -327,9 +322,6 @@ struct intent *intent_propose(struct shard *shard, struct leader *leader, struct
     }
     intent->waiter.on_end = on_round;
     leader_await_round(shard, leader, NEEDS_ACCEPT, &intent->waiter);
-    if (MUTANT(MERGE_UNCHOSEN) && intent->body.kind == INTENT_WRITE) {
-        submit_merge(shard, intent, 0);
-    }
     return intent;
 }
 
@@ -340,7 +332,7 @@ static uint64_t lock_again(struct shard *shard, const struct intent *intent, str
                                         .key = key,
                                         .deadline_ms = shard->options.deadline_ms,
                                         .lock.age = INT64_MAX};
-    if (key_lock_find(shard, key) != NULL || MUTANT(PREPARED_NOT_LOCKED)) {
+    if (key_lock_find(shard, key) != NULL) {
         return 0;
     }
     struct request *request =

@@ -1,7 +1,5 @@
 #include "coordinator/key_lock.h"
 
-#include "base/mutant.h"
-
 struct key_lock *key_lock_find(const struct shard *shard, struct view key) {
     const struct map *locks = &shard->coordinator->key_locks;
     if (locks->size == 0) {
@@ -50,7 +48,7 @@ bool key_lock_holder_is_idle(const struct request *request) {
 /* A transaction on linearizable keys may have committed elsewhere already, so a read must not miss it. */
 bool key_lock_lets_reads_pass(const struct request *holder) {
     if (request_is_linearizable(holder)) {
-        return holder->operation.kind == OPERATION_LOCK && MUTANT(READ_PASSES_LOCK);
+        return false;
     }
     return holder->state == REQUEST_LOCKED || holder->write.length != WRITE_SHORT;
 }
@@ -60,7 +58,7 @@ bool key_lock_lets_reads_pass(const struct request *holder) {
 static bool is_unaffected(const struct operation *operation, const struct request *holder) {
     const bool is_granted = holder->state == REQUEST_LOCKED || holder->state == REQUEST_AGREEING;
     const uint64_t locked = holder->operation.footprint;
-    const bool is_elsewhere = (operation->footprint & ~(MUTANT(FOOTPRINT_IGNORED) ? 0 : locked)) != 0;
+    const bool is_elsewhere = (operation->footprint & ~locked) != 0;
     return operation->kind == OPERATION_QUERY && holder->operation.kind == OPERATION_LOCK && is_granted &&
            locked != 0 && is_elsewhere;
 }
@@ -83,15 +81,14 @@ struct key_lock *key_lock_blocking(const struct shard *shard, const struct opera
     if (is_unaffected(operation, holder)) {
         return NULL;
     }
-    if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY && !MUTANT(HOLD_ENDS_EARLY) &&
-        !MUTANT(READ_PASSES_COMMIT) && !MUTANT(READ_PASSES_LOCK)) {
+    if (holder->state == REQUEST_LOCKED && shard->options.ordering != ORDERING_PER_KEY) {
         return lock; /* commit_waits.h */
     }
-    if (request_is_linearizable(holder) && !MUTANT(READ_PASSES_LOCK)) {
+    if (request_is_linearizable(holder)) {
         return lock;
     }
     bool passes = key_lock_lets_reads_pass(holder) || holder->state == REQUEST_BARRIER
-                      ? key_lock_may_pass_transaction(operation) || MUTANT(HOLD_ENDS_EARLY)
+                      ? key_lock_may_pass_transaction(operation)
                       : operation_is_read(operation) && key_lock_holder_is_idle(holder);
     return passes ? NULL : lock;
 }

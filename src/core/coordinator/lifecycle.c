@@ -30,9 +30,8 @@ static uint32_t waited_us(const struct shard *shard, const struct request *reque
     return (uint32_t)((shard_now(shard).ns - request->begun.ns) / NS_PER_US);
 }
 
-static bool skips_key_lock(const struct shard *shard, const struct request *request) {
-    return (MUTANT(KEY_UNHELD) && request->operation.kind == OPERATION_LOCK) ||
-           (MUTANT(HOLD_ENDS_EARLY) && key_lock_holder(shard, request->operation.key) != NULL);
+static bool skips_key_lock(const struct request *request) {
+    return MUTANT(KEY_UNHELD) && request->operation.kind == OPERATION_LOCK;
 }
 
 /* A read that overlaps with a push could see the item before a blocked client has taken it. A wait that finds an item
@@ -42,8 +41,7 @@ static bool must_exclude_writes(const struct shard *shard, const struct operatio
     const bool serves_in_turn = woken_clients_are_alone(shard) &&
                                 !(shard->has_leaders && operation_reads_one_replica(read)) &&
                                 (operation_is(read, TRAIT_SLEEPS) || waits_has_any(shard, read->key));
-    return (serves_in_turn || (operation_is_linearizable(read) && !MUTANT(READ_OVERLAPS_WRITE))) &&
-           key_lock_holder(shard, read->key) == NULL;
+    return (serves_in_turn || operation_is_linearizable(read)) && key_lock_holder(shard, read->key) == NULL;
 }
 
 static void start(struct shard *shard, struct request *request) {
@@ -69,13 +67,11 @@ static void start(struct shard *shard, struct request *request) {
         batch_begin(shard, request);
         return;
     }
-    if (!request->holds_key && !skips_key_lock(shard, request)) {
+    if (!request->holds_key && !skips_key_lock(request)) {
         key_lock_acquire(shard, request);
     }
-    if (MUTANT(ELEMENTS_UNREAD) && operation_is(&request->operation, TRAIT_COMMAND)) {
-        batch_begin(shard, request);
-    } else if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
-               optimistic_suits_request(shard, request)) {
+    if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
+        optimistic_suits_request(shard, request)) {
         request->write.mode = WRITE_OPTIMISTIC;
         batch_begin(shard, request);
     } else {
@@ -122,7 +118,7 @@ void request_enter(struct shard *shard, struct request *request) {
     } else if (is_large) {
         count_as_large(coordinator, request);
         start(shard, request);
-    } else if (load_step_is_full(shard) && !MUTANT(HOLD_ENDS_EARLY)) {
+    } else if (load_step_is_full(shard)) {
         postpone(shard, request, REQUEST_DEFERRED, &coordinator->deferred);
         await_next_step(shard);
     } else {
@@ -374,7 +370,7 @@ static bool needs_confirming(const struct request *request, const struct result 
     return request->agreement.phase == AGREEMENT_STARTED &&
            (outcome_is_good(result->outcome) || result->outcome == OUTCOME_REFUSED) &&
            request->operation.kind != OPERATION_LOCK && !operation_is(&request->operation, TRAIT_SLEEPS) &&
-           request->origin.kind != ORIGIN_NOBODY && !MUTANT(ANSWER_UNCONFIRMED);
+           request->origin.kind != ORIGIN_NOBODY;
 }
 
 static void on_confirmed(struct shard *shard, struct round_waiter *waiter, enum round_end end) {

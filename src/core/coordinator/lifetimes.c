@@ -1,6 +1,5 @@
 #include "coordinator/lifetimes.h"
 
-#include "base/mutant.h"
 #include "replica/horizons.h"
 #include "replica/label.h"
 
@@ -14,7 +13,7 @@ static void raise_horizon(struct request *request, struct hybrid_time horizon) {
 }
 
 void lifetimes_take_absence(struct request *request, struct view horizon) {
-    if (horizon.size == sizeof(uint64_t) && !MUTANT(READ_IGNORES_HORIZON)) {
+    if (horizon.size == sizeof(uint64_t)) {
         struct reader reader = reader_of(horizon);
         raise_horizon(request, (struct hybrid_time){read_u64(&reader)});
     }

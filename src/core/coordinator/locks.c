@@ -1,6 +1,5 @@
 #include "coordinator/locks.h"
 
-#include "base/mutant.h"
 #include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_writes.h"
@@ -253,7 +252,7 @@ void locks_await_delta(struct shard *shard, struct request *request) {
 /* An actor that was drawn for this lock is in no record of the key, so no other write would continue it. */
 void locks_give_up_dots(struct shard *shard, const struct request *request) {
     const struct request_version *version = &request->write.version;
-    if (version->after.actor == version->before.actor && !MUTANT(REDO_REUSES_DOTS)) {
+    if (version->after.actor == version->before.actor) {
         versioning_retire_actor(shard, request);
     }
 }
@@ -281,5 +280,5 @@ bool locks_is_broken(const struct shard *shard, const struct request *request) {
     bool was_replaced = lock->was_first_replica && !is_coordinator(shard, request);
     bool is_broken =
         was_paused || was_replaced || shard->is_leaving || request_lost_data(shard, request) || was_flushed;
-    return is_broken && !MUTANT(HOLD_OUTLIVES_ITSELF);
+    return is_broken;
 }

@@ -14,7 +14,7 @@ static void set_majorities(struct quorum *quorum, uint32_t read_replicas, uint32
     for (uint32_t kind = 0; kind < PLACEMENT_KINDS; kind++) {
         const uint8_t count = (uint8_t)(kind == PLACEMENT_READ ? read_replicas : other_replicas);
         const uint8_t majority = least(count / 2U + 1, count);
-        const uint8_t primaries = MUTANT(FALLBACK_RETIRES_INTENT) ? 0 : majority;
+        const uint8_t primaries = majority;
         quorum->placements[kind] = (struct placement_quorum){count, majority, primaries};
     }
     quorum->read_quorum = quorum->placements[PLACEMENT_READ].write_quorum;
@@ -149,9 +149,6 @@ static uint32_t preferred_copies_to_come(const struct quorum *quorum) {
 }
 
 uint32_t quorum_copies_wanted(const struct quorum *quorum, bool asks_all) {
-    if (MUTANT(READ_ONE)) {
-        return 1;
-    }
     /* A copy from a fallback, or from a replica that is catching up, leaves a strict quorum as short as before. */
     const uint32_t missing = greatest(primary_copies_missing(quorum), preferred_copies_to_come(quorum));
     uint32_t wanted = greatest(quorum->read_quorum, quorum->copies + missing);
@@ -243,14 +240,11 @@ static bool awaits_replicas(const struct quorum *quorum, enum placement_kind kin
 
 static bool has_written(const struct quorum *quorum, enum placement_kind kind) {
     const struct placement_quorum *placement = &quorum->placements[kind];
-    if (placement->replica_count == 0 || (MUTANT(JOINT_WRITES_ONE) && kind == PLACEMENT_OTHER)) {
+    if (placement->replica_count == 0) {
         return true;
     }
     uint32_t copies = count_written(quorum, kind, false);
     uint32_t primary_copies = MUTANT(FALLBACK_IS_OWNER) ? copies : count_replicas(quorum, kind, PARTICIPANT_ANSWERED);
-    if (MUTANT(COUNT_SELF_TWICE) && quorum->participants[quorum->self].state == PARTICIPANT_ANSWERED) {
-        copies++;
-    }
     return copies >= placement->write_quorum && primary_copies >= placement->primary_write_quorum &&
            !awaits_replicas(quorum, kind);
 }

@@ -360,8 +360,7 @@ static void give_up(struct shard *shard, struct request *request) {
 /* A damaged record has been discarded, and is absent now. */
 static enum storage_status load_encoded(struct shard *shard, const struct request *request, struct view *ret_object) {
     enum storage_status status = replica_load_bytes(shard, request->partition, request->operation.key, ret_object);
-    bool is_gone = status == STORAGE_DAMAGED || (status == STORAGE_ERROR && MUTANT(ERROR_IS_ABSENCE));
-    return is_gone ? STORAGE_ABSENT : status;
+    return status == STORAGE_DAMAGED ? STORAGE_ABSENT : status;
 }
 
 /* A GET returns the object as it is stored, without decoding it. */
@@ -546,7 +545,7 @@ static void count_attached_copy(struct shard *shard, struct request *request) {
     const struct digest *copy = attached_copy_of(shard, request);
     struct participant *sender =
         copy != NULL ? quorum_find(&request->quorum, request->origin.source.lane->peer->member) : NULL;
-    if (sender != NULL && (digest_equal(*copy, request->read.own_digest) || MUTANT(ATTACHED_COPY_UNCOMPARED))) {
+    if (sender != NULL && digest_equal(*copy, request->read.own_digest)) {
         sender->asked = shard_now(shard);
         sender->digest = *copy;
         participant_mark_answered(shard, sender);
@@ -735,8 +734,7 @@ static enum take_outcome merge_answer(struct shard *shard, struct request *reque
         !decode_answer(shard, participant, answer, &object)) {
         return TAKE_REFUSED;
     }
-    if (answer->status == ANSWER_OUTLINE && !MUTANT(OUTLINE_IS_OBJECT) &&
-        !object_fill(&object, &own->object, &shard->scratch, &object)) {
+    if (answer->status == ANSWER_OUTLINE && !object_fill(&object, &own->object, &shard->scratch, &object)) {
         return TAKE_LACKS_BYTES;
     }
     struct object unflushed = object;

@@ -29,7 +29,7 @@ bool operation_is_repeatable_write(const struct operation *operation) {
  * announces expiries, so that `expired` comes before the `set` that follows it. */
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation) {
     return operation_is_conditional(operation) || operation_is_linearizable(operation) ||
-           operation->kind == OPERATION_MERGE || (is_plain_set(operation) && !MUTANT(SET_ANYWHERE)) ||
+           operation->kind == OPERATION_MERGE || is_plain_set(operation) ||
            (operation_is(operation, TRAIT_WRITES_VALUE) && shard->notify_flags != 0);
 }
 

@@ -1,6 +1,5 @@
 #include "coordinator/second_round.h"
 
-#include "base/mutant.h"
 #include "coordinator/lifetimes.h"
 
 static struct context reported_siblings(struct shard *shard, const struct request *request) {
@@ -70,18 +69,6 @@ bool second_round_is_obsolete(const struct shard *shard, const struct request *r
            (local->actor == write->dot.actor && local->n > write->dot.n + write->later_additions);
 }
 
-/* For a planted bug: the context without the dot, if that is the latest of its actor. */
-static struct context context_without(const struct context *context, struct dot dot, struct arena *arena) {
-    struct dot *vector = ARENA_ARRAY(arena, struct dot, context->vector_count + 1);
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < context->vector_count; i++) {
-        vector[count] = context->vector[i];
-        vector[count].n -= dot_equal(context->vector[i], dot) ? 1 : 0;
-        count += vector[count].n > 0 ? 1 : 0;
-    }
-    return context_normalise(vector, count, context->detached, context->detached_count, context->greatest, arena);
-}
-
 void second_round_adjust(struct shard *shard, const struct request *request, const struct object *object,
                          struct effect *effect) {
     ENSURE(effect->kind == EFFECT_VALUE);
@@ -93,9 +80,6 @@ void second_round_adjust(struct shard *shard, const struct request *request, con
     struct context seen = second_round_seen(shard, request, object);
     struct context joined = context_join(&seen, &siblings, &shard->scratch);
     effect->past = context_until(&joined, request->write.dot, &shard->scratch);
-    if (MUTANT(SECOND_FORGETS_FIRST)) {
-        effect->past = context_without(&effect->past, request->write.dot, &shard->scratch);
-    }
     effect->reported = reported_dots(shard, request);
     const struct value *first = object_find(object, request->write.dot);
     if (first != NULL) {

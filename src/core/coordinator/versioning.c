@@ -73,7 +73,7 @@ static bool flush_may_delete_counter(const struct shard *shard, struct view key,
     const struct collection_part *part = copy->object.collection;
     uint64_t actor = copy->record.local.actor;
     if (part != NULL && part->oldest.value != 0 && flush_may_take(shard->flush, key, part->oldest) &&
-        actor != with_flush_tag(shard, key, actor) && !MUTANT(TOTAL_OUTLIVES_FLUSH)) {
+        actor != with_flush_tag(shard, key, actor)) {
         return true;
     }
     for (uint32_t i = 0; i < copy->object.value_count; i++) {
@@ -115,10 +115,6 @@ static struct local_actor next_dot(struct shard *shard, const struct request *re
     bool continues = local.run == incarnation && local.actor != 0 &&
                      !is_claimed(copy, past, (struct dot){local.actor, local.n + 1}) &&
                      !is_retired(shard, request, local.actor);
-    if (MUTANT(ACTOR_PER_REPLICA)) {
-        uint64_t n = shard->next_request / 7;
-        return (struct local_actor){incarnation, shard->self.value + UINT64_C(1), n == 0 ? 1 : n};
-    }
     if (MUTANT(REUSE_DOT)) {
         continues = continues || local.actor != 0;
         local.n = local.run == incarnation ? local.n : 0;
@@ -147,13 +143,9 @@ static bool next_timestamp(struct shard *shard, const struct request *request, c
         ret_time->value = max_u64(past.value, flushed) + 1;
         return true;
     }
-    if (MUTANT(STAMP_NOT_ABOVE)) {
-        *ret_time = hybrid_time_of_wall(shard_wall(shard));
-        return true;
-    }
     uint64_t latest = max_u64(object_greatest_time(&copy->object).value, past.value);
     latest = max_u64(latest, copy->object.lifetime.after.value);
-    latest = max_u64(latest, MUTANT(FLUSH_UNHELD) ? 0 : flushed);
+    latest = max_u64(latest, flushed);
     if (request_is_linearizable(request)) {
         latest = max_u64(latest, expiry_time_floor(&leader_find(shard, request->partition)->list).value);
     }

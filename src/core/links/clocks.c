@@ -1,6 +1,5 @@
 #include "links/clocks.h"
 
-#include "base/mutant.h"
 #include "base/sort.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -53,7 +52,7 @@ static struct median_clock median_of_peer(const struct peer_clock *clock) {
 }
 
 void clocks_compare(struct shard *shard) {
-    if (shard->options.trusts_own_clock || MUTANT(CLOCK_UNCORRECTED)) {
+    if (shard->options.trusts_own_clock) {
         return;
     }
     const size_t members = ring_member_count(shard->ring);

@@ -62,7 +62,7 @@ static bool links_are_slow(const struct shard *shard) {
 
 /* Returns NULL if there is none. */
 static const char *find_symptom(const struct shard *shard) {
-    if ((shard->load.disk_is_full || shard->load.memory_is_short) && !MUTANT(FULL_NODE_LEADS)) {
+    if (shard->load.disk_is_full || shard->load.memory_is_short) {
         return shard->load.disk_is_full ? "its disk is full" : "its memory is full";
     }
     if (MUTANT(FAULT_UNANNOUNCED)) {

@@ -1,7 +1,6 @@
 #include "links/lane.h"
 
 #include "base/limits.h"
-#include "base/mutant.h"
 #include "links/addresses.h"
 #include "links/detection.h"
 #include "links/keepalive.h"

@@ -215,7 +215,7 @@ static void receive_progress(struct cluster_table *table, const struct source *s
         const struct peer *peer = source->lane->peer;
         table->peers[peer->member.value].run = peer->run;
         table->peers[peer->member.value].progress = *progress;
-        if (progress->version < table->version && !MUTANT(USERS_UNTOLD)) {
+        if (progress->version < table->version) {
             cluster_table_offer(table, peer->member);
         } else if (progress->version > table->version) {
             report_to(table, peer->member); /* which makes the peer send its table */
@@ -308,7 +308,7 @@ void cluster_tables_tick(struct shard *shard) {
         struct cluster_table *table = &shard->tables->of[id];
         store(table);
         table_changes_tick(table);
-        if (table->version > 0 && !MUTANT(USERS_UNTOLD)) {
+        if (table->version > 0) {
             resend(table);
         }
         report_progress(table);

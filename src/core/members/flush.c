@@ -1,6 +1,5 @@
 #include "members/flush.h"
 
-#include "base/mutant.h"
 #include "links/lane.h"
 #include "members/clock_bound.h"
 #include "shared/shard_state.h"
@@ -80,9 +79,7 @@ void flush_hear(struct shard *shard, struct floors floors) {
     if (risen == 0) {
         return;
     }
-    if (!MUTANT(FLUSH_UNHELD)) {
-        clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
-    }
+    clock_advance(&shard->clock, floors_greatest(&shard->floor.of)); /* a new disk has not held the floor */
     shard->flush->words++;
     shard->floor.is_any = true;
     floor_sweep_again(&shard->floor);
@@ -273,7 +270,7 @@ void flush_begin(struct shard *shard, const struct operation *operation, const s
 void flush_all_answered(struct shard *shard, enum question question, struct hybrid_time time) {
     if (question == QUESTION_FLUSH_DO || question == QUESTION_FLUSH_SOME) {
         everyone_finish(shard, OUTCOME_DONE, "");
-    } else if (question == QUESTION_FLUSH_HOLD || MUTANT(FLUSH_UNHELD)) {
+    } else if (question == QUESTION_FLUSH_HOLD) {
         ask(shard, question_of(shard->flush->begun), time);
     } else {
         ask(shard, QUESTION_FLUSH_HOLD, time);

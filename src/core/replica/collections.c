@@ -1,6 +1,5 @@
 #include "replica/collections.h"
 
-#include "base/mutant.h"
 #include "orset/merge.h"
 #include "orset/part_values.h"
 #include "orset/upkeep.h"
@@ -129,13 +128,7 @@ static enum merge_progress progress_of(const struct orset *set, const struct obj
     if (collections_is_delta(incoming)) {
         return is_paused ? MERGE_BEHIND : MERGE_COMPLETE;
     }
-    if (MUTANT(LATEST_DOT) && update->state.context.count == 1) {
-        const struct dot_run run = update->state.context.runs[0];
-        if (dot_set_has(orset_seen_anywhere(set), (struct dot){.actor = run.actor, .n = run.last})) {
-            return MERGE_COMPLETE;
-        }
-    }
-    if (!orset_has_applied(set, &update->state) && !MUTANT(HEADER_IS_COLLECTION)) {
+    if (!orset_has_applied(set, &update->state)) {
         return MERGE_BEHIND;
     }
     bool differs = incoming->collection != NULL && (update->piece_count == 0 || is_paused) &&

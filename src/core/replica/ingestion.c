@@ -1,6 +1,5 @@
 #include "replica/ingestion.h"
 
-#include "base/mutant.h"
 #include "orset/upkeep.h"
 #include "replica/cache_index.h"
 #include "replica/horizons.h"
@@ -34,7 +33,7 @@ void ingestion_release(struct ingestion *ingestion) {
 
 static uint64_t premises_of(const struct shard *shard, struct partition partition) {
     const uint64_t premises[] = {shard->options.keyspaces->version, shard->horizons->adoptions[partition.value],
-                                 MUTANT(INGEST_AFTER_FLUSH) ? 0 : shard->floor.rises};
+                                 shard->floor.rises};
     return hash64(view_of(premises, sizeof(premises)), 0);
 }
 
@@ -98,7 +97,7 @@ static bool adopt_collection(struct shard *shard, struct ingestion *ingestion, s
     /* The checksum misses a change if a node's version has wrapped around, so the header's timestamp counts too. */
     const bool is_busy =
         part->generation != 0 && hybrid_time_wall(object_greatest_time(object)).ms > ingestion->began.ms;
-    return (tree->checksum == 0 && !is_busy) || MUTANT(INGEST_TORN_TREE);
+    return tree->checksum == 0 && !is_busy;
 }
 
 static void add_object(struct shard *shard, struct ingestion *ingestion, struct view key, struct view bytes) {
@@ -133,7 +132,7 @@ static void add_object(struct shard *shard, struct ingestion *ingestion, struct 
 void ingestion_add(struct shard *shard, struct ingestion *ingestion, const struct message_parcel *parcel) {
     struct parcel_object item;
     label_hear_from_afar(shard, parcel->fence);
-    if (ingestion->count == 0 || MUTANT(INGEST_OLD_EPOCH)) {
+    if (ingestion->count == 0) {
         ingestion->epoch = storage_holds_keys(parcel->partition) ? parcel->fence : NO_EPOCH;
         ingestion->premises = premises_of(shard, ingestion->partition);
     }
@@ -150,7 +149,7 @@ void ingestion_add(struct shard *shard, struct ingestion *ingestion, const struc
 bool ingestion_is_due(const struct shard *shard, const struct ingestion *ingestion) {
     const uint32_t page = shard->options.scan_records;
     return ingestion->bytes >= shard->load.budget.unwritten_bytes / 2 || ingestion->count > 4 * page * page ||
-           (shard->label->heard > ingestion->epoch && !MUTANT(INGEST_OLD_EPOCH));
+           shard->label->heard > ingestion->epoch;
 }
 
 static void end_table(struct shard *shard, struct ingestion *ingestion) {

@@ -1,7 +1,6 @@
 #include "replica/long_tasks.h"
 
 #include "base/fiber.h"
-#include "base/mutant.h"
 #include "links/progress.h"
 #include "replica/collection_parts.h"
 #include "replica/collection_work.h"
@@ -155,11 +154,10 @@ void long_tasks_cancel(struct shard *shard, struct view key, uint64_t name) {
 
 /* Freezing does not stop a flush, a handoff or a loss of data. The task may then have read nodes of another tree. */
 static bool began_with(const struct shard *shard, const struct long_task *task, const struct copy *copy) {
-    return (view_equal(copy->record.object_bytes, task->object_bytes) &&
-            task->family == replica_family(shard, task->partition) &&
-            task->losses == shard->replica->losses[task->partition.value] &&
-            task->trees.floor.value == floor_of_key(&shard->floor, task->frozen.key).value) ||
-           MUTANT(LONG_TASK_IGNORES_CHANGES);
+    return view_equal(copy->record.object_bytes, task->object_bytes) &&
+           task->family == replica_family(shard, task->partition) &&
+           task->losses == shard->replica->losses[task->partition.value] &&
+           task->trees.floor.value == floor_of_key(&shard->floor, task->frozen.key).value;
 }
 
 struct long_task *long_tasks_find_result(struct shard *shard, struct view key, const struct copy *copy, uint64_t name) {

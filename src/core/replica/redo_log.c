@@ -119,7 +119,7 @@ static void withhold_keys(struct shard *shard, struct kept_redo *record, struct 
     if (record->batch != 0) {
         return;
     }
-    for (struct redo_entry entry; redo_entry_read(&reader, &entry) && !MUTANT(UNDECIDED_KEY_LEAVES);) {
+    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
         keys = arena_grow(&shard->scratch, keys, count, sizeof(*keys));
         keys[count++] = entry.key;
     }
@@ -257,7 +257,7 @@ static void load_piece(struct shard *shard, struct partition found_in, struct vi
         return;
     }
     struct kept_redo *record = keep(shard, &piece, bytes, partition_for(shard, piece.header.id, found_in));
-    if (may_have_merged && !MUTANT(KEY_LEAVES_AFTER_START)) {
+    if (may_have_merged) {
         withhold_keys(shard, record, piece.entries);
     }
     if (is_own(shard, found_in) && found_in.value != record->partition.value) {
@@ -287,7 +287,7 @@ const struct redo_id *redo_log_take_due(struct shard *shard, size_t *ret_count) 
         if (record->due.ns > shard_now(shard).ns && !is_awaited) {
             continue;
         }
-        if (is_complete(record) && !MUTANT(REDO_NEVER_REPLAYED)) {
+        if (is_complete(record)) {
             postpone(shard, record);
             due[(*ret_count)++] = record->id;
         } else {

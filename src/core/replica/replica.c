@@ -1,6 +1,5 @@
 #include "replica/replica.h"
 
-#include "base/mutant.h"
 #include "links/progress.h"
 #include "replica/absences.h"
 #include "replica/cache_index.h"
@@ -174,7 +173,7 @@ static bool copy_is_left(struct shard *shard, struct view key, struct copy *copy
 
 enum storage_status replica_load(struct shard *shard, struct partition partition, struct view key,
                                  struct copy *ret_copy) {
-    bool waits = replica_is_frozen(shard, key) && !MUTANT(LONG_TASK_IGNORES_CHANGES);
+    bool waits = replica_is_frozen(shard, key);
     return waits ? STORAGE_PENDING : replica_load_to_read(shard, partition, key, ret_copy);
 }
 
@@ -185,9 +184,6 @@ enum storage_status replica_load_to_read(struct shard *shard, struct partition p
     struct copy copy = {0};
     struct view bytes;
     enum storage_status status = storage->read(storage->self, family, partition, key, &bytes);
-    if ((status == STORAGE_ERROR || status == STORAGE_DAMAGED) && MUTANT(ERROR_IS_ABSENCE)) {
-        status = STORAGE_ABSENT;
-    }
     if (status == STORAGE_DAMAGED) {
         if (!replica_discard(shard, family, partition, key)) {
             return STORAGE_ERROR;
@@ -255,7 +251,7 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
         return status;
     }
     enum storage_status status = storage->read(storage->self, family, partition, key, &bytes);
-    if (status == STORAGE_DAMAGED && !MUTANT(ERROR_IS_ABSENCE) && !replica_discard(shard, family, partition, key)) {
+    if (status == STORAGE_DAMAGED && !replica_discard(shard, family, partition, key)) {
         return STORAGE_ERROR;
     }
     if (status != STORAGE_FOUND) {
@@ -273,9 +269,6 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
 
 void replica_lost(struct shard *shard, struct partition partition) {
     struct storage *storage = &shard->options.storage;
-    if (MUTANT(LOSS_STAYS_INFORMED)) {
-        return;
-    }
     shard->replica->losses[partition.value]++;
     shard->replica->is_lost[partition.value] = true;
     heads_clear(shard);
@@ -329,7 +322,7 @@ bool replica_is_informed(const struct shard *shard, const struct keyspace *keysp
         informed_is_withheld(shard, partition)) {
         return false;
     }
-    if (informed_has_met_all(shard, partition) || MUTANT(UNINFORMED_ANSWERS)) {
+    if (informed_has_met_all(shard, partition)) {
         return true;
     }
     return !shard->options.is_refilling && !shard->replica->is_lost[partition.value] &&
@@ -403,7 +396,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
         shard->up.record_dropped(shard, key);
     }
     object = object->collection != NULL ? collections_before_store(shard, object) : object;
-    if (shard->has_watchers && family == STORAGE_OBJECTS && !(MUTANT(MERGE_IS_SILENT) && waiting == NULL)) {
+    if (shard->has_watchers && family == STORAGE_OBJECTS) {
         shard->up.storing(shard, partition, key, copy, object);
     }
     absences_on_store(shard, key, object);
@@ -439,11 +432,8 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     if (family == STORAGE_HINTS && status != STORAGE_ERROR) {
         hint_count_stored(shard, partition, &owners, is_new);
     }
-    bool forgets = MUTANT(TREE_FORGETS_MERGES) && (waiting == NULL || !waiting->is_own);
     if (family == STORAGE_OBJECTS && status != STORAGE_ERROR) {
         due_replaced(shard, partition, change.was, change.is);
-    }
-    if (family == STORAGE_OBJECTS && status != STORAGE_ERROR && !forgets) {
         index_written(shard, partition, key, copy, object, change);
     } else {
         heads_drop(shard, key);

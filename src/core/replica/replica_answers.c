@@ -145,17 +145,6 @@ static bool evicts_outside_cache(const struct shard *shard, struct view key, con
            !keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key));
 }
 
-/* The planted bug of sending the put instead of the stamped object: this replica makes a dot of its own for it. */
-static struct object stamp_here(struct shard *shard, const struct copy *copy, const struct object *incoming) {
-    const struct value *value = object_latest(incoming);
-    if (value == NULL) {
-        return *incoming;
-    }
-    struct stamp stamp = {.dot = {rng_next(&shard->rng) | 1, 1}, .time = value->time, .mark = incoming->mark};
-    struct value again = *value;
-    return object_put(&copy->object, &copy->object.context, &stamp, &again, CONFLICT_SIBLINGS, &shard->scratch);
-}
-
 /* A hint keeps the label that it came under; what an owner holds has none. */
 static uint64_t mark_of(const struct message_put *put) {
     return (put->flags & PUT_HINT) != 0 ? put->fence : LABEL_FIRST;
@@ -256,9 +245,6 @@ static void put_store(struct shard *shard, const struct source *source, const st
     if (MUTANT(HINT_DROPPED) && (put->flags & PUT_HINT) != 0) {
         answer_put(shard, source, put->request, ANSWER_STORED, false, (struct view){0});
         return;
-    }
-    if (MUTANT(REPAIR_OVERWRITES) && (put->flags & PUT_REPAIR) != 0 && merged.collection == NULL) {
-        merged = *incoming;
     }
     /* A hint that is handed off and a committed intent are taken in any case, or no epoch would pass. */
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
@@ -388,10 +374,6 @@ static void take_put(struct shard *shard, const struct source *source, const str
         turn_down(shard, source, &put, ANSWER_REFUSED);
         return;
     }
-    if (MUTANT(REFUSE_FAR_TIME) && hybrid_time_wall(incoming.context.greatest).ms > shard_wall(shard).ms + 20) {
-        answer_put(shard, source, put.request, ANSWER_STORED, false, (struct view){0});
-        return;
-    }
     if (is_flushed_away(shard, put.key, &incoming) || evicts_outside_cache(shard, put.key, &incoming)) {
         answer_put(shard, source, put.request, ANSWER_STORED, false, (struct view){0});
         return;
@@ -427,9 +409,6 @@ static void take_put(struct shard *shard, const struct source *source, const str
         catch_up_after(shard, source, &put, &incoming, &merge);
     } else {
         shard->replica->puts++;
-        if (MUTANT(FORWARD_UNSTAMPED) && (put.flags & PUT_REPAIR) == 0) {
-            incoming = stamp_here(shard, &copy, &incoming);
-        }
         merge.is_changed = replica_merged(shard, put.key, &copy, &incoming, &merge.object);
         put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);
     }
@@ -656,9 +635,7 @@ static bool answer_by_record(struct shard *shard, const struct message_read *rea
         return false;
     }
     answer->status = ANSWER_FAILED;
-    bool is_unreadable = status == STORAGE_ERROR || status == STORAGE_DAMAGED;
-    bool is_absent = status == STORAGE_ABSENT || (is_unreadable && MUTANT(ERROR_IS_ABSENCE));
-    if (is_absent) {
+    if (status == STORAGE_ABSENT) {
         answer->status = ANSWER_ABSENT;
         const uint64_t horizon = htole64(replica_horizon(shard, read->partition, read->key).value);
         answer->object =

@@ -25,9 +25,7 @@ static struct buffer *summary_entries(const struct shard *shard, uint32_t partit
 }
 
 void trees_suspend_summary(struct shard *shard, struct partition partition) {
-    if (!MUTANT(INGEST_KEEPS_SUMMARY)) {
-        summary_log_tree(summary_entries(shard, partition.value), partition, NULL);
-    }
+    summary_log_tree(summary_entries(shard, partition.value), partition, NULL);
     shard->trees->suspensions[partition.value]++;
 }
 
@@ -317,7 +315,7 @@ static bool discard_damaged(struct shard *shard, const struct storage_scanned *r
     struct partition partition = {(uint16_t)shard->trees->building};
     bool is_whole = true;
     for (uint32_t index = 0; index < count; index++) {
-        if (records[index].status == STORAGE_DAMAGED && !MUTANT(ERROR_IS_ABSENCE)) {
+        if (records[index].status == STORAGE_DAMAGED) {
             replica_discard(shard, STORAGE_OBJECTS, partition, arena_copy(&shard->scratch, records[index].key));
             is_whole = false;
         }

@@ -1,6 +1,5 @@
 #include "routing/old_formats.h"
 
-#include "base/mutant.h"
 #include "coordinator/lifecycle.h"
 #include "routing/router.h"
 #include "coordinator/router_choice.h"
@@ -34,8 +33,7 @@ static void await_conversion(struct shard *shard, struct request *request) {
 
 bool old_formats_intercept(struct shard *shard, struct request *request, const struct copy *copy) {
     bool is_paged = object_awaits_pages(&copy->object) || page_is(request->operation.key);
-    if (!is_paged || origin_has(&request->origin, REQUESTER_TAKES_PAGES) || needs_only_record(request) ||
-        MUTANT(PAGED_KEY_IS_SERVED)) {
+    if (!is_paged || origin_has(&request->origin, REQUESTER_TAKES_PAGES) || needs_only_record(request)) {
         return false;
     }
     if (request->write.round > 0) {

@@ -1,6 +1,5 @@
 #include "routing/read_batch.h"
 
-#include "base/mutant.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/participants.h"
@@ -417,8 +416,7 @@ static void take_verdicts(struct shard *shard, struct read_batch *batch, struct 
             peer_observe_latency(peer, waited_ns(shard, batch, read, replica));
             has_measured = true;
         }
-        bool is_confirmed = message->verdicts[i].is_confirmed || MUTANT(BATCH_IGNORES_VERDICT);
-        if (!is_confirmed || read->losses != shard->replica->losses[read->partition.value]) {
+        if (!message->verdicts[i].is_confirmed || read->losses != shard->replica->losses[read->partition.value]) {
             hand_over(shard, batch, read);
             continue;
         }

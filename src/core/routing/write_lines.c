@@ -1,6 +1,5 @@
 #include "routing/write_lines.h"
 
-#include "base/mutant.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
@@ -551,8 +550,7 @@ bool write_lines_count_own_copy(struct shard *shard, const struct waiting_write 
     if (write == NULL || (write->copies & (COPY_HERE | COPY_UNFIT)) != 0) {
         return false;
     }
-    const bool is_enough = (stored->informed || MUTANT(EARLY_REPLY_UNINFORMED)) &&
-                           (stored->kept.size == 0 || MUTANT(EARLY_REPLY_WITH_SIBLING));
+    const bool is_enough = stored->informed && stored->kept.size == 0;
     if (!is_enough || write->state != WRITE_SENT || write->ring != shard->ring ||
         (shard_now(shard).ns - write->news.ns) / NS_PER_US >= shard->slow_us) {
         write->copies |= COPY_UNFIT;

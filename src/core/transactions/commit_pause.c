@@ -1,6 +1,5 @@
 #include "transactions/commit_pause.h"
 
-#include "base/mutant.h"
 #include "consensus/open_lists.h"
 #include "replica/hint_count.h"
 #include "replica/redo_log.h"
@@ -26,7 +25,7 @@ static bool awaits_intents(struct shard *shard, enum poll_verb verb) {
     size_t count;
     const struct partition *partitions = open_lists_find(shard, &count);
     bool awaits_any = false;
-    for (size_t i = 0; i < count && !MUTANT(BACKUP_IGNORES_INTENTS); i++) {
+    for (size_t i = 0; i < count; i++) {
         const bool awaits =
             open_list_is_orphaned(shard, partitions[i]) || open_list_has_transaction(shard, partitions[i]);
         if (awaits && verb == POLL_PAUSE) {
@@ -51,7 +50,7 @@ struct commit_activity commit_pause_poll(struct shard *shard, enum poll_verb ver
     }
     return (struct commit_activity){
         .fingerprint = hash64(view_of(counts, sizeof(counts)), shard->options.run),
-        .is_committing = is_committing && !MUTANT(BACKUP_UNDRAINED),
+        .is_committing = is_committing,
     };
 }
 

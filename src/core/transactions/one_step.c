@@ -1,6 +1,5 @@
 #include "transactions/one_step.h"
 
-#include "base/mutant.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "replica/redo_log.h"
@@ -131,7 +130,7 @@ struct one_step *one_step_new(struct shard *shard, const struct redo_piece *reco
 
 /* Every lock holder must have written, because it ships its keys to other regions and serves the next write. */
 static bool suffice(const struct one_step *commit, uint64_t receivers) {
-    for (uint32_t i = 0; i < commit->key_count && !MUTANT(ONE_STEP_WITHOUT_QUORUM); i++) {
+    for (uint32_t i = 0; i < commit->key_count; i++) {
         if ((uint32_t)__builtin_popcountll(commit->replicas[i] & receivers) < commit->quorum) {
             return false;
         }

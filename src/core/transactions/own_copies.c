@@ -1,6 +1,5 @@
 #include "transactions/own_copies.h"
 
-#include "base/mutant.h"
 #include "orset/header.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
@@ -39,9 +38,9 @@ bool own_copy_lend_tree(struct shard *shard, struct partition partition, struct 
         own.collection == NULL) {
         return false;
     }
-    const bool is_equal = (own.collection->fingerprint == part->fingerprint || MUTANT(STALE_TREE_LENT)) &&
-                          own.collection->form == part->form && own.collection->flags == part->flags &&
-                          has_only_shared_state(shard, part) && has_only_shared_state(shard, own.collection);
+    const bool is_equal = own.collection->fingerprint == part->fingerprint && own.collection->form == part->form &&
+                          own.collection->flags == part->flags && has_only_shared_state(shard, part) &&
+                          has_only_shared_state(shard, own.collection);
     locked->collection = is_equal ? own.collection : part;
     return is_equal;
 }

@@ -51,8 +51,7 @@ static struct intent *find_intent(const struct leader *leader, enum intent_kind 
 
 /* The prepared intent must leave the stored list before the participant acknowledges the outcome. */
 static void resolve_committed(struct shard *shard, struct intent *prepared) {
-    leader_await_round(shard, leader_find(shard, prepared->partition),
-                       MUTANT(OUTCOME_UNSAVED) ? NEEDS_CONFIRM : NEEDS_ACCEPT, NULL);
+    leader_await_round(shard, leader_find(shard, prepared->partition), NEEDS_ACCEPT, NULL);
     intent_commit(shard, prepared);
 }
 
@@ -64,7 +63,7 @@ static void on_outcome(struct shard *shard, uint64_t id, const struct result *re
     intent->awaited = 0;
     if (result->outcome == OUTCOME_DONE && leader_serves(shard, intent->partition)) {
         resolve_committed(shard, intent);
-    } else if (result->outcome == OUTCOME_UNCHANGED || (MUTANT(PREPARED_EXPIRES) && result->outcome != OUTCOME_DONE)) {
+    } else if (result->outcome == OUTCOME_UNCHANGED) {
         intent_drop(shard, intent);
     }
 }
@@ -84,8 +83,7 @@ static void on_acknowledgement(struct shard *shard, uint64_t id, const struct re
         return;
     }
     record->has_failed_answer = record->has_failed_answer || result->outcome != OUTCOME_DONE;
-    if ((--record->awaited == 0 && !record->has_failed_answer) ||
-        (MUTANT(RECORD_DROPPED_EARLY) && result->outcome == OUTCOME_DONE)) {
+    if (--record->awaited == 0 && !record->has_failed_answer) {
         intent_drop(shard, record);
     }
 }
@@ -189,7 +187,7 @@ static struct request *find_lock(const struct shard *shard, struct partition par
     struct request *request = request_find(shard, id);
     const bool is_held = request != NULL && request->state == REQUEST_LOCKED && request_is_linearizable(request) &&
                          request->partition.value == partition.value &&
-                         (request->write.version.stamp.time.value == locked_at.value || MUTANT(LOCK_UNNAMED));
+                         request->write.version.stamp.time.value == locked_at.value;
     return is_held ? request : NULL;
 }
 
@@ -245,12 +243,8 @@ static void serve_question(struct shard *shard, struct question *question) {
     } else {
         struct request *lock = find_lock(shard, question->partition, transaction.lock, transaction.locked_at);
         const bool has_record = find_intent(leader, INTENT_RECORD, transaction) != NULL;
-        if (MUTANT(ABORT_UNCONFIRMED) && !has_record) {
-            answer(shard, question, OUTCOME_UNCHANGED);
-        } else {
-            answer_after_round(shard, question, has_record ? OUTCOME_DONE : OUTCOME_UNCHANGED);
-        }
-        if (lock != NULL && !MUTANT(QUERY_KEEPS_LOCKS)) {
+        answer_after_round(shard, question, has_record ? OUTCOME_DONE : OUTCOME_UNCHANGED);
+        if (lock != NULL) {
             request_leave(shard, lock);
         }
     }
@@ -416,15 +410,8 @@ static void prepare_or_commit(struct shard *shard, const struct two_phase_messag
     struct question *question = question_new(shard, message, partition, operation, origin);
     if (message->step == TWO_PHASE_COMMIT && message->participants.size > 0) {
         question->intent = add_record(shard, leader, message, locks.epoch);
-        if (MUTANT(OUTCOME_EARLY)) {
-            announce_commit(shard, intent_find(shard, question->intent));
-        }
     }
-    if (MUTANT(VOTE_BEFORE_ROUND) && message->step == TWO_PHASE_PREPARE) {
-        answer(shard, question, OUTCOME_DONE);
-    } else {
-        answer_after_round(shard, question, OUTCOME_DONE);
-    }
+    answer_after_round(shard, question, OUTCOME_DONE);
     for (size_t i = 0; i < locks.read_count && !message->keeps_locks; i++) {
         struct request *request = request_find(shard, locks.read[i]);
         if (request != NULL) {

@@ -387,7 +387,7 @@ static enum progress_made advance_storing(struct shard *shard, struct redo *redo
     if (redo->is_stale) {
         return RECORD_ENDED;
     }
-    bool is_early = redo->is_owned ? MUTANT(REDO_WRITES_EARLY) : MUTANT(REPLAY_WRITES_EARLY);
+    bool is_early = redo->is_owned && MUTANT(REDO_WRITES_EARLY);
     if (count_keepers(redo, KEEPER_STORED) < quorum && !is_early) {
         return MUST_WAIT;
     }

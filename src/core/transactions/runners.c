@@ -1,7 +1,6 @@
 #include "transactions/runners.h"
 
 #include "base/fiber.h"
-#include "base/mutant.h"
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
 #include "wire/limit_errors.h"
@@ -90,7 +89,7 @@ void core_visit_long_runs(struct shard *shard, const struct program *program,
     const struct list *busy = &shard->runners->busy;
     LIST_FOR_EACH (struct runner, runner, link, busy) {
         if (runner->execution.run.program == program && runner->ran_ns >= LONG_RUN_MS * NS_PER_MS &&
-            (!transaction_is_shared(runner->execution.run.job.operation) || MUTANT(KILL_HITS_GROUP))) {
+            !transaction_is_shared(runner->execution.run.job.operation)) {
             const char *error = visit(context, runner->execution.run.state, runner->ran_ns / NS_PER_MS);
             if (runner->error == NULL && error != NULL) {
                 runner->error = error;

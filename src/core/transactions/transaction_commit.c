@@ -1,6 +1,5 @@
 #include "transactions/transaction_commit.h"
 
-#include "base/mutant.h"
 #include "coordinator/commit.h"
 #include "routing/router.h"
 #include "coordinator/write_leases.h"
@@ -506,10 +505,6 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
 
 /* Messages are published only once the commit is certain. */
 static enum commit_state advance_linearizable(struct shard *shard, struct transaction *transaction) {
-    if (MUTANT(PUBLISH_BEFORE_COMMIT) && transaction->published.size > 0) {
-        send_messages(shard, transaction);
-        return COMMIT_UNDER_WAY;
-    }
     const enum commit_state state = two_phase_advance(shard, transaction);
     if (state == COMMIT_DONE && transaction->published.size > 0) {
         transaction->commit.has_published = true;

@@ -1,6 +1,5 @@
 #include "transactions/transaction_group.h"
 
-#include "base/mutant.h"
 #include "shared/shard_state.h"
 #include "transactions/execution.h"
 
@@ -13,7 +12,7 @@ struct script_message group_member_message(const struct group_member *member, st
 
 uint32_t group_member_left_ms(const struct shard *shard, const struct group_member *member) {
     const uint64_t now_ns = shard_now(shard).ns;
-    if (member->operation.transaction.is_throttled || MUTANT(QUEUE_STOPS_DEADLINE)) {
+    if (member->operation.transaction.is_throttled) {
         return member->operation.deadline_ms;
     }
     return now_ns < member->deadline.ns ? (uint32_t)((member->deadline.ns - now_ns) / NS_PER_MS) : 0;
@@ -30,9 +29,7 @@ static void add_demands(const struct shard *shard, struct operation *shared, con
     shared->flags &= own->flags;
     shared->transaction.is_impatient |= own->transaction.is_impatient;
     shared->write_quorum = shared->write_quorum == own->write_quorum ? own->write_quorum : 0;
-    if (!MUTANT(GROUP_HAS_ONE_FOOTPRINT)) {
-        shared->footprint = shared->footprint != 0 && own->footprint != 0 ? shared->footprint | own->footprint : 0;
-    }
+    shared->footprint = shared->footprint != 0 && own->footprint != 0 ? shared->footprint | own->footprint : 0;
 }
 
 struct operation group_operation(struct shard *shard, const struct transaction_group *group) {
@@ -66,7 +63,7 @@ static uint64_t brief_run_ns(const struct shard *shard) {
 
 bool group_has_slow_member(const struct shard *shard, const struct operation *operation, uint64_t ran_ns) {
     return transaction_must_be_brief(operation) && operation->transaction.group->running != NULL &&
-           ran_ns > 2 * brief_run_ns(shard) && !MUTANT(GROUP_KEEPS_SLOW_MEMBER);
+           ran_ns > 2 * brief_run_ns(shard);
 }
 
 bool execution_count_once(struct execution *execution) {
@@ -92,9 +89,7 @@ static bool run_member(struct execution *execution, struct group_member *member)
     execution->run.steps = STEPS_NEVER;
     execution_call_program(execution, &member->operation, &message);
     member->has_effect = effect_bytes(execution) > effects_before;
-    if (!MUTANT(GROUP_PASSES_BLOCKED)) {
-        execution_serve_blocked(execution);
-    }
+    execution_serve_blocked(execution);
     const size_t reply_bytes = buffer_size(&execution->reply);
     return execution_goes_on(execution) &&
            execution_reserve(execution, reply_bytes > member->operation.value.size ? reply_bytes : 0);

@@ -1,6 +1,5 @@
 #include "transactions/transaction_queue.h"
 
-#include "base/mutant.h"
 #include "coordinator/large_writes.h"
 #include "routing/router.h"
 #include "shared/kept_operation.h"
@@ -234,9 +233,9 @@ static void count_failure(struct transaction_group *group) {
 
 static bool is_answered_by(const struct group_member *member, enum outcome outcome, const struct reader *replies) {
     if (outcome == OUTCOME_INDOUBT) {
-        return member->has_effect && !MUTANT(GROUP_REPEATED_IN_DOUBT);
+        return member->has_effect;
     }
-    return outcome == OUTCOME_DONE ? reader_left(replies) > 0 : MUTANT(GROUP_SHARES_REFUSAL);
+    return outcome == OUTCOME_DONE && reader_left(replies) > 0;
 }
 
 /* The group holds its keys back until the end, so that an answered client's next transaction passes no member. */

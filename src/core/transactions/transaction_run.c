@@ -11,7 +11,6 @@
 #include "transactions/transfer.h"
 #include "transactions/two_phase.h"
 #include "transactions/own_copies.h"
-#include "base/mutant.h"
 #include "coordinator/locks.h"
 #include "replica/collection_work.h"
 #include "replica/replica.h"
@@ -273,7 +272,7 @@ static bool prepare_commit(struct transaction_run *run) {
 static void run_job(void *argument) {
     struct transaction_run *run = argument;
     bool is_done = execution_run_program(&run->runner->execution) == EXECUTION_DONE;
-    if (is_rehearsal(run) && !MUTANT(REHEARSAL_COUNTS)) {
+    if (is_rehearsal(run)) {
         run->transaction->rehearsals++;
         run->state = RUN_MUST_REPEAT;
     }

@@ -1,6 +1,5 @@
 #include "transactions/transactions.h"
 
-#include "base/mutant.h"
 #include "coordinator/consistency.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
@@ -356,8 +355,7 @@ static void lock_again(struct shard *shard, struct transaction *transaction) {
 
 /* A key that only a rehearsal has used may be unavailable, too large, or of another consistency. */
 static void blame_guesses(const struct shard *shard, struct transaction *transaction) {
-    if (transaction->guesses == GUESSES_MADE && transaction_has_time_to_commit(shard, transaction) &&
-        !MUTANT(GUESS_FAILS_SCRIPT)) {
+    if (transaction->guesses == GUESSES_MADE && transaction_has_time_to_commit(shard, transaction)) {
         transaction->guesses = GUESSES_FAILED;
     }
 }
@@ -469,8 +467,7 @@ static void finish_run(struct shard *shard, struct transaction *transaction) {
     }
     drop_transfer(transaction); /* of an earlier attempt, when the source was larger */
     transaction->published = blob_copy(&shard->blobs, buffer_view(&execution->published));
-    if (execution->run.written_bytes == 0 && transaction->published.size == 0 &&
-        (!transaction->is_linearizable || MUTANT(READS_NOT_CONFIRMED))) {
+    if (execution->run.written_bytes == 0 && transaction->published.size == 0 && !transaction->is_linearizable) {
         end_done(shard, transaction);
     } else {
         transaction_run_end(transaction);

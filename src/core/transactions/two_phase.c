@@ -139,8 +139,7 @@ static void send_step(struct shard *shard, struct transaction_key *first, enum t
     const struct instant until = lock_leases_commit_deadline(transaction);
     const uint32_t left_ms =
         until.ns > shard_now(shard).ns ? (uint32_t)((until.ns - shard_now(shard).ns) / NS_PER_MS) : 0;
-    const bool is_notice = step == TWO_PHASE_ABORT || step == TWO_PHASE_RELEASE ||
-                           (MUTANT(COMMIT_EARLY) && step == TWO_PHASE_PREPARE && transaction->awaited > 0);
+    const bool is_notice = step == TWO_PHASE_ABORT || step == TWO_PHASE_RELEASE;
     struct buffer encoded = {0};
     encode_step(shard, first, step, &encoded);
     const uint32_t pace_ms = 2 * (uint32_t)progress_pace_ms(buffer_size(&encoded));
@@ -171,8 +170,7 @@ static enum commit_state prepare(struct shard *shard, struct transaction *transa
     transaction->commit.two_phase = TWO_PHASE_PREPARING;
     for (struct transaction_key *first = next_partition(transaction, NULL); first != NULL;
          first = next_partition(transaction, first)) {
-        if (first != transaction->commit.primary &&
-            !(MUTANT(READS_NOT_VOTED) && written_bytes(first) == 0 && transaction->commit.primary != NULL)) {
+        if (first != transaction->commit.primary) {
             send_step(shard, first, TWO_PHASE_PREPARE);
         }
     }
@@ -194,9 +192,6 @@ static enum commit_state abort_all(struct shard *shard, struct transaction *tran
 enum commit_state two_phase_advance(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     if (transaction->is_in_doubt) {
-        if (MUTANT(ABORT_IN_DOUBT)) {
-            (void)abort_all(shard, transaction);
-        }
         return COMMIT_IN_DOUBT;
     }
     if (commit->two_phase != TWO_PHASE_DONE && (transaction->must_restart || transaction->failure != OUTCOME_DONE)) {
