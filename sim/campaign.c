@@ -82,7 +82,7 @@ static void print_replay(const struct run_options *options) {
     printf(" --clients %u --rate %llu --time %llus", options->client_count,
            (unsigned long long)options->operations_per_s, (unsigned long long)(options->time_ns / 1000000000));
     print_workload(options);
-    printf("%s", options->is_quiet_network ? " --no-faults" : "");
+    printf("%s", options->has_planned_work ? " --planned" : options->is_quiet_network ? " --no-faults" : "");
     name_list_print(&fault_names, options->faults);
     printf("%s", options->has_regions ? " --regions" : "");
     name_list_print(&region_fault_names, options->region_faults);

@@ -77,6 +77,7 @@ struct node {
     struct keyspace_table birth_keyspaces; /* version 0: none was kept */
     bool is_up;
     bool is_paused;
+    bool is_restarting; /* stopping or down, as sim/planned_work.h has planned */
     bool memory_is_short;
     bool disk_is_full; /* these four are set by sim/machine_faults.h */
     uint64_t disk_delay_ns;
@@ -84,9 +85,10 @@ struct node {
     struct instant repaired;
     bool refuses_clients; /* open connections stay */
     struct memory_budget memory_budget;
-    struct instant started;  /* last */
-    struct instant resumed;  /* when its last pause ended */
-    struct instant relieved; /* when its memory was short last, and is not any more */
+    struct instant started;   /* last */
+    struct instant recovered; /* its last start after a fault */
+    struct instant resumed;   /* when its last pause ended */
+    struct instant relieved;  /* when its memory was short last, and is not any more */
     uint64_t run;
     uint64_t runs;           /* times it was started */
     uint16_t protocol;       /* the latest that it speaks, since then */
@@ -214,6 +216,8 @@ void node_crash(struct node *node, size_t keep);
 /* Tells its peers that it takes no more requests; node_stop() follows. */
 void node_leave(struct node *node);
 bool node_has_left(const struct node *node);
+/* Whether it would pass the readiness probe. */
+bool node_passes_probe(const struct node *node);
 /* Stops cleanly: what was written is durable, and the next start knows. */
 void node_stop(struct node *node);
 /* While it is down: it starts elsewhere, and nobody is told. */

@@ -1,7 +1,7 @@
 #include "sim/isolation.h"
 
 #include "coordinator/region_choice.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
 #include "sim/recent_faults.h"

@@ -34,6 +34,7 @@ static const char *const usage_text =
     "  --faults A,B     enable only these fault classes; the summary of --seeds lists their names\n"
     "  --many-faults    inject faults eight times as often\n"
     "  --no-faults      inject no faults\n"
+    "  --planned        no faults, but rolling restarts and membership changes, which excuse nothing\n"
     "  --outage         crash some nodes at the end, and check that the others keep serving (1/2)\n"
     "  --reconfigure    change a node's number of shards at each start, and move members between zones\n"
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
@@ -136,6 +137,7 @@ enum option_code {
     OPTION_RATE,
     OPTION_TIME,
     OPTION_NO_FAULTS,
+    OPTION_PLANNED,
     OPTION_FAULTS,
     OPTION_FIELD_TTLS,
     OPTION_HASHES,
@@ -197,6 +199,7 @@ static const struct option long_options[] = {
     {"clients", required_argument, NULL, OPTION_CLIENTS},
     {"rate", required_argument, NULL, OPTION_RATE},
     {"time", required_argument, NULL, OPTION_TIME},
+    {"planned", no_argument, NULL, OPTION_PLANNED},
     {"no-faults", no_argument, NULL, OPTION_NO_FAULTS},
     {"field-ttls", no_argument, NULL, OPTION_FIELD_TTLS},
     {"hashes", no_argument, NULL, OPTION_HASHES},
@@ -418,6 +421,8 @@ static const char *take_option(struct command *command, int option, const char *
         command->has_seeds = true;
         return NULL;
     case OPTION_NO_FAULTS:
+    case OPTION_PLANNED:
+        run->has_planned_work |= option == OPTION_PLANNED;
         run->is_quiet_network = true;
         return NULL;
     case OPTION_REGIONS:
@@ -473,6 +478,34 @@ static int list_mutants(void) {
     return EXIT_SUCCESS;
 }
 
+/* Returns NULL if the options can be used together. */
+static const char *find_conflict(const struct run_options *run) {
+    if (run->has_regions && run->node_count != 0) {
+        return "--regions cannot be used with --nodes";
+    }
+    if (run_has_features(run) && (run->region_faults & ~REGION_FAULT_BIT(WIPE)) >= REGION_FAULT_BIT(ADD)) {
+        return "features cannot be used with the region faults add, remove and lose";
+    }
+    if (run->serial_workloads != 0 && (run->has_regions || run->has_upgrade || run->is_combined || run->is_cache ||
+                                       run->checks_events || run->faults != 0)) {
+        return "--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events";
+    }
+    if (run_has_linearizable_keys(run) && run->reads_one) {
+        return "--linearizable, --dynamodb, --recovery and --bad-machines cannot be used with --read-one";
+    }
+    if (run->has_bad_machines && (run->has_regions || run->is_combined || run->has_one_replica)) {
+        return "--bad-machines needs one region with three replicas, and cannot be used with --combined";
+    }
+    if (run->has_planned_work && (run->has_regions || run->has_upgrade || run->is_combined || run->reads_one ||
+                                  run->has_one_replica || (run_has_features(run) && run->serial_workloads == 0))) {
+        return "--planned needs one region and release, the default quorums, and no feature but --serial";
+    }
+    if (run->switches == SWITCHES_SOME && (!run->is_linearizable || run->serial_workloads != 0)) {
+        return "--switches needs --linearizable, and cannot be used with --serial";
+    }
+    return NULL;
+}
+
 int main(int count, char **arguments) {
     struct command command = {.campaign = {.from = 1,
                                            .jobs = 0,
@@ -500,28 +533,9 @@ int main(int count, char **arguments) {
     if (optind < count) {
         return usage_error("unexpected argument", arguments[optind]);
     }
-    const struct run_options *run = &command.campaign.run;
-    if (run->has_regions && run->node_count != 0) {
-        return usage_error("--regions cannot be used with --nodes", NULL);
-    }
-    if (run_has_features(run) && (run->region_faults & ~REGION_FAULT_BIT(WIPE)) >= REGION_FAULT_BIT(ADD)) {
-        return usage_error("features cannot be used with the region faults add, remove and lose", NULL);
-    }
-    if (run->serial_workloads != 0 && (run->has_regions || run->has_upgrade || run->is_combined || run->is_cache ||
-                                       run->checks_events || run->faults != 0)) {
-        return usage_error("--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events",
-                           NULL);
-    }
-    if (run_has_linearizable_keys(run) && run->reads_one) {
-        return usage_error("--linearizable, --dynamodb, --recovery and --bad-machines cannot be used with --read-one",
-                           NULL);
-    }
-    if (run->has_bad_machines && (run->has_regions || run->is_combined || run->has_one_replica)) {
-        return usage_error("--bad-machines needs one region with three replicas, and cannot be used with --combined",
-                           NULL);
-    }
-    if (run->switches == SWITCHES_SOME && (!run->is_linearizable || run->serial_workloads != 0)) {
-        return usage_error("--switches needs --linearizable, and cannot be used with --serial", NULL);
+    const char *conflict = find_conflict(&command.campaign.run);
+    if (conflict != NULL) {
+        return usage_error(conflict, NULL);
     }
     if (command.helps) {
         printf("%s%s%s", usage_text, features_text, running_text);

@@ -36,6 +36,7 @@ enum trait {
     MANY_FLUSHES = 1 << 3,
     CALM = 1 << 4,
     ALL_COMMANDS = 1 << 5,
+    PLANNED = 1 << 6,
 };
 
 #define MISSED_WRITES (FAULT_BIT(LOSS) | FAULT_BIT(PARTITION) | FAULT_BIT(CRASH))
@@ -64,6 +65,7 @@ static const struct mutant_run {
     [MUTANT_MEMBER_UNWRITTEN] = {1, ELEMENTS, NO_FAULTS, 3, 0},
     [MUTANT_SCORE_IS_SET] = {1, ELEMENTS, NO_FAULTS, 3, 0},
     [MUTANT_KEY_UNHELD] = {3, TRANSACTIONS, NO_FAULTS, 5, STRICT},
+    [MUTANT_NO_HANDOVER] = {1, SERIAL_ORDER, NO_FAULTS, 3, PLANNED},
     [MUTANT_READS_UNCHECKED] = {1, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_PIPELINE_OVERLAPS] = {2, SERIAL_ORDER, NO_FAULTS, 3, 0},
     [MUTANT_PUBLISH_AFTER_UNLOCK] = {35, SERIAL_LINEARIZABLE, NO_FAULTS, 3, 0},
@@ -154,6 +156,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_strict_quorums = (row->traits & STRICT) != 0;
     run.has_frequent_faults = (row->traits & MANY_FAULTS) != 0;
     run.has_frequent_flushes = (row->traits & MANY_FLUSHES) != 0;
+    run.has_planned_work = (row->traits & PLANNED) != 0;
     run.is_quiet_network = row->faults == NO_FAULTS;
     run.faults = run.is_quiet_network ? 0 : row->faults;
     run.is_basic = workload != OUTAGE && (row->traits & ALL_COMMANDS) == 0;

@@ -15,6 +15,7 @@
     X(EVENT_OF_FAILED_WRITE, "event-of-failed-write", "a write that was refused publishes its events")                 \
     X(EXPIRY_REPEATED, "expiry-repeated", "a write over an expired key announces the expiry again")                    \
     X(EXPIRY_PROGRESS_IGNORED, "expiry-progress-ignored", "a new announcer does not resume where the last one was")    \
+    X(NO_HANDOVER, "no-handover", "a request does not wait for the former coordinator")                                \
     X(READS_UNCHECKED, "reads-unchecked", "overlapping reads are not repeated after a recent write")                   \
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
     X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \

@@ -1,6 +1,7 @@
 #include "sim/cluster.h"
 
 #include "base/mutant.h"
+#include "core/health.h"
 #include "core/shard.h"
 #include "links/lane.h"
 #include "members/roster.h"
@@ -591,6 +592,10 @@ void node_start(struct node *node) {
     ENSURE(!node->is_up);
     node->runs++;
     node->started = node->cluster->world->now;
+    /* The nodes of a new cluster get clients before they have connected. A node that joins later owns nothing yet. */
+    const bool is_planned = node->runs > 1 ? node->is_restarting : node->index >= node->cluster->options.node_count;
+    node->recovered = is_planned ? node->recovered : node->started;
+    node->is_restarting = false;
     node->run = rng_next(&node->cluster->rng) | 1;
     node->is_up = true;
     node->is_paused = false;
@@ -705,6 +710,14 @@ void node_leave(struct node *node) {
         shard_leave(node->shards[index].shard, node_moment(node));
         turn_end(&node->shards[index]);
     }
+}
+
+bool node_passes_probe(const struct node *node) {
+    bool passes = node->is_up;
+    for (uint32_t i = 0; passes && i < node->shard_count; i++) {
+        passes = shard_health(node->shards[i].shard).readiness == READINESS_READY;
+    }
+    return passes;
 }
 
 bool node_has_left(const struct node *node) {

@@ -49,7 +49,7 @@ static bool one_in(const struct run_options *options, uint64_t number, uint64_t 
 
 static void draw_beyond_basic(const struct run_options *options, struct run_plan *plan) {
     const uint64_t quorums = draw(options->seed, DRAW_QUORUMS, 8);
-    bool are_quorums_given = options->reads_one || options->has_one_replica;
+    bool are_quorums_given = options->reads_one || options->has_one_replica || options->has_planned_work;
     plan->has_all_commands = true;
     plan->reads_one = plan->reads_one || (!are_quorums_given && quorums == 0);
     plan->replica_count = !are_quorums_given && quorums == 1 ? 1 : plan->replica_count;

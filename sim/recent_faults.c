@@ -3,6 +3,7 @@
 #include "links/clocks.h"
 #include "shared/shard_state.h"
 #include "sim/machine_faults.h"
+#include "wire/claim_message.h"
 
 /* A node refuses to coordinate only when its clock is much further off. */
 enum { HARMLESS_SKEW_MS = 20000 };
@@ -29,12 +30,21 @@ static bool has_fault_now(const struct cluster *cluster) {
     const struct clock_range clocks = cluster_clocks(cluster);
     bool has_fault = network->loss_per_million != 0 || network->tail_per_million != 0 ||
                      network->break_per_million != 0 || cluster->disk.slow_per_million != 0 ||
-                     cluster->disk.read_error_per_million != 0 || ring_phase(cluster->ring) != RING_REST ||
+                     cluster->disk.read_error_per_million != 0 ||
                      clocks.fastest_ms > clocks.slowest_ms + HARMLESS_SKEW_MS;
     for (const struct node *node = cluster->nodes; !has_fault && node < cluster->nodes + cluster->node_count; node++) {
-        has_fault = node_takes_part(node) && node_is_faulty(node);
+        has_fault = node_takes_part(node) && !node->is_restarting && node_is_faulty(node);
     }
     return has_fault;
+}
+
+/* An old node keeps its own bugs (G20), and release 0.5.0 hands partitions over with a time limit. */
+static bool has_old_release(const struct cluster *cluster) {
+    bool has_old = false;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        has_old = has_old || (node->is_up && node->protocol < PROTOCOL_WITH_CLAIMS);
+    }
+    return has_old;
 }
 
 static struct instant later(struct instant a, struct instant b) {
@@ -45,11 +55,13 @@ bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     const struct instant now = cluster->world->now;
     struct instant last = history->last_fault;
     /* A fault or a membership change may begin and end between two calls. */
-    if (has_fault_now(cluster) || history->ring_version != ring_version(cluster->ring)) {
+    const bool has_moved =
+        ring_phase(cluster->ring) != RING_REST || history->ring_version != ring_version(cluster->ring);
+    if (has_fault_now(cluster) || (has_moved && has_old_release(cluster))) {
         last = now;
     }
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        last = later(later(last, later(node->started, node->repaired)), later(node->resumed, node->relieved));
+        last = later(later(last, later(node->recovered, node->repaired)), later(node->resumed, node->relieved));
     }
     history->ring_version = ring_version(cluster->ring);
     history->last_fault = later(last, cluster->network.last_wait);

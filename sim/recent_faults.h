@@ -1,7 +1,8 @@
 /* Whether the simulator has given the nodes a reason to misjudge each other.
  *
  * Some excuses follow from what a node says, such as that a peer is unreachable. A bug that makes the node say so would
- * excuse its own results. Such an excuse therefore also needs a recent fault, start or membership change. */
+ * excuse its own results. Such an excuse therefore also needs a recent fault. A membership change or a planned
+ * restart (sim/planned_work.h) is none. The fault class `stop` is one, because its stops overlap and are cut short. */
 #ifndef GRAMME_SIM_RECENT_FAULTS_H
 #define GRAMME_SIM_RECENT_FAULTS_H
 

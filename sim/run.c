@@ -8,6 +8,8 @@
 #include "sim/final.h"
 #include "sim/old_pages.h"
 #include "sim/outage.h"
+#include "sim/planned_work.h"
+#include "sim/recent_faults.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/play/play.h"
 #include "sim/queues.h"
@@ -47,9 +49,9 @@ static void init_cluster(struct run *run, const struct run_options *options) {
     }
     cluster_init(&run->cluster, &run->world, cluster, &keyspaces, rng_split(&run->rng));
     /* Only the simplest runs change protocols at every start. The others have their turn with --upgrade. */
-    run->cluster.mixes_protocols = run->cluster.mixes_protocols && plan->hashes == HASHES_NONE &&
-                                   !plan->has_transactions && plan->scenarios == 0 && !plan->has_upgrade &&
-                                   !plan->has_bank && !plan->has_groups && !options->has_regions;
+    run->cluster.mixes_protocols = run->cluster.mixes_protocols && !options->has_planned_work &&
+                                   plan->hashes == HASHES_NONE && !plan->has_transactions && plan->scenarios == 0 &&
+                                   !plan->has_upgrade && !plan->has_bank && !plan->has_groups && !options->has_regions;
     run->cluster.reconfigures = options->reconfigures;
     run_watch_cluster(run);
 }
@@ -437,6 +439,20 @@ static void converge(struct run *run, struct run_result *result) {
     run_check_repairs(run, repairs_before, let_go_before);
 }
 
+static void pass_main_phase(struct run *run, const struct run_options *options, struct run_result *result) {
+    if (run->regions != NULL) {
+        region_run_faults(run->regions, options->time_ns);
+    } else if (options->has_planned_work) {
+        pass(run, FAULT_RECOVERY_MS * NS_PER_MS); /* until the first start excuses nothing */
+        const char *violation = planned_work_run(&run->nemesis, options->time_ns, false);
+        if (violation != NULL) {
+            fail(run, result, violation);
+        }
+    } else {
+        pass(run, options->time_ns);
+    }
+}
+
 static void run_workloads(const struct run_options *options, struct run_result *ret_result) {
     struct run *run = calloc(1, sizeof(*run));
     ENSURE(run != NULL);
@@ -470,11 +486,7 @@ static void run_workloads(const struct run_options *options, struct run_result *
         ambush_start(&run->ambush, &run->nemesis, &run->history, options->seed);
     }
     bank_backups_start(run, options);
-    if (run->regions != NULL) {
-        region_run_faults(run->regions, options->time_ns);
-    } else {
-        pass(run, options->time_ns);
-    }
+    pass_main_phase(run, options, ret_result);
     bank_backups_wind_down(run);
     if (!run->world.failed) {
         heal(run, ret_result);

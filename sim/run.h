@@ -38,6 +38,7 @@ struct run_options {
     uint64_t time_ns;
     const char *trace_path; /* NULL: none; "-": standard output */
     bool is_quiet_network;  /* no faults at all */
+    bool has_planned_work;  /* sim/planned_work.h; implies `is_quiet_network` */
     uint32_t faults;        /* these classes and no others; 0: drawn */
     bool reads_one;         /* R is 1 and W is N: much ends within the step in which it began */
     bool has_one_replica;   /* N is 1 */

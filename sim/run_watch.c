@@ -181,15 +181,11 @@ static void note_fallback(struct run *run, const struct node *node, struct view 
     }
 }
 
-/* G15: nobody else would take it. G21: another may hold the key since the node has said that it leaves. */
-static void check_stamped(struct run *run, const struct shard *shard, const struct trace_record *record) {
+/* G15: nobody else would take it. */
+static void check_stamped(struct run *run, const struct trace_record *record) {
     if (!object_is_whole(record->object)) {
         run_report(run, "G15 key %.*s: what is written has a value whose bytes are not those of its hash",
                    (int)record->key.size, (const char *)record->key.data);
-    }
-    if (shard->is_leaving && history_find_key(&run->history, record->key)->part == PART_PAIR) {
-        run_report(run, "G21 key %.*s: a node that leaves writes it for a transaction", (int)record->key.size,
-                   (const char *)record->key.data);
     }
 }
 
@@ -254,7 +250,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     } else if (record->kind == TRACE_STORED) {
         note_fallback(run, node, record->key);
     } else if (record->kind == TRACE_STAMPED) {
-        check_stamped(run, shard->shard, record);
+        check_stamped(run, record);
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
     } else if (record->kind == TRACE_LET_GO) {

@@ -4,6 +4,7 @@
 #include "regions/shipping.h"
 #include "sim/divergence.h"
 #include "sim/features/majority_loss.h"
+#include "sim/planned_work.h"
 #include "sim/regions/disk_loss.h"
 #include "sim/trace_line.h"
 #include "wire/vote_message.h"
@@ -298,6 +299,10 @@ static void run_without_faults(struct feature_run *run) {
 }
 
 static void inject_faults(struct feature_run *run) {
+    if (run->options->has_planned_work) {
+        feature_run_fail(run, planned_work_run(&run->nemesis, run->options->time_ns, true));
+        return;
+    }
     if (run->options->has_upgrade) {
         upgrades_start(&run->upgrades, &run->nemesis, run->options->time_ns, run->options->seed);
     }

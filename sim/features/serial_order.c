@@ -4,6 +4,7 @@
  * shards send random calls on new keys, and two more listen to a channel. When all have finished, one connection reads
  * every key. The round's history must then have a serial order (sim/serial/search.h). */
 #include "sim/features/feature_run.h"
+#include "sim/planned_work.h"
 #include "sim/serial/requests.h"
 
 #include <stdarg.h>
@@ -84,7 +85,10 @@ static void on_ended(struct sim_session *session) {
 static void open_connection(struct serial_run *serial, struct connection_state *connection,
                             void (*received)(struct sim_session *session, struct view bytes)) {
     struct feature_run *run = serial->run;
-    struct node *node = &run->cluster.nodes[rng_below(&run->rng, run->cluster.options.node_count)];
+    struct node *node;
+    do {
+        node = &run->cluster.nodes[rng_below(&run->rng, run->cluster.node_count)];
+    } while (!planned_work_spares(node));
     connection->serial = serial;
     connection->session = (struct sim_session){.received = received, .ended = on_ended, .client = connection};
     const bool is_open = node_session_open(node, (uint32_t)rng_below(&run->rng, SIM_SHARDS_MOST), &connection->session);
@@ -435,6 +439,9 @@ static void configure(struct feature_run *run, void *state) {
     /* The checker has no excuses, so the clients send only what the settings promise to keep in order. */
     if (run->cluster_options.ordering != ORDERING_STRICT) {
         serial->source.workloads &= ~(1U << SERIAL_BLOCKING);
+    }
+    if (run->options->has_planned_work) {
+        serial->source.workloads &= ~(1U << SERIAL_BLOCKING | 1U << SERIAL_PUBSUB);
     }
     if (run->plan.reads_one) {
         serial->source.workloads &= ~(1U << SERIAL_READS | 1U << SERIAL_MULTI_KEY);

@@ -225,25 +225,17 @@ static void expect_not_ready(struct player *player, struct node *node) {
     }
 }
 
-static bool passes_probe(const struct node *node) {
-    bool passes = node->is_up;
-    for (uint32_t i = 0; passes && i < node->shard_count; i++) {
-        passes = shard_health(node->shards[i].shard).readiness == READINESS_READY;
-    }
-    return passes;
-}
-
 static void await_caught_up(struct player *player, struct node *node) {
-    for (uint64_t waited_ms = 0; waited_ms < PLAY_PATIENCE_MS && !passes_probe(node); waited_ms++) {
+    for (uint64_t waited_ms = 0; waited_ms < PLAY_PATIENCE_MS && !node_passes_probe(node); waited_ms++) {
         play_pass_ms(player, 1);
     }
-    if (!passes_probe(node)) {
+    if (!node_passes_probe(node)) {
         play_fail(player, "node %u does not catch up", node->index);
     }
 }
 
 static void expect_catching_up(struct player *player, struct node *node) {
-    if (passes_probe(node)) {
+    if (node_passes_probe(node)) {
         play_fail(player, "node %u passes its readiness probe", node->index);
     }
 }

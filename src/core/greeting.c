@@ -1,5 +1,6 @@
 /* Greeting: how a link comes up (links/lane.h), and everything that the two ends tell each other for all modules when
  * it does; what a knock is answered; and the way of each message from there on. */
+#include "handover/handover.h"
 #include "routing/read_batch.h"
 #include "core/shard.h"
 #include "core/steps.h"
@@ -176,6 +177,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
         recovery_link_up(shard, link);
         readiness_update(shard);
         entry_node_update(shard);
+        handovers_review(shard);
     }
     if (shard->is_leaving) {
         leaving_tell(shard, link);
@@ -424,7 +426,7 @@ static bool link_hear_knock(struct shard *shard, struct link *link, const struct
         return true;
     }
     link_abandon(shard, link, "address announcement received");
-    lanes_dial_now(shard, member);
+    lanes_dial_from_all_shards(shard, member);
     return false;
 }
 
@@ -566,6 +568,7 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
     }
     if (frame->kind == MESSAGE_LEAVING) {
         leaving_receive(shard, link);
+        handovers_review(shard);
         return true;
     }
     struct source source = {.lane = link->lane, .generation = link->lane->generation};

@@ -3,6 +3,7 @@
 #include "consensus/leader.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "handover/handover.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "core/steps.h"
@@ -38,6 +39,7 @@
 #include "replica/replica_answers.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
+#include "transactions/revocation.h"
 #include "wire/catch_up_message.h"
 #include "wire/eviction_message.h"
 #include "wire/fence_message.h"
@@ -130,7 +132,10 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_SHOWN] = {.of_one = publish_on_note},
     [MESSAGE_BOUND] = {.of_several = witness_receive},
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
-    [MESSAGE_HANDED_OVER] = {.of_one = coordinator_on_handed_over},
+    [MESSAGE_CLAIM] = {.of_several = handovers_receive},
+    [MESSAGE_ITEM_LEASE] = {.of_several = handovers_receive},
+    [MESSAGE_HANDED_OVER] = {.of_several = handovers_receive},
+    [MESSAGE_REVOKE] = {.of_one = revocation_receive},
     [MESSAGE_RENEW_LEASE] = {.of_one = write_lines_on_renewal},
     [MESSAGE_LEASE_RETURNED] = {.of_one = write_lines_on_lease_returned},
     [MESSAGE_LEASE_RENEWED] = {.of_one = coordinator_on_lease_renewed},
@@ -145,6 +150,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_EVENTS] = {.of_one = notifications_receive},
     [MESSAGE_EXPIRY_PROGRESS] = {.of_one = expiry_announcer_on_progress},
     [MESSAGE_USED] = {.of_one = cache_usage_on_message},
+    [MESSAGE_DIAL] = {.of_one = lanes_on_dial},
     [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
     [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
     [MESSAGE_VOTE] = {.of_one = leaders_on_vote},

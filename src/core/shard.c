@@ -4,6 +4,7 @@
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
+#include "handover/handover.h"
 #include "members/cluster_version.h"
 #include "members/keyspace_switch.h"
 #include "queues/woken_clients.h"
@@ -45,6 +46,7 @@
 #include "replica/staging.h"
 #include "transactions/participant.h"
 #include "transactions/redo.h"
+#include "transactions/revocation.h"
 #include "upgrade/conversion.h"
 #include "queries/listing.h"
 #include "queries/publish.h"
@@ -92,6 +94,7 @@
 /* ---- what modules below ask for ---- */
 
 static void peer_lost(struct shard *shard, struct member_index member) {
+    handovers_peer_lost(shard, member);
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
     watchers_on_peer_lost(shard, member);
@@ -138,7 +141,7 @@ static void adopt(struct shard *shard, struct ring *ring) {
     struct ring *before = shard->ring;
     shard->ring = ring;
     region_rings_clear(shard);
-    coordinator_adopt(shard, before);
+    handovers_follow_ring(shard);
     shard_trace_peer(shard, TRACE_MEMBERSHIP, shard->self, NULL);
     replica_adopt(shard, ring_version(before), shard->moves->is_filled);
     update_leaders(shard);
@@ -189,6 +192,7 @@ static void allocate_cluster_modules(struct shard *shard) {
     ALLOCATE(detection);
     ALLOCATE(progress);
     ALLOCATE(impairment);
+    ALLOCATE(handovers);
 }
 
 static void allocate_data_modules(struct shard *shard) {
@@ -261,16 +265,25 @@ static void absorbed(struct shard *shard, uint64_t request, enum answer_status s
     }
 }
 
+static void survey_writes(struct shard *shard) {
+    coordinator_survey(shard);
+    delegation_survey(shard);
+}
+
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .still_working = router_send_still_working,
-                                .impairment_changed = coordinator_follow_impairments,
+                                .impairment_changed = handovers_follow_impairments,
+                                .survey_writes = survey_writes,
+                                .admit = coordinator_admit,
+                                .revoke = revocation_begin,
                                 .is_proposing = coordinator_is_proposing,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
                                 .count_own_copy = write_lines_count_own_copy,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
+                                .returned = handovers_return,
                                 .serve = shard_dispatch,
                                 .compare_soon = exchange_compare_soon,
                                 .route = router_route,
@@ -341,6 +354,7 @@ static void catch_up_init(struct shard *shard) {
     update_leaders(shard);
     shipping_adopt(shard);
     readiness_update(shard);
+    handovers_init(shard);
 }
 
 struct shard *shard_new(const struct shard_options *options, struct moment moment) {
@@ -477,6 +491,7 @@ void shard_free(struct shard *shard) {
 void shard_leave(struct shard *shard, struct moment moment) {
     shard_step_begin(shard, moment);
     leaving_begin(shard);
+    handovers_review(shard);
     leaders_check_fitness(shard);
     entry_node_update(shard);
 }
@@ -487,7 +502,9 @@ uint32_t shard_requests_under_way(const struct shard *shard) {
 
 bool shard_has_left(const struct shard *shard) {
     return shard->is_leaving && shard->load.requests == 0 && shard->parking->parked.size == 0 &&
-           shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 && leaving_is_heard(shard);
+           shard->progress->answers_owed == 0 && shard->held_replies->groups.size == 0 &&
+           list_empty(&shard->transactions->all) && list_empty(&shard->transaction_queue->waiting) &&
+           !handovers_are_unfinished(shard) && leaving_is_heard(shard);
 }
 
 void shard_memory_short(struct shard *shard, bool is_short) {

@@ -5,6 +5,7 @@
 #include "consensus/expiry_time.h"
 #include "consensus/leader.h"
 #include "consensus/vote_copies.h"
+#include "handover/handover.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -87,6 +88,7 @@ static void tick_leaders(struct shard *shard) {
 }
 
 void shard_beat(struct shard *shard, struct alarm *alarm) {
+    handovers_tick(shard);
     cluster_version_tick(shard);
     roster_beat(shard);
     council_beat(shard);

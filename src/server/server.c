@@ -376,7 +376,6 @@ static void set_sizes(struct shard_options *options, struct stage *stage) {
     size_t heads_bytes = shard_record_bytes(stage) / HEADS_SHARE;
     options->heads_bytes = heads_bytes < HEADS_BYTES_MAX ? heads_bytes : HEADS_BYTES_MAX;
     /* A node that was declared dead while it was down should find that out before it admits clients. */
-    options->first_knock_ms = WELCOME_AFTER_MS / 4;
     options->scan_records = SCAN_RECORDS;
     options->start_sample_bytes = START_SAMPLE_BYTES / stage->node.shard_count;
     options->budget = budget_for(stage->config->memory_limit_bytes, stage->node.shard_count);

@@ -279,7 +279,7 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     return true;
 }
 
-enum operation_tag { OPERATION_TAG_COPY = 1 };
+enum operation_tag { OPERATION_TAG_COPY = 1, OPERATION_TAG_TIMED_OUT = 2 };
 
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message) {
     size_t frame = frame_begin(buffer, MESSAGE_OPERATION);
@@ -288,13 +288,19 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     write_varint(buffer, message->placement_mark);
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
-    if (!message->has_copy) {
+    const bool has_timed_out = (message->operation.flags & OPERATION_TIMED_OUT) != 0;
+    if (!message->has_copy && !has_timed_out) {
         frame_end(buffer, frame);
         return;
     }
     const size_t fields = buffer_size(buffer);
-    const uint64_t copy[] = {htole64(message->copy.low), htole64(message->copy.high)};
-    tagged_write(buffer, OPERATION_TAG_COPY, view_of(copy, sizeof(copy)));
+    if (has_timed_out) {
+        tagged_write_number(buffer, OPERATION_TAG_TIMED_OUT, 1);
+    }
+    if (message->has_copy) {
+        const uint64_t copy[] = {htole64(message->copy.low), htole64(message->copy.high)};
+        tagged_write(buffer, OPERATION_TAG_COPY, view_of(copy, sizeof(copy)));
+    }
     frame_end_tagged(buffer, frame, fields);
 }
 
@@ -303,6 +309,7 @@ void message_decode_operation_fields(struct view tagged, struct message_operatio
     message->copy.low = read_u64(&copy);
     message->copy.high = read_u64(&copy);
     message->has_copy = reader_finished(&copy);
+    message->operation.flags |= tagged_number(tagged, OPERATION_TAG_TIMED_OUT) != 0 ? OPERATION_TIMED_OUT : 0;
 }
 
 static size_t value_bytes_max(enum operation_kind kind) {

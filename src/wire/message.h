@@ -55,6 +55,7 @@ enum message_kind {
     MESSAGE_PROBE_ASK = 22,
     MESSAGE_PROBE_NACK = 23,
     MESSAGE_VERDICTS = 24, /* within a node only */
+    MESSAGE_DIAL = 38,     /* within a node only: a u16 member has knocked (links/lane.h) */
 };
 
 /* First on every link, from both ends: the dialer's names the shard it wants to speak to. */

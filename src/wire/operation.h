@@ -72,6 +72,8 @@ enum operation_flag {
     OPERATION_ALLOWS_OOM = 1 << 11,
     /* Only the partition's leader may serve it. This flag is never sent: each shard sets it from the key's keyspace. */
     OPERATION_LINEARIZABLE = 1 << 12,
+    /* A plain SET whose try at another node has timed out. It does not wait for that node again, in a handover. */
+    OPERATION_TIMED_OUT = 1 << 13,
 };
 
 /* What an EXPIRE, or a PUT that deletes, requires of the key's expiry time. */

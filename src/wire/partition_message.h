@@ -6,7 +6,7 @@
 #include "wire/frame.h"
 
 enum partition_message_kind {
-    MESSAGE_HANDED_OVER = 17, /* the former coordinator has finished its writes (coordinator/handover.h) */
+    MESSAGE_HANDED_OVER = 17, /* the former coordinator has finished its writes (handover/release_0_5.h) */
     MESSAGE_MISSED = 153,     /* in place of a write that a coordinator leaves out (replica/missed_writes.h) */
 };
 

@@ -4,6 +4,7 @@
 #include "base/ensure.h"
 #include "base/limits.h"
 #include "ring/keyspace.h"
+#include "wire/claim_message.h"
 #include "wire/commit_poll.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
@@ -35,6 +36,20 @@
 #include "wire/wait_message.h"
 #include "wire/table_message.h"
 #include "wire/tracking_message.h"
+
+static void check_handover(uint8_t kind, struct view body) {
+    struct claim_report report;
+    if (kind == MESSAGE_CLAIM && message_decode_claim(body, &report)) {
+        ENSURE(report.state <= CLAIM_SERVING);
+        (void)busy_keys_have(report.busy_keys, body);
+    } else if (kind == MESSAGE_REVOKE) {
+        (void)message_decode_revoke(body, &(struct message_revoke){0});
+    } else if (kind == MESSAGE_ITEM_LEASE) {
+        (void)message_decode_item_lease(body, &(struct message_item_lease){0});
+    } else if (kind == MESSAGE_HANDED_OVER) {
+        (void)message_decode_partition(body, &(struct partition){0});
+    }
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -606,8 +621,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
-    } else if (kind == MESSAGE_HANDED_OVER) {
-        (void)message_decode_partition(body, &(struct partition){0});
+    } else if (kind == MESSAGE_CLAIM || kind == MESSAGE_REVOKE || kind == MESSAGE_ITEM_LEASE ||
+               kind == MESSAGE_HANDED_OVER) {
+        check_handover(kind, body);
     } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED || kind == MESSAGE_LEASE_RETURNED) {
         (void)message_decode_lease(body, &(struct message_lease){0});
     } else if (kind == MESSAGE_EVICTED || kind == MESSAGE_USED) {

@@ -32,6 +32,8 @@ BATCHES = {
     "--time 10s --regions --clients 4 --rate 30": 20,
     "--time 60s": 12,
     "--time 2s --serial reads,multi-key,transactions,watch,scripts,blocking,pubsub,pipelines": 40,
+    "--time 10s --planned --serial all": 40,
+    "--time 10s --planned": 10,
     "--time 10s --linearizable": 40,
     "--time 10s --linearizable --combined --clients 4 --rate 30": 6,
     "--time 2s --linearizable --serial all": 10,

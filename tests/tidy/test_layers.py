@@ -52,7 +52,8 @@ DEPENDS = {
     "repair": ["regions", "consensus"],
     "admin": ["members", "http"],
     "apply": ["types"],
-    "coordinator": ["apply", "regions", "consensus"],
+    "handover": ["consensus", "queues"],
+    "coordinator": ["apply", "regions", "handover"],
     "routing": ["coordinator"],
     "queries": ["routing"],
     "transactions": ["queries"],
@@ -75,9 +76,9 @@ DEPENDS = {
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "consensus", "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
+         "consensus", "handover", "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
-COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "router_choice", "bundle", "node_reads",
+COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}
 COORDINATOR_FRIENDS = {"coordinator", "routing", "transactions", "eviction", "expiry"}
 COORDINATOR_CHECKER = "sim/invariants.c"  # only reads them

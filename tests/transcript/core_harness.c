@@ -2,6 +2,7 @@
 
 #include "core/shard.h"
 #include "front/session.h"
+#include "handover/handover.h"
 #include "links/lane.h"
 #include "replica/hint_record.h"
 #include "replica/label.h"
@@ -195,8 +196,8 @@ static void flush_mail(struct rig *rig, uint32_t to_shard) {
             rig->asked[rig->asked_count++] =
                 (struct asked){.peer = (char)('0' + to_shard), .kind = frame.kind, .request = message.request};
         }
-        if (frame.kind != MESSAGE_VERDICTS && frame.kind != MESSAGE_FENCE && frame.kind != MESSAGE_REPORT &&
-            frame.kind != MESSAGE_ENTRY_VOTE && frame.kind != MESSAGE_ENTRY_CHOICE) {
+        if (frame.kind != MESSAGE_VERDICTS && frame.kind != MESSAGE_DIAL && frame.kind != MESSAGE_FENCE &&
+            frame.kind != MESSAGE_REPORT && frame.kind != MESSAGE_ENTRY_VOTE && frame.kind != MESSAGE_ENTRY_CHOICE) {
             line_of_frame(rig, who, &frame);
         }
     }
@@ -252,10 +253,31 @@ static void flush(struct rig *rig) {
     }
 }
 
+/* Handovers take no time here, and wait for no peer that is away. The scenarios in tests/scenarios/handover test them.
+ */
+static bool continue_handovers(struct rig *rig) {
+    struct alarm *alarm = &rig->shard->handovers->alarm;
+    for (struct partition partition = {0}; partition.value < PARTITIONS; partition.value++) {
+        struct claim *claim = claim_of(rig->shard, partition);
+        for (uint32_t i = 0; claim != NULL && i < claim->rival_count; i++) {
+            if (claim->rivals[i].expected_since.ns != 0) {
+                claim->rivals[i].expected_since.ns = 0;
+                handovers_review(rig->shard);
+            }
+        }
+    }
+    const bool is_due = timer_is_scheduled(&alarm->timer) && alarm->timer.due.ns <= rig->moment.now.ns;
+    if (is_due) {
+        shard_begin_step(rig->shard, rig->moment);
+        alarm->ring(rig->shard, alarm);
+    }
+    return is_due;
+}
+
 void step_end(struct rig *rig) {
     do {
         flush(rig);
-    } while (has_output(rig));
+    } while (continue_handovers(rig) || has_output(rig));
 }
 
 /* ---- life ---- */

@@ -1,6 +1,8 @@
 /* The peers' ends of the links, and their words. */
 #include "core/shard.h"
 #include "core_harness.h"
+#include "handover/claims.h"
+#include "handover/handover.h"
 #include "links/lane.h"
 #include "members/gossip.h"
 #include "members/member_records.h"
@@ -135,6 +137,16 @@ static void take_gossip(struct rig *rig, const char *who, const struct frame *fr
     }
 }
 
+/* The peers yield to every claim at once. The answer bypasses the link, where it would count as a sign of life. */
+static void take_claim(struct rig *rig, const struct fake_link *fake, const struct frame *frame) {
+    struct claim_report report;
+    assert_true(message_decode_claim(frame->body, &report));
+    struct claim *claim = claim_of(rig->shard, report.partition);
+    claim_receive(rig->shard, claim, fake->link->lane->peer->member,
+                  &(struct claim_report){.number = report.number, .seen = report.number});
+    handovers_review(rig->shard);
+}
+
 static void take_frame(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
     char who[16];
     switch (frame->kind) {
@@ -211,7 +223,11 @@ static void flush_link(struct rig *rig, struct fake_link *fake) {
     struct buffer *output = link_output(fake->link);
     struct view bytes = buffer_view(output);
     while (frame_reader_next(&fake->reader, &bytes, &frame) == FRAME_READY) {
-        take_frame(rig, fake, &frame);
+        if (frame.kind == MESSAGE_CLAIM) {
+            take_claim(rig, fake, &frame);
+        } else {
+            take_frame(rig, fake, &frame);
+        }
     }
     assert_int_equal(bytes.size, 0);
     buffer_clear(output);

@@ -17,8 +17,8 @@ static void the_lesser_id_dials_a_small_and_a_bulk_link(void **state) {
     struct rig *rig = rig_new((struct rig_options){.stays_alone = true, .members = 3, .self = 1});
     size_t dialing = 0;
     for (size_t i = 0; i < RIG_LINKS; i++) {
-        if (rig->links[i].state == FAKE_DIALING) {
-            assert_int_equal(rig->links[i].peer, 'C'); /* and waits for A */
+        if (rig->links[i].state == FAKE_DIALING && rig->links[i].link->knocks == NULL) {
+            assert_int_equal(rig->links[i].peer, 'C'); /* it only knocks at A */
             dialing++;
         }
     }

@@ -2,7 +2,7 @@
 #include "core/shard.h"
 #include "core_harness.h"
 #include "shared/shard_state.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 
 static void beyond_the_bound_an_operation_is_turned_away(void **state) {
     (void)state;

@@ -6,6 +6,7 @@
 #include "coordinator/coordinator.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
+#include "wire/claim_message.h"
 #include "wire/group_message.h"
 
 static struct rig *with_two_keys(struct rig_options options) {
@@ -269,8 +270,7 @@ static void what_lies_below_a_floor_as_a_whole_is_written(void **state) {
 }
 
 /* The transaction has seen its first stamp, and the second would stand over what was made of that. */
-static void nothing_is_written_once_a_set_has_stamped_again(void **state) {
-    (void)state;
+static struct rig *with_first_replica_back(uint16_t protocol) {
     struct rig *rig = rig_new((struct rig_options){0});
     disk_holds(rig, "k", "c1=x");
     peer_holds(rig, 'B', "k", 1);
@@ -302,7 +302,7 @@ static void nothing_is_written_after_the_holder_stood_still(void **state) {
     rig_free(rig);
 }
 
-static void nothing_is_written_once_the_first_owner_is_back(void **state) {
+static void a_lock_survives_only_if_the_first_replica_waits_for_it(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.self = 1});
     peer_dies(rig, 'A');
@@ -310,8 +310,20 @@ static void nothing_is_written_once_the_first_owner_is_back(void **state) {
     answer(rig, 'C', "absent");
     says(rig, "C: read k", "C: held absent, next a1");
     rig->is_away[0] = false;
+    rig->protocols[0] = protocol;
     peer_dials(rig, 'A');
     rig_forget(rig);
+    return rig;
+}
+
+static void a_lock_survives_only_if_the_first_replica_waits_for_it(void **state) {
+    (void)state;
+    struct rig *rig = with_first_replica_back(PROTOCOL_WITH_CLAIMS);
+    peer_settles(rig, 'C', "set k w");
+    says(rig, "disk: write k a1=w", "A: put k a1=w", "C: put k a1=w");
+    rig_free(rig);
+
+    rig = with_first_replica_back(PROTOCOL_WITH_CLAIMS - 1);
     peer_settles(rig, 'C', "set k w");
     says(rig, "C: result unchanged");
     rig_free(rig);

@@ -363,11 +363,7 @@ static void one_that_is_not_dialed_knocks(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.members = 2, .self = 1, .stays_alone = true});
     rig->shows_links = true;
-    pass_ms(rig, 900);
-    says_nothing(rig);
-    pass_ms(rig, 200);
-    says(rig, "dials A");
-    struct fake_link *link = link_connects(rig, 'A');
+    struct fake_link *link = link_connects(rig, 'A'); /* the first knock comes with the start */
     says(rig, "A: knock");
     assert_string_equal(rig->last_record.addresses.peer, "10.0.0.2:17000");
     link_breaks(rig, link); /* A hangs up */

@@ -1,10 +1,13 @@
 #include "coordinator/attached_copy.h"
 
-#include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
+#include "handover/handover.h"
+#include "links/lane.h"
 #include "replica/replica.h"
 
 enum { TRAVEL_MS_MAX = 20 };
+/* The copy must be younger than the last write of a former coordinator, which this node may lack. */
+enum { SERVED_MS_MIN = 10 * TRAVEL_MS_MAX };
 
 /* A cache's replica also answers a read with what it has evicted, which a digest does not tell. */
 void attached_copy_add(struct shard *shard, struct partition partition, struct message_operation *message) {
@@ -31,7 +34,7 @@ const struct digest *attached_copy_of(const struct shard *shard, const struct re
         return NULL;
     }
     const bool is_settled = ring_phase(shard->ring) == RING_REST &&
-                            handover_has_taken(shard, shard->options.deadline_ms) &&
+                            handover_has_served(shard, request->partition, SERVED_MS_MIN) &&
                             message->placement_mark == ring_placement_mark(shard->ring, request->partition) &&
                             member_index_equal(ring_preference(shard->ring, request->partition)[0], shard->self);
     return is_settled && ring_is_local(shard->ring, lane->peer->member) &&

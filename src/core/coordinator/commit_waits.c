@@ -1,5 +1,6 @@
 #include "coordinator/commit_waits.h"
 
+#include "handover/handover_state.h"
 #include "links/lane.h"
 #include "replica/replica_answers.h"
 
@@ -15,6 +16,10 @@ struct waiting_read {
 
 bool commit_waits_need(const struct shard *shard, const struct ring *ring, struct partition partition,
                        struct member_index replica) {
+    const struct claim *claim = claim_of(shard, partition);
+    if (claim != NULL && claim->has_coordinator) {
+        return commit_waits_are_on(shard) && member_index_equal(claim->coordinator, replica);
+    }
     const struct member_index *replicas = ring_preference(ring, partition);
     uint32_t first = 0;
     while (first + 1 < ring_replica_count(ring) &&

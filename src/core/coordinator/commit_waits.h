@@ -19,10 +19,14 @@ static inline bool commit_waits_are_on(const struct shard *shard) {
     return shard->options.ordering != ORDERING_PER_KEY;
 }
 
+static inline uint32_t commit_wait_ms(const struct shard *shard) {
+    const uint32_t part_ms = shard->options.deadline_ms / COMMIT_WAIT_DEADLINE_DIVISOR;
+    return part_ms < COMMIT_WAIT_MS_MAX ? part_ms : COMMIT_WAIT_MS_MAX;
+}
+
 /* When a read that begins to wait now stops waiting. */
 static inline struct instant commit_wait_end(const struct shard *shard) {
-    const uint32_t part_ms = shard->options.deadline_ms / COMMIT_WAIT_DEADLINE_DIVISOR;
-    return instant_after_ms(shard_now(shard), part_ms < COMMIT_WAIT_MS_MAX ? part_ms : COMMIT_WAIT_MS_MAX);
+    return instant_after_ms(shard_now(shard), commit_wait_ms(shard));
 }
 
 /* Whether a read at this node must hear from that replica, which it prefers to all others. */

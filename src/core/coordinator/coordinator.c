@@ -1,12 +1,12 @@
 #include "coordinator/coordinator.h"
 
 #include "consensus/leadership_report.h"
+#include "coordinator/admission.h"
 #include "coordinator/agreement.h"
 #include "coordinator/batch.h"
 #include "coordinator/commit.h"
 #include "coordinator/commit_waits.h"
 #include "coordinator/consistency.h"
-#include "coordinator/handover.h"
 #include "coordinator/intents.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
@@ -17,7 +17,7 @@
 #include "coordinator/node_reads.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/read.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
 #include "links/progress.h"
@@ -120,26 +120,20 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
     if (operation_is_linearizable(operation) && awaits_leader(shard, operation, origin, partition)) {
         return;
     }
-    /* A transaction that has other locks must not wait for a handover, which may be waiting for those locks. */
-    struct list *handover = operation_is_linearizable(operation) ? NULL : handover_queue(shard, operation, partition);
+    if (!admission_is_immediate(shard, operation, partition) &&
+        admission_holds_back(shard, operation, origin, partition)) {
+        return;
+    }
     struct key_lock *lock = key_lock_blocking(shard, operation);
-    if (operation->kind == OPERATION_LOCK && ((handover != NULL && !operation->lock.may_wait) ||
-                                              (lock != NULL && !key_lock_admits_transaction(shard, lock, operation)))) {
+    if (operation->kind == OPERATION_LOCK && lock != NULL && !key_lock_admits_transaction(shard, lock, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }
     struct request *request = request_new(shard, operation, origin, partition);
-    if (operation->kind == OPERATION_LOCK) {
-        request->lock.was_first_replica = router_is_first(shard, partition);
-    }
-    if (handover != NULL || lock != NULL) {
+    if (lock != NULL) {
         write_leases_on_queued(shard, request);
     }
-    if (handover != NULL) {
-        list_push_back(handover, &request->waiting);
-    } else {
-        request_queue_or_enter(shard, request, lock);
-    }
+    request_queue_or_enter(shard, request, lock);
 }
 
 /* Storing its result queues the next step, so one that waits behind the key's lock is enough. */
@@ -227,21 +221,17 @@ void coordinator_on_lease_renewed(struct shard *shard, const struct source *sour
     write_leases_on_renewed(shard, source, body);
 }
 
-void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body) {
-    handover_receive(shard, source, body);
+void coordinator_admit(struct shard *shard, struct claim *claim) {
+    admission_continue(shard, claim);
 }
 
-void coordinator_follow_impairments(struct shard *shard) {
-    handover_follow_impairments(shard);
+void coordinator_survey(struct shard *shard) {
+    admission_survey(shard);
 }
 
 bool coordinator_is_proposing(const struct shard *shard, struct view key) {
     const struct request *holder = key_lock_holder(shard, key);
     return holder != NULL && holder->state == REQUEST_PROPOSED;
-}
-
-void coordinator_adopt(struct shard *shard, const struct ring *before) {
-    handover_adopt(shard, before);
 }
 
 /* The disk has read the key, or a version can be assigned now. */
@@ -448,6 +438,7 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
 
 void coordinator_tick(struct shard *shard) {
     write_leases_tick(shard);
+    admission_revoke_locks(shard);
     long_locks_attend_queues(shard);
     intents_tick(shard);
 }

@@ -45,12 +45,11 @@ void coordinator_on_read(struct shard *shard, const struct source *source, struc
 void coordinator_on_compare(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
-void coordinator_on_handed_over(struct shard *shard, const struct source *source, struct view body);
-/* These two serve `struct shard_calls`. */
-void coordinator_follow_impairments(struct shard *shard);
+/* These three serve `struct shard_calls`. */
+struct claim;
+void coordinator_admit(struct shard *shard, struct claim *claim);
+void coordinator_survey(struct shard *shard);
 bool coordinator_is_proposing(const struct shard *shard, struct view key);
-/* The shard's ring has replaced `before`. */
-void coordinator_adopt(struct shard *shard, const struct ring *before);
 /* This node's own write in that round is as durable as the keyspace asks, or has failed. */
 void coordinator_on_stored(struct shard *shard, uint64_t id, uint32_t round, bool is_durable);
 void coordinator_tick(struct shard *shard);

@@ -62,10 +62,6 @@ struct coordinator {
     uint32_t hedge_credit;
     struct read_batches read_batches;
 
-    struct handover *handovers; /* by partition; NULL until the first one (handover.h) */
-    struct instant handovers_began;
-    struct alarm handover_check;
-
     struct map delegations; /* by partition */
     struct list delegated;  /* the same entries */
     struct pool delegation_pool;

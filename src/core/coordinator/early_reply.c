@@ -1,6 +1,6 @@
 #include "coordinator/early_reply.h"
 
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "links/lane.h"
 #include "replica/unsynced_batches.h"
 #include "wire/lease_message.h"

@@ -6,13 +6,13 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/locks.h"
-#include "coordinator/merge_write.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
 #include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
+#include "handover/lock_breaks.h"
 #include "queues/held_replies.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
@@ -67,6 +67,7 @@ static void start(struct shard *shard, struct request *request) {
         batch_begin(shard, request);
         return;
     }
+    request->lock.breaks = lock_breaks_count(shard);
     if (!request->holds_key && !skips_key_lock(request)) {
         key_lock_acquire(shard, request);
     }
@@ -436,6 +437,13 @@ void request_disown(struct shard *shard, struct request *request) {
     request_finish_followers(shard, request, &in_doubt);
 }
 
+/* With keyspace events, the transaction unlocks its keys when it has raised them. A replay raises none, and its
+ * context has only the epoch (merge_write.h). */
+static bool merge_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome) {
+    const bool is_replay = request->operation.context.size == sizeof(uint64_t);
+    return request->write.round > 0 && outcome == OUTCOME_DONE && (shard->notify_flags == 0 || is_replay);
+}
+
 void request_finish(struct shard *shard, struct request *request, const struct result *result) {
     struct result postponement;
     if (needs_confirming(request, result)) {
@@ -465,7 +473,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
         waits_wake(shard, request->operation.key, arrivals);
     }
     const bool has_merged =
-        request->operation.kind == OPERATION_MERGE && merge_write_ends_lock(shard, request, result->outcome);
+        request->operation.kind == OPERATION_MERGE && merge_ends_lock(shard, request, result->outcome);
     const struct hybrid_time locked_at = {has_merged ? request->operation.merge.locked_at : 0};
     struct view key = release(shard, request);
     if (locked_at.value != 0) {

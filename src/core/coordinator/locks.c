@@ -1,18 +1,18 @@
 #include "coordinator/locks.h"
 
-#include "coordinator/handover_state.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
-#include "coordinator/router_choice.h"
+#include "handover/lock_breaks.h"
+#include "handover/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
+#include "links/lane.h"
 #include "queues/waits.h"
 #include "replica/absences.h"
 #include "replica/cache_index.h"
-#include "links/progress.h"
 #include "queues/item_leases.h"
 #include "wire/group_message.h"
 
@@ -68,10 +68,6 @@ static void keep_answer(struct shard *shard, struct request *request, const stru
     buffer_release(&encoded);
 }
 
-static bool is_coordinator(const struct shard *shard, const struct request *request) {
-    return router_is_first(shard, request->partition) || handover_is_awaited(shard, request->partition);
-}
-
 static void enter_locked(struct shard *shard, struct request *request) {
     request->state = REQUEST_LOCKED;
     list_remove(&request->active);
@@ -88,7 +84,7 @@ static void lock(struct shard *shard, struct request *request, const struct copy
         .oldest = oldest_time(&copy->object, request->write.version.stamp.time),
         .bytes = bytes,
         .may_be_in_record = !request_is_linearizable(request),
-        .was_first_replica = request->lock.was_first_replica || is_coordinator(shard, request),
+        .breaks = request->lock.breaks,
     };
     enter_locked(shard, request);
     shard->coordinator->locks_granted++;
@@ -275,10 +271,6 @@ bool locks_is_broken(const struct shard *shard, const struct request *request) {
     if (request_is_linearizable(request)) {
         return was_flushed || !leader_serves(shard, request->partition);
     }
-    bool was_paused =
-        shard->progress->back.ns > lock->since.ns || (progress_is_late(shard) && shard_now(shard).ns > lock->since.ns);
-    bool was_replaced = lock->was_first_replica && !is_coordinator(shard, request);
-    bool is_broken =
-        was_paused || was_replaced || shard->is_leaving || request_lost_data(shard, request) || was_flushed;
-    return is_broken;
+    return was_flushed || request_lost_data(shard, request) ||
+           lock_breaks_since(shard, lock->breaks, request->partition, shard->self);
 }

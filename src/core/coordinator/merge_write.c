@@ -174,12 +174,6 @@ static void write_delta(struct shard *shard, struct request *request, const stru
     commit_advance(shard, request);
 }
 
-/* With keyspace events, the transaction unlocks its keys when it has raised them. A replay raises none. */
-bool merge_write_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome) {
-    const bool is_replay = request->operation.context.size == sizeof(uint64_t);
-    return request->write.round > 0 && outcome == OUTCOME_DONE && (shard->notify_flags == 0 || is_replay);
-}
-
 /* A redo record is written before its keys are pinned, so its merge must pin what the policy protects. */
 static struct lifetime lifetime_of_delta(const struct shard *shard, struct view key, const struct object *delta) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);

@@ -16,8 +16,6 @@
 
 /* Starts the request, or starts it again after it has waited for the disk. */
 void merge_write_begin(struct shard *shard, struct request *request);
-/* Whether the transaction's lock ends together with this OPERATION_MERGE. */
-bool merge_write_ends_lock(const struct shard *shard, const struct request *request, enum outcome outcome);
 
 /* The answer and the object that the lock was granted with. */
 struct held_message merge_write_decode_lock(struct shard *shard, const struct request *lock, struct object *ret_object);

@@ -51,7 +51,7 @@
 enum { LARGE_VALUE_BYTES = 1024 * 1024 };
 
 enum request_state {
-    REQUEST_QUEUED,    /* behind the holder of its key's lock */
+    REQUEST_QUEUED,    /* behind the holder of its key's lock, or for a handover */
     REQUEST_THROTTLED, /* its value is large, and too many large values are being written */
     REQUEST_DEFERRED,  /* this step has used up its memory (shared/load.h) */
     REQUEST_READING,
@@ -145,7 +145,7 @@ struct request_lock {
     bool is_merged;            /* this node's copy has the transaction's delta */
     uint64_t visit;            /* the last commit step that has named it */
     bool was_renewed;          /* long_locks.h */
-    bool was_first_replica;    /* this node was the key's usual coordinator when the lock was requested or granted */
+    uint64_t breaks;           /* the count when its read began (handover/lock_breaks.h) */
 };
 
 /* What a request knows about the evictions of its key (lifetimes.h). */
@@ -211,8 +211,9 @@ struct request {
     uint32_t losses;              /* the replica's count of losses when the request or its read began */
     bool holds_key;
     bool was_queued;
-    bool has_yielded;   /* to woken clients, and lost its place in the queue (queues/woken_clients.h) */
-    size_t large_bytes; /* its share of coordinator.large_bytes */
+    bool awaits_handover; /* admission.h */
+    bool has_yielded;     /* to woken clients, and lost its place in the queue (queues/woken_clients.h) */
+    size_t large_bytes;   /* its share of coordinator.large_bytes */
 
     struct request_read read;
     struct request_write write;

@@ -4,7 +4,7 @@
 #include "coordinator/early_reply.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "wire/lease_message.h"

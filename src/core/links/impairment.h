@@ -23,8 +23,7 @@ struct impairment {
     uint32_t history;    /* a bit for each recent second in which this shard had a symptom; the latest is lowest */
     const char *symptom; /* the latest */
     struct instant announced;
-    struct instant changed; /* a member last became impaired, or recovered */
-    struct alarm recovery;  /* of the next member */
+    struct alarm recovery; /* of the next member */
 };
 
 void impairment_tick(struct shard *shard);

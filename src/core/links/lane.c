@@ -173,6 +173,7 @@ uint32_t lanes_reachable_members(const struct shard *shard) {
 void lanes_note_return(struct shard *shard) {
     if (lanes_reachable_members(shard) == (shard->is_leaving ? 0 : 1)) {
         shard->linked_by = instant_after_ms(shard_now(shard), RELINK_MS);
+        shard->up.returned(shard);
     }
 }
 
@@ -370,6 +371,25 @@ void lanes_dial_now(struct shard *shard, struct member_index member) {
     }
 }
 
+void lanes_dial_from_all_shards(struct shard *shard, struct member_index member) {
+    lanes_dial_now(shard, member);
+    for (uint32_t to = 0; to < shard->options.shard_count; to++) {
+        if (to != shard->options.shard_index) {
+            struct buffer *output = mail_output(shard, to);
+            const size_t frame = frame_begin(output, MESSAGE_DIAL);
+            write_u16(output, member.value);
+            frame_end(output, frame);
+        }
+    }
+}
+
+void lanes_on_dial(struct shard *shard, const struct source *source, struct view body) {
+    struct reader reader = reader_of(body);
+    if (source->lane == NULL) {
+        lanes_dial_now(shard, (struct member_index){read_u16(&reader)});
+    }
+}
+
 struct partition lanes_path(const struct shard *shard) {
     for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
         if (shard_of_partition(shard, partition) == shard->options.shard_index) {
@@ -496,8 +516,8 @@ static void peer_look_for(struct shard *shard, struct peer *peer) {
     }
     if (peer->knock_backoff_ms == 0) {
         peer->knock_backoff_ms = KNOCK_LEAST_MS;
-        bool is_early = peer->run == 0 && shard->options.first_knock_ms != 0;
-        peer->knock_at = instant_after_ms(now, is_early ? shard->options.first_knock_ms : KNOCK_LEAST_MS);
+        /* After a start, writes wait for the connections (handover/claims.h). */
+        peer->knock_at = instant_after_ms(now, peer->run == 0 ? 0 : KNOCK_LEAST_MS);
     }
     if (peer->knock == NULL && now.ns >= peer->knock_at.ns && !shard->is_rolled_back) {
         peer_knock(shard, peer);

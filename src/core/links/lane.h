@@ -186,6 +186,9 @@ bool peer_first_is_reachable(const struct shard *shard, struct member_index memb
 bool peer_first_is_up(const struct shard *shard, struct member_index member);
 /* It is known anew where the member is. */
 void lanes_dial_now(struct shard *shard, struct member_index member);
+/* Only the first shard hears a knock, but a member that has restarted needs the connections of all shards. */
+void lanes_dial_from_all_shards(struct shard *shard, struct member_index member);
+void lanes_on_dial(struct shard *shard, const struct source *source, struct view body);
 
 /* How many shards the peer's node has, and which of them owns the partition. */
 uint32_t peer_shard_count(const struct shard *shard, struct member_index member);

@@ -60,14 +60,38 @@ static void free_lease(struct shard *shard, struct lease *lease) {
     pool_give(&shard->item_leases->lease_pool, lease);
 }
 
-void item_leases_grant(struct shard *shard, struct view key, struct view item) {
+static void grant_for(struct shard *shard, struct view key, struct view item, uint32_t ms) {
     struct lease *lease = pool_take(&shard->item_leases->lease_pool);
     lease->key = blob_copy(&shard->blobs, key);
     lease->item = blob_copy(&shard->blobs, item);
-    lease->until = instant_after_ms(shard_now(shard), ITEM_LEASE_MS);
+    lease->until = instant_after_ms(shard_now(shard), ms);
     map_insert(&shard->item_leases->granted, &lease->node, hash64(key, 0));
     if (woken_clients_are_alone(shard)) {
         woken_clients_add(shard, key, WAITER_OF_LEASE);
+    }
+}
+
+void item_leases_grant(struct shard *shard, struct view key, struct view item) {
+    grant_for(shard, key, item, ITEM_LEASE_MS);
+}
+
+void item_leases_take_over(struct shard *shard, const struct message_item_lease *lease) {
+    grant_for(shard, lease->key, lease->item, lease->left_ms < ITEM_LEASE_MS ? lease->left_ms : ITEM_LEASE_MS);
+}
+
+void item_leases_pass_on(struct shard *shard, item_leases_pass *pass) {
+    struct map_cursor cursor = {0};
+    for (struct map_node *node; (node = map_each(&shard->item_leases->granted, &cursor)) != NULL;) {
+        struct lease *lease = CONTAINER_OF(node, struct lease, node);
+        if (lease->until.ns <= shard_now(shard).ns) {
+            continue;
+        }
+        const struct message_item_lease message = {blob_view(&lease->key), blob_view(&lease->item),
+                                                   (uint32_t)((lease->until.ns - shard_now(shard).ns) / NS_PER_MS)};
+        if (pass(shard, &message)) {
+            woken_clients_remove(shard, message.key, WAITER_OF_LEASE);
+            free_lease(shard, lease);
+        }
     }
 }
 

@@ -20,6 +20,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "shared/origin.h"
+#include "wire/claim_message.h"
 
 enum { ITEM_LEASE_MS = 10 * 1000 };
 
@@ -45,6 +46,10 @@ void item_leases_grant(struct shard *shard, struct view key, struct view item);
 void item_leases_end(struct shard *shard, struct view key, struct view item);
 /* Returns how many items of the key are leased. Their names are valid until the key's leases change. */
 size_t item_leases_of(struct shard *shard, struct view key, const struct view **ret_items);
+/* Offers every lease to `pass`, which returns true if it has sent the lease to the list's new coordinator. */
+typedef bool item_leases_pass(struct shard *shard, const struct message_item_lease *lease);
+void item_leases_pass_on(struct shard *shard, item_leases_pass *pass);
+void item_leases_take_over(struct shard *shard, const struct message_item_lease *lease);
 
 /* ---- at the client's node ---- */
 

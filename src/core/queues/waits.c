@@ -230,13 +230,13 @@ void waits_wake(struct shard *shard, struct view key, uint32_t count) {
     }
 }
 
-void waits_wake_partition(struct shard *shard, struct partition partition) {
+void waits_wake_partitions(struct shard *shard, partition_filter *filter, const void *argument) {
     struct view *keys = NULL;
     size_t count = 0;
     struct map_cursor cursor = {0};
     for (struct map_node *node; (node = map_each(&shard->waits->crowds, &cursor)) != NULL;) {
         const struct view key = blob_view(&CONTAINER_OF(node, struct crowd, node)->key);
-        if (ring_partition_of_key(shard->ring, key).value == partition.value) {
+        if (filter(shard, ring_partition_of_key(shard->ring, key), argument)) {
             keys = arena_grow(&shard->scratch, keys, count, sizeof(*keys));
             keys[count++] = arena_copy(&shard->scratch, key);
         }
@@ -244,6 +244,15 @@ void waits_wake_partition(struct shard *shard, struct partition partition) {
     for (size_t i = 0; i < count; i++) {
         waits_wake(shard, keys[i], UINT32_MAX);
     }
+}
+
+static bool is_partition(const struct shard *shard, struct partition partition, const void *wanted) {
+    (void)shard;
+    return partition.value == ((const struct partition *)wanted)->value;
+}
+
+void waits_wake_partition(struct shard *shard, struct partition partition) {
+    waits_wake_partitions(shard, is_partition, &partition);
 }
 
 void waits_leave(struct shard *shard, struct view key, int64_t waiter) {

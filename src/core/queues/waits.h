@@ -39,5 +39,8 @@ bool waits_has_any(const struct shard *shard, struct view key);
 void waits_wake(struct shard *shard, struct view key, uint32_t count);
 /* Wakes every client of the partition, so that it asks the next leader. */
 void waits_wake_partition(struct shard *shard, struct partition partition);
+/* Wakes every client of the partitions that pass the filter. */
+typedef bool partition_filter(const struct shard *shard, struct partition partition, const void *argument);
+void waits_wake_partitions(struct shard *shard, partition_filter *filter, const void *argument);
 
 #endif

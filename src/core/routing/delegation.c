@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "handover/handover.h"
 #include "routing/router.h"
 #include "links/lane.h"
 #include "queues/item_leases.h"
@@ -223,7 +224,8 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
 
 static void check(struct shard *shard, struct delegation *delegation) {
     struct view key = arena_copy(&shard->scratch, blob_view(&delegation->key));
-    if (delegation->state == DELEGATION_LAGGING && catch_ups_are_slow(shard, key) && is_usable(shard, delegation)) {
+    if (delegation->state == DELEGATION_LAGGING && catch_ups_are_slow(shard, key) && is_usable(shard, delegation) &&
+        !handover_is_final(shard, delegation->partition)) {
         return;
     }
     delegation->state = DELEGATION_RETURNING;
@@ -234,6 +236,14 @@ static void check(struct shard *shard, struct delegation *delegation) {
         delegation->next_barrier = instant_after_ms(shard_now(shard), barrier.deadline_ms);
         coordinator_begin(shard, &barrier, &(struct origin){.kind = ORIGIN_MODULE, .requester = &requester},
                           delegation->partition);
+    }
+}
+
+void delegation_survey(struct shard *shard) {
+    LIST_FOR_EACH (const struct delegation, delegation, link, &shard->coordinator->delegated) {
+        if (delegation->needs_barrier) {
+            handover_note_busy(shard, delegation->partition, blob_view(&delegation->key));
+        }
     }
 }
 

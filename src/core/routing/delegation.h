@@ -34,7 +34,9 @@ void delegation_release(struct shard *shard);
 bool delegation_begin(struct shard *shard, struct request *request, struct member_index ahead);
 /* The request is about to start. Returns true if it must not, because it has ended here or is a barrier. */
 bool delegation_intercepts(struct shard *shard, struct request *request);
-/* Takes back the keys whose catch-ups have ended. */
+/* Reports the keys that a delegate may be writing as busy (handover/handover.h). */
+void delegation_survey(struct shard *shard);
+/* Takes back the keys whose catch-ups have ended, or whose partitions have been handed over. */
 void delegation_tick(struct shard *shard);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "coordinator/lifecycle.h"
 #include "routing/router.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "ring/page.h"
 
 /* The root alone answers GET, EXISTS, TYPE and TTL. */

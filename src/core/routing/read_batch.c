@@ -4,9 +4,10 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "handover/handover.h"
 #include "replica/change_times.h"
 #include "routing/router.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/replica_answers.h"
@@ -345,7 +346,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
         (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
          !origin_has(origin, REQUESTER_BATCHES_READS)) ||
-        replica_role(shard, partition) != ROLE_HOLDER) {
+        replica_role(shard, partition) != ROLE_HOLDER || !handover_admits_all_reads(shard, partition)) {
         return false;
     }
     uint32_t replicas = ring_replica_count(shard->ring);

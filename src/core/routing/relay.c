@@ -5,7 +5,7 @@
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
 #include "members/flush.h"

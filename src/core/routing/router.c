@@ -1,13 +1,14 @@
 #include "routing/router.h"
 
+#include "coordinator/admission.h"
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/handover.h"
 #include "coordinator/large_reads.h"
+#include "handover/release_0_5.h"
 #include "routing/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -87,8 +88,11 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
         return;
     }
     /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET.
-     * So does the first replica during a membership change, which may send the next SET to another node. */
-    const bool may_move = place > 0 || (place == 0 && ring_phase(shard->ring) != RING_REST);
+     * So does the first replica during a membership change or a handover, which may send the next SET to another node.
+     */
+    const bool may_move =
+        place > 0 ||
+        (place == 0 && (ring_phase(shard->ring) != RING_REST || !handover_admits_all_writes(shard, partition)));
     if (operation_is_repeatable_write(operation) && (may_move || write_lines_have(shard, operation->key))) {
         write_lines_add(shard, operation, origin, partition, shard->ring);
         return;
@@ -122,6 +126,12 @@ void router_route_again(struct shard *shard, const struct operation *operation, 
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
+static bool is_left_to_old_release(const struct shard *shard, const struct operation *operation,
+                                   struct partition partition) {
+    return shard->handovers->old != NULL && release_0_5_refuses(shard, partition) &&
+           admission_needs_claim(shard, operation);
+}
+
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
     if (operation_place(operation) == PLACE_TARGET) {
@@ -130,8 +140,8 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (operation_is_linearizable(operation) ||
-               (router_may_take_over(shard, operation, partition) && !handover_refuses(shard, operation, partition))) {
+    } else if (operation_is_linearizable(operation) || (router_may_take_over(shard, operation, partition) &&
+                                                        !is_left_to_old_release(shard, operation, partition))) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (load_fits_disk(shard, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");

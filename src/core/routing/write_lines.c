@@ -4,7 +4,7 @@
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
 #include "routing/router.h"
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 #include "coordinator/write_leases.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
@@ -322,6 +322,7 @@ static bool recall_followers(struct shard *shard, struct line *line, struct line
         write->state = WRITE_UNSENT;
         write->tried = shares_region ? head->tried : 0;
         write->prefers_self = head->prefers_self;
+        write->operation.flags |= head->operation.flags & OPERATION_TIMED_OUT;
         write->met_full_disk = head->met_full_disk;
         list_remove(&write->link);
         list_push_back(&line->unsent, &write->link);
@@ -353,6 +354,7 @@ static bool step(struct shard *shard, struct line *line, struct line_write *head
         if (may_have_unread_answer(shard, head)) {
             return wait_until(shard, line, soon);
         }
+        head->operation.flags |= awaits_answer(head) ? OPERATION_TIMED_OUT : 0;
         head->prefers_self = head->prefers_self || awaits_answer(head);
         int place = choose_place(shard, head);
         if (place != NO_PLACE && head->state != WRITE_UNSENT && !recall_followers(shard, line, head)) {

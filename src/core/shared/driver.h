@@ -103,7 +103,6 @@ struct shard_options {
     uint32_t long_write_elements; /* a write of more elements runs as a long task (replica/long_tasks.h) */
     uint32_t long_task_rest_ns;   /* between two turns of long tasks; a simulation needs it to put events there */
     uint32_t scan_records;        /* that background work reads at once */
-    uint32_t first_knock_ms; /* until it contacts a member that has not connected since the start; 0: KNOCK_LEAST_MS */
     uint32_t deadline_ms;
     enum ordering ordering;
     uint32_t extra_silence_ms;      /* added to the silence after which a peer is unreachable; only tests set it */

@@ -23,6 +23,8 @@
 #include "wire/commit_poll.h"
 
 struct message_question;
+struct message_revoke;
+struct claim;
 struct copy;
 struct draft;
 struct request;
@@ -49,10 +51,16 @@ struct shard_calls {
     bool (*switch_has_reached)(struct shard *shard, const struct message_question *message);
     /* A member has become impaired, or has recovered (links/impairment.h). */
     void (*impairment_changed)(struct shard *shard);
+    /* These three serve a handover (coordinator/admission.h, transactions/revocation.h). */
+    void (*survey_writes)(struct shard *shard);
+    void (*admit)(struct shard *shard, struct claim *claim);
+    void (*revoke)(struct shard *shard, const struct message_revoke *revoke);
     /* Whether an optimistic write still has to merge its delta into the key's copy (coordinator/optimistic.h). */
     bool (*is_proposing)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
+    /* This shard has reached no member, and a connection is about to come back (links/lane.h). */
+    void (*returned)(struct shard *shard);
     /* A link of a peer ended or fell silent: whoever waits for an answer by it waits no longer. */
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
@@ -225,6 +233,7 @@ struct shard {
     struct participants *participants;
     struct router *router;
     struct coordinator *coordinator;
+    struct handovers *handovers;
     struct waits *waits;
     struct held_replies *held_replies;
     struct woken_clients *woken_clients;

@@ -24,14 +24,13 @@ enum two_phase_stage { TWO_PHASE_PLANNED, TWO_PHASE_PREPARING, TWO_PHASE_COMMITT
 
 struct transaction_commit {
     enum commit_stage stage;
-    struct redo *redo;             /* or NULL */
-    struct transaction_key *batch; /* a changed key of the atomic batch, or NULL if there is no batch */
-    bool is_one_slot;              /* the batch has all changed keys, and not only a transfer's destination */
-    bool is_decided;               /* the record has been sent */
-    bool has_transferred;          /* its transfer has finished under the present locks */
-    uint64_t label;                /* the garbage-collection epoch before the first key was locked */
-    struct instant locking_since;
-    uint64_t membership;                   /* the version of the membership log at that time */
+    struct redo *redo;                     /* or NULL */
+    struct transaction_key *batch;         /* a changed key of the atomic batch, or NULL if there is no batch */
+    bool is_one_slot;                      /* the batch has all changed keys, and not only a transfer's destination */
+    bool is_decided;                       /* the record has been sent */
+    bool has_transferred;                  /* its transfer has finished under the present locks */
+    uint64_t label;                        /* the garbage-collection epoch before the first key was locked */
+    uint64_t breaks;                       /* the count at that time (handover/lock_breaks.h) */
     bool has_leaders_time;                 /* a leader has granted a lock, and its time has been taken */
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */

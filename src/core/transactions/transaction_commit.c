@@ -1,6 +1,7 @@
 #include "transactions/transaction_commit.h"
 
 #include "coordinator/commit.h"
+#include "handover/lock_breaks.h"
 #include "routing/router.h"
 #include "coordinator/write_leases.h"
 #include "coordinator/write_scope.h"
@@ -17,7 +18,6 @@
 #include "wire/limit_errors.h"
 #include "transactions/lock_leases.h"
 #include "links/lane.h"
-#include "links/impairment.h"
 
 /* Without a record, a SETTLE is valid for less time than a paused holder counts as reachable (links/lane.h). After
  * that time another node may lock the key. */
@@ -164,8 +164,7 @@ static void abandon_record(struct shard *shard, struct transaction_commit *commi
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction) {
     abandon_record(shard, &transaction->commit);
-    transaction->commit = (struct transaction_commit){
-        .label = shard->label->now, .locking_since = shard_now(shard), .membership = ring_version(shard->ring)};
+    transaction->commit = (struct transaction_commit){.label = shard->label->now, .breaks = lock_breaks_count(shard)};
 }
 
 void transaction_commit_release(struct shard *shard, struct transaction *transaction) {
@@ -175,9 +174,8 @@ void transaction_commit_release(struct shard *shard, struct transaction *transac
 }
 
 /* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
-void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
-                                  const struct held_message *held, const struct result *result) {
-    (void)shard;
+void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
+                                  const struct result *result) {
     uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
     key->commit = (struct key_commit){
         .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
@@ -351,30 +349,14 @@ static struct origin await_record(const struct shard *shard, struct transaction 
     return origin_of(shard->transactions->of_keys, key->id);
 }
 
-/* The new coordinator waits only briefly for the locks of the former one (coordinator/handover.h). */
-static bool has_handed_over(const struct shard *shard, const struct transaction_key *key, struct member_index holder) {
-    const struct transaction *transaction = key->transaction;
-    const bool may_have_moved = shard->impairment->changed.ns > transaction->commit.locking_since.ns ||
-                                ring_version(shard->ring) != transaction->commit.membership;
-    bool is_served;
-    return may_have_moved && transaction->transfer == NULL && ring_is_local(shard->ring, holder) &&
-           !member_index_equal(holder, lanes_primary(shard, key->partition, &is_served));
-}
-
-/* A holder that has failed, or that has not heard from this node for a while, may have given its keys to others. */
 static bool may_have_lost_locks(const struct shard *shard, const struct transaction *transaction) {
-    struct instant since = transaction->commit.locking_since;
-    if (shard->progress->back.ns > since.ns && transaction->transfer == NULL) {
-        return true;
-    }
     struct member_index holder = shard->self;
     LIST_FOR_EACH (const struct transaction_key, key, link, &transaction->keys) {
-        if (!node_id_equal(key->holder, ring_member(shard->ring, holder)->id) &&
-            (!ring_find_member(shard->ring, key->holder, &holder) ||
-             !(member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])))) {
-            return true;
-        }
-        if (has_handed_over(shard, key, holder)) {
+        const bool is_heard =
+            node_id_equal(key->holder, ring_member(shard->ring, holder)->id) ||
+            (ring_find_member(shard->ring, key->holder, &holder) &&
+             (member_index_equal(holder, shard->self) || peer_is_heard(shard, &shard->peers[holder.value])));
+        if (!is_heard || lock_breaks_since(shard, transaction->commit.breaks, key->partition, holder)) {
             return true;
         }
     }

@@ -36,8 +36,8 @@
 #include "wire/group_message.h"
 
 void transaction_commit_reset(struct shard *shard, struct transaction *transaction);
-void transaction_commit_note_lock(const struct shard *shard, struct transaction_key *key,
-                                  const struct held_message *held, const struct result *result);
+void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
+                                  const struct result *result);
 /* `changed_bytes` is the size of the values and tree nodes that the run has changed. */
 void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes,
                              size_t changed_bytes);

@@ -4,6 +4,7 @@
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
+#include "handover/lock_breaks.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
@@ -630,6 +631,15 @@ static void go_on(struct shard *shard, struct transaction *transaction) {
     }
 }
 
+/* Unlocking can make the answers arrive that the transaction is waiting for. */
+void transactions_unlock_early(struct shard *shard, struct transaction *transaction) {
+    ENSURE(transaction->must_restart && !transaction->is_asking);
+    transaction->is_asking = true;
+    transaction_unlock_all(shard, transaction);
+    transaction->is_asking = false;
+    go_on(shard, transaction);
+}
+
 /* All ready transactions share one slice in each turn, so other clients wait no longer if there are many. */
 static void take_turn(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
@@ -675,7 +685,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         transaction->sole_holders |= result->sole_holders;
         key->hold = held.hold;
         key->holder = held.holder;
-        transaction_commit_note_lock(shard, key, &held, result);
+        transaction_commit_note_lock(key, &held, result);
         key->absent_since = result->absent_since;
         key->has_blocked = result->reason == REASON_HAS_BLOCKED;
         key->state = KEY_HELD;
@@ -759,7 +769,9 @@ static void end_transfer_round(struct shard *shard, struct transaction *transact
     } else if (state == TRANSFER_FINISHED) {
         transaction->commit.has_transferred = true;
         transaction->phase = PHASE_LOCKING;
-    } else if (state == TRANSFER_LOST_LOCKS) {
+        transaction->must_restart = false;                     /* a revocation has come too late */
+        transaction->commit.breaks = lock_breaks_count(shard); /* the holders have confirmed the locks in each round */
+    } else if (state == TRANSFER_LOST_LOCKS || transaction->must_restart) {
         transaction->must_restart = true;
         rest_and_restart(shard, transaction);
     } else {

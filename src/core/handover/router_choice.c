@@ -1,7 +1,8 @@
-#include "coordinator/router_choice.h"
+#include "handover/router_choice.h"
 
 #include "base/mutant.h"
 #include "consensus/leader.h"
+#include "handover/handover_state.h"
 #include "links/lane.h"
 #include "members/roster.h"
 #include "replica/replica.h"
@@ -78,12 +79,14 @@ static bool reaches_quorum(const struct shard *shard, const struct operation *op
     return in_reach == owners || ((!reads || in_reach >= read) && (!writes || in_reach >= written));
 }
 
-/* After a start or a network partition, links come up one by one. Replicas that are still unreachable may be serving
- * the key, and would miss what is written here and at a fallback node. This replica therefore leaves the key to the
- * next one, for its own clients as for those of other nodes. */
+/* After a start, a pause or a network partition, links come up one by one. Replicas that are still unreachable may be
+ * serving the key, and would miss what is written here and at a fallback node. This replica therefore leaves the key to
+ * the next one, for its own clients as for those of other nodes. */
 static bool awaits_links(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return lanes_are_coming_up(shard) && !operation_is_linearizable(operation) &&
-           !reaches_quorum(shard, operation, partition);
+    const struct claim *claim = claim_of(shard, partition);
+    return !operation_is_linearizable(operation) &&
+           ((claim != NULL && claim->misses_rival && router_needs_first_replica(shard, operation)) ||
+            (lanes_are_coming_up(shard) && !reaches_quorum(shard, operation, partition)));
 }
 
 int router_choose_owner(const struct shard *shard, const struct ring *ring, const struct operation *operation,
@@ -97,7 +100,8 @@ int router_choose_owner(const struct shard *shard, const struct ring *ring, cons
             peer_yields(shard, list[place], partition) || (is_self && !may_coordinate(shard, operation, partition))) {
             continue;
         }
-        if (is_self && router_needs_first_replica(shard, operation) && awaits_links(shard, operation, partition)) {
+        if (is_self && router_needs_first_replica(shard, operation) &&
+            (shard->is_leaving || awaits_links(shard, operation, partition))) {
             chosen = place; /* only if no later replica is left */
             continue;
         }

@@ -1,8 +1,8 @@
-/* Decides which node coordinates an operation. The writes of a key go to its first reachable replica, whose lock puts
- * them in one order. Any replica can coordinate a read, or a write that only adds versions beside those that it has
- * not seen, such as GRAMME.PUT. */
-#ifndef GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
-#define GRAMME_CORE_COORDINATOR_ROUTER_CHOICE_H
+/* Decides which node should coordinate an operation; claims.h keeps that safe while the nodes disagree. The writes of a
+ * key go to its first reachable replica, whose lock puts them in one order. Any replica can coordinate a read, or a
+ * write that only adds versions beside those that it has not seen, such as GRAMME.PUT. */
+#ifndef GRAMME_CORE_HANDOVER_ROUTER_CHOICE_H
+#define GRAMME_CORE_HANDOVER_ROUTER_CHOICE_H
 
 #include "shared/origin.h"
 
