@@ -270,7 +270,8 @@ static void what_lies_below_a_floor_as_a_whole_is_written(void **state) {
 }
 
 /* The transaction has seen its first stamp, and the second would stand over what was made of that. */
-static struct rig *with_first_replica_back(uint16_t protocol) {
+static void nothing_is_written_once_a_set_has_stamped_again(void **state) {
+    (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     disk_holds(rig, "k", "c1=x");
     peer_holds(rig, 'B', "k", 1);
@@ -302,8 +303,7 @@ static void nothing_is_written_after_the_holder_stood_still(void **state) {
     rig_free(rig);
 }
 
-static void a_lock_survives_only_if_the_first_replica_waits_for_it(void **state) {
-    (void)state;
+static struct rig *with_first_replica_back(uint16_t protocol) {
     struct rig *rig = rig_new((struct rig_options){.self = 1});
     peer_dies(rig, 'A');
     peer_holds(rig, 'C', "k", 1);
@@ -391,7 +391,7 @@ int main(void) {
         cmocka_unit_test(what_lies_below_a_floor_as_a_whole_is_written),
         cmocka_unit_test(nothing_is_written_once_a_set_has_stamped_again),
         cmocka_unit_test(nothing_is_written_after_the_holder_stood_still),
-        cmocka_unit_test(nothing_is_written_once_the_first_owner_is_back),
+        cmocka_unit_test(a_lock_survives_only_if_the_first_replica_waits_for_it),
         cmocka_unit_test(only_who_is_older_waits_or_who_holds_nothing_else),
         cmocka_unit_test(a_hold_waits_for_a_set_that_is_between_its_stamps),
         cmocka_unit_test(a_short_value_is_deleted_while_memory_is_short),

@@ -91,7 +91,9 @@ static inline bool handovers_were_paused(const struct shard *shard) {
     return shard_now(shard).ns > shard->handovers->paused_after.ns;
 }
 
-#define RIVALS_FOR_EACH(rival, claim)                                                                                  \
-    for (struct rival *rival = (claim)->rivals; (rival) < (claim)->rivals + (claim)->rival_count; (rival)++)
+/* NOLINTBEGIN(bugprone-macro-parentheses): `item` is the name in a declaration */
+#define RIVALS_FOR_EACH(item, claim)                                                                                   \
+    for (struct rival *item = (claim)->rivals; item < (claim)->rivals + (claim)->rival_count; item++)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 #endif

@@ -10,7 +10,7 @@
  * - MERGING writes the record's deltas that are not written yet, and drops the record.
  *
  * Invariants:
- * - Each delta is in the batch or in the record, and is computed once. Whoever writes it, the result is the same.
+ * - Each delta is in the batch or in the record, and is computed once. Any node writes the same result.
  * - One event decides the commit: the sending of a record that has all deltas, or else the write of the batch. The
  *   transaction restarts or is refused only if that event has not happened and never will.
  * - The transaction unlocks a changed key only when W nodes have its delta, after an abort, or when it is in doubt.
