@@ -168,7 +168,7 @@ static void a_malformed_protocol_of_a_seeker_is_refused(void **state) {
         char line[256];
         (void)snprintf(line, sizeof(line), "GRAMME.MEMBERS SEEK %s %s %s zone 1 a:1 a:2 %s%s", ID_A, ID_A, ID_Z, ID_A,
                        suffixes[i]);
-        client(rig, line);
+        client(rig, "%s", line);
         says(rig, "client: -ERR...");
     }
     rig_free(rig);

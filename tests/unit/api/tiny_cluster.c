@@ -14,6 +14,9 @@ enum { START_MS = 3000 };
 static void dial(void *self, struct link *link, const char *address) {
     struct tiny_node *node = self;
     struct tiny_cluster *cluster = node->cluster;
+    if (&cluster->nodes[address[0] - '1'] < node) {
+        return; /* a knock, which is not needed: the other node is dialling already */
+    }
     ENSURE(cluster->connection_count < TINY_CONNECTIONS_MAX);
     cluster->connections[cluster->connection_count++] =
         (struct tiny_connection){.nodes = {node, &cluster->nodes[address[0] - '1']}, .links = {link}};
