@@ -42,15 +42,16 @@ void release_0_5_follow(struct shard *shard, enum change_kind kind,
         handovers->old = ARENA_ZEROED(&shard->permanent, struct old_handover, count);
     }
     for (struct partition partition = {0}; partition.value < count; partition.value++) {
+        /* When the first old member connects, this node may have been coordinating in its place. */
         struct old_handover *old = &handovers->old[partition.value];
-        const struct member_index former = old->first;
+        const struct member_index former = is_new ? shard->self : old->first;
         bool is_served;
         const struct member_index first = lanes_primary(shard, partition, &is_served);
         if (!is_new && member_index_equal(first, former)) {
             continue;
         }
         *old = (struct old_handover){.first = first, .former = former};
-        if (is_new || (!release_0_5_runs_at(shard, first) && !release_0_5_runs_at(shard, former))) {
+        if (!release_0_5_runs_at(shard, first) && !release_0_5_runs_at(shard, former)) {
             continue;
         }
         lock_breaks_add_partition(shard, partition);
