@@ -253,19 +253,24 @@ static void flush(struct rig *rig) {
     }
 }
 
-/* Handovers take no time here, and wait for no peer that is away. The scenarios in tests/scenarios/handover test them.
- */
-static bool continue_handovers(struct rig *rig) {
-    struct alarm *alarm = &rig->shard->handovers->alarm;
-    for (struct partition partition = {0}; partition.value < PARTITIONS; partition.value++) {
-        struct claim *claim = claim_of(rig->shard, partition);
+static void expect_no_rival(struct shard *shard) {
+    bool has_changed = false;
+    for (uint32_t index = 0; index < PARTITIONS; index++) {
+        struct claim *claim = shard->handovers->claims[index];
         for (uint32_t i = 0; claim != NULL && i < claim->rival_count; i++) {
-            if (claim->rivals[i].expected_since.ns != 0) {
-                claim->rivals[i].expected_since.ns = 0;
-                handovers_review(rig->shard);
-            }
+            has_changed = has_changed || claim->rivals[i].expected_since.ns != 0;
+            claim->rivals[i].expected_since.ns = 0;
         }
     }
+    if (has_changed) {
+        handovers_review(shard);
+    }
+}
+
+/* Handovers take no time here, and wait for no peer that is away. tests/scenarios/handover tests them. */
+static bool continue_handovers(struct rig *rig) {
+    struct alarm *alarm = &rig->shard->handovers->alarm;
+    expect_no_rival(rig->shard);
     const bool is_due = timer_is_scheduled(&alarm->timer) && alarm->timer.due.ns <= rig->moment.now.ns;
     if (is_due) {
         shard_begin_step(rig->shard, rig->moment);

@@ -1,7 +1,6 @@
 /* The peers' ends of the links, and their words. */
 #include "core/shard.h"
 #include "core_harness.h"
-#include "handover/claims.h"
 #include "handover/handover.h"
 #include "links/lane.h"
 #include "members/gossip.h"
@@ -141,10 +140,14 @@ static void take_gossip(struct rig *rig, const char *who, const struct frame *fr
 static void take_claim(struct rig *rig, const struct fake_link *fake, const struct frame *frame) {
     struct claim_report report;
     assert_true(message_decode_claim(frame->body, &report));
-    struct claim *claim = claim_of(rig->shard, report.partition);
-    claim_receive(rig->shard, claim, fake->link->lane->peer->member,
-                  &(struct claim_report){.number = report.number, .seen = report.number});
-    handovers_review(rig->shard);
+    struct buffer answer = {0};
+    message_encode_claim(
+        &answer, &(struct claim_report){.partition = report.partition, .number = report.number, .seen = report.number});
+    struct view bytes = buffer_view(&answer);
+    struct frame reply;
+    assert_true(frame_peek(&bytes, &reply));
+    handovers_receive(rig->shard, &(struct source){.lane = fake->link->lane}, MESSAGE_CLAIM, reply.body);
+    buffer_release(&answer);
 }
 
 static void take_frame(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
