@@ -11,7 +11,8 @@ void node_set_disk_full(struct node *node, bool is_full) {
     }
     node->disk_is_full = is_full;
     for (uint32_t index = 0; node->is_up && index < node->shard_count; index++) {
-        shard_disk_full(node->shards[index].shard, is_full);
+        shard_disk_space(node->shards[index].shard,
+                         (struct disk_space){.level = is_full ? SPACE_EXHAUSTED : SPACE_AMPLE});
     }
 }
 

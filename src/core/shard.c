@@ -511,8 +511,8 @@ void shard_memory_short(struct shard *shard, bool is_short) {
     shard->load.memory_is_short = is_short;
 }
 
-void shard_disk_full(struct shard *shard, bool is_full) {
-    shard->load.disk_is_full = is_full;
+void shard_disk_space(struct shard *shard, struct disk_space space) {
+    shard->load.disk = space;
 }
 
 /* ---- for those who look ---- */

@@ -13,6 +13,7 @@
 #define GRAMME_CORE_SHARD_H
 
 #include "base/buffer.h"
+#include "base/disk_space.h"
 #include "base/identity.h"
 #include "shared/driver.h"
 
@@ -67,8 +68,8 @@ void shard_storage_written(struct shard *shard, uint64_t token, enum storage_sta
 
 /* The node's memory is at its limit: no values are taken until it is not. */
 void shard_memory_short(struct shard *shard, bool is_short);
-/* Its disk has no room for values: those of clients go to other owners. */
-void shard_disk_full(struct shard *shard, bool is_full);
+/* Reports the space on the node's disk. The driver calls this several times a second. */
+void shard_disk_space(struct shard *shard, struct disk_space space);
 
 /* Can stamp, and is linked with every peer that can be reached at all: said once after start. */
 bool shard_is_ready(const struct shard *shard);

@@ -78,6 +78,8 @@ struct rocksdb_leaf {
 
     uint64_t errors_seen; /* of merging tables */
     atomic_bool failed;
+    pthread_mutex_t space_mutex;
+    struct disk_space space;
     atomic_bool is_full;       /* little room is left on the disk */
     bool has_flushed_for_room; /* since `is_full` was set */
     atomic_bool lacks_room;    /* a write has found none */

@@ -451,6 +451,7 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     pthread_mutex_destroy(&leaf->due_mutex);
     pthread_mutex_destroy(&leaf->sync_mutex);
     pthread_mutex_destroy(&leaf->trees_mutex);
+    pthread_mutex_destroy(&leaf->space_mutex);
     pthread_mutex_destroy(&leaf->flush_mutex);
     pthread_mutex_destroy(&leaf->memtable_mutex);
     pthread_mutex_destroy(&leaf->failure_mutex);
@@ -463,6 +464,7 @@ static void init_locks(struct rocksdb_leaf *leaf) {
     rng_init(&leaf->sync_rng, instant_now().ns);
     pthread_mutex_init(&leaf->sync_mutex, NULL);
     pthread_mutex_init(&leaf->trees_mutex, NULL);
+    pthread_mutex_init(&leaf->space_mutex, NULL);
     pthread_mutex_init(&leaf->flush_mutex, NULL);
     pthread_mutex_init(&leaf->memtable_mutex, NULL);
     pthread_mutex_init(&leaf->failure_mutex, NULL);

@@ -19,6 +19,7 @@
 #ifndef GRAMME_ROCKSDB_ROCKSDB_LEAF_H
 #define GRAMME_ROCKSDB_ROCKSDB_LEAF_H
 
+#include "base/disk_space.h"
 #include "store/leaf.h"
 
 struct rocksdb_leaf;
@@ -101,6 +102,8 @@ bool rocksdb_leaf_manifest_is_whole(const struct rocksdb_leaf *leaf);
 
 /* Looks how much room the disk has. Every so often, from any thread that may wait for a disk. */
 void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short);
+/* The result of the latest look. From any thread. */
+struct disk_space rocksdb_leaf_space(struct rocksdb_leaf *leaf);
 /* Merging tables may have failed, which no write notices: then the leaf has failed. Likewise. */
 void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf);
 /* Starts a flush or a compaction if many records were deleted. The thread that will close the leaf calls this every few

@@ -10,9 +10,6 @@
 
 enum { TRY_AGAIN_MS = 100 };
 
-static const uint64_t reserve_bytes_most = UINT64_C(64) * 1024 * 1024;
-static const uint64_t reserve_parts = 20; /* of the disk, if that is less */
-
 void room_pause(void) {
     const struct timespec pause = {.tv_nsec = TRY_AGAIN_MS * 1000 * 1000};
     (void)nanosleep(&pause, NULL);
@@ -52,21 +49,38 @@ bool room_is_available(const char *folder, uint64_t bytes) {
     return is_available;
 }
 
+struct disk_space rocksdb_leaf_space(struct rocksdb_leaf *leaf) {
+    pthread_mutex_lock(&leaf->space_mutex);
+    struct disk_space space = leaf->space;
+    pthread_mutex_unlock(&leaf->space_mutex);
+    if (atomic_load(&leaf->lacks_room) || atomic_load(&leaf->flush_lacks_room)) {
+        space.level = SPACE_EXHAUSTED;
+    }
+    return space;
+}
+
 void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short) {
     struct statvfs disk;
     if (statvfs(leaf->path, &disk) != 0) {
         return;
     }
-    bool was_full = atomic_load(&leaf->is_full);
-    uint64_t total = (uint64_t)disk.f_blocks * disk.f_frsize;
-    uint64_t left = (uint64_t)disk.f_bavail * disk.f_frsize;
-    uint64_t reserve = total / reserve_parts < reserve_bytes_most ? total / reserve_parts : reserve_bytes_most;
-    uint64_t wanted =
-        reserve + rocksdb_leaf_sum(leaf, "rocksdb.cur-size-all-mem-tables") + atomic_load(&leaf->journal.memory_bytes);
-    bool is_full = left < (was_full ? wanted + reserve / 2 : wanted);
+    struct disk_space space = {
+        .total_bytes = (uint64_t)disk.f_blocks * disk.f_frsize,
+        .free_bytes = (uint64_t)disk.f_bavail * disk.f_frsize,
+        .data_bytes = rocksdb_leaf_file_bytes(leaf),
+        .engine_bytes =
+            rocksdb_leaf_sum(leaf, "rocksdb.cur-size-all-mem-tables") + atomic_load(&leaf->journal.memory_bytes),
+    };
+    pthread_mutex_lock(&leaf->space_mutex);
+    space.level = leaf->space.level;
+    space.level = disk_space_level(&space);
+    leaf->space = space;
+    pthread_mutex_unlock(&leaf->space_mutex);
+    const bool is_full = space.level >= SPACE_FULL;
     atomic_store(&leaf->is_full, is_full);
     /* Held segments must never be the reason for refusing writes. Each needs room for itself and for its tables. */
-    if (memory_is_short || left < wanted + (uint64_t)leaf->options.held_segments * leaf->options.write_buffer_bytes) {
+    if (memory_is_short || disk_space_until(&space, SPACE_FULL) <=
+                               (uint64_t)leaf->options.held_segments * leaf->options.write_buffer_bytes) {
         journal_hold_flushes(&leaf->journal, (struct instant){0});
     }
     /* A disk that has become full gets one flush, because a segment's tables are smaller than the segment. */

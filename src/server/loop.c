@@ -643,7 +643,7 @@ static void on_housekeeping(uv_timer_t *timer) {
     cache_budget_adjust(loop->store,
                         atomic_load_explicit(&loop->node->cache_room, memory_order_relaxed) / loop->node->shard_count);
     shard_memory_short(loop->shard, atomic_load_explicit(&loop->node->memory_is_short, memory_order_relaxed));
-    shard_disk_full(loop->shard, node_leaf_state(loop->node->leaf) == NODE_LEAF_FULL);
+    shard_disk_space(loop->shard, node_leaf_space(loop->node->leaf));
     dials_expire(loop);
     if (loop->acceptor != NULL) {
         acceptor_tidy(loop->acceptor, loop_now(loop));

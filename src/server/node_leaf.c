@@ -192,6 +192,10 @@ enum node_leaf_state node_leaf_state(const struct node_leaf *leaf) {
                                                   : NODE_LEAF_OK;
 }
 
+struct disk_space node_leaf_space(const struct node_leaf *leaf) {
+    return leaf->rocksdb == NULL ? (struct disk_space){0} : rocksdb_leaf_space(leaf->rocksdb);
+}
+
 void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
     enum { LOOKS_PER_RECLAIM = 25 }; /* five seconds */
     if (leaf->rocksdb == NULL) {

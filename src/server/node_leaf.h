@@ -3,6 +3,7 @@
 #ifndef GRAMME_SERVER_NODE_LEAF_H
 #define GRAMME_SERVER_NODE_LEAF_H
 
+#include "base/disk_space.h"
 #include "server/config.h"
 #include "store/leaf.h"
 
@@ -20,6 +21,8 @@ bool node_leaf_close(struct node_leaf *leaf);
 enum node_leaf_state { NODE_LEAF_OK, NODE_LEAF_FULL, NODE_LEAF_FAILED };
 /* From any thread. */
 enum node_leaf_state node_leaf_state(const struct node_leaf *leaf);
+/* The latest measurement of the disk. From any thread. */
+struct disk_space node_leaf_space(const struct node_leaf *leaf);
 
 /* Checks the free space and for errors, every so often, from a thread that may wait for a disk. */
 void node_leaf_look(struct node_leaf *leaf, bool memory_is_short);

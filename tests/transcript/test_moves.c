@@ -507,7 +507,7 @@ static void a_leaving_region_keeps_its_data_until_a_full_disk_has_stored_it(void
     struct group *group = group_new((struct rig_options){.members = 2, .regions = 2, .replicas = 1});
     struct rig *east = group_rig(group, 'A');
     struct rig *west = group_rig(group, 'B');
-    west->shard->load.disk_is_full = true;
+    west->shard->load.disk.level = SPACE_EXHAUSTED;
     expect(group, 'A', "SET k v", "OK");
     group_run(group, 1000);
     for (uint32_t i = 0; i < group->count; i++) {

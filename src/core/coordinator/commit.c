@@ -31,12 +31,12 @@ static bool is_over_budget(const struct shard *shard, const struct request *requ
 }
 
 bool commit_has_room_to_grow(const struct shard *shard, const struct request *request) {
-    return (!shard->load.disk_is_full && !is_over_budget(shard, request) && !shard->load.memory_is_short) ||
+    return (!load_disk_is_full(&shard->load) && !is_over_budget(shard, request) && !shard->load.memory_is_short) ||
            load_makes_room(&request->operation);
 }
 
 struct result commit_growth_refusal(const struct shard *shard, const struct request *request) {
-    if (shard->load.disk_is_full) {
+    if (load_disk_is_full(&shard->load)) {
         return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
     return result_refused(REASON_NONE,

@@ -62,8 +62,8 @@ static bool links_are_slow(const struct shard *shard) {
 
 /* Returns NULL if there is none. */
 static const char *find_symptom(const struct shard *shard) {
-    if (shard->load.disk_is_full || shard->load.memory_is_short) {
-        return shard->load.disk_is_full ? "its disk is full" : "its memory is full";
+    if (load_disk_is_full(&shard->load) || shard->load.memory_is_short) {
+        return load_disk_is_full(&shard->load) ? "its disk is full" : "its memory is full";
     }
     if (MUTANT(FAULT_UNANNOUNCED)) {
         return NULL;
@@ -170,7 +170,7 @@ void impairment_tick(struct shard *shard) {
         return;
     }
     observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
-    const bool is_lasting = shard->load.disk_is_full || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
+    const bool is_lasting = load_disk_is_full(&shard->load) || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
     if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting && announce(shard, impairment->symptom)) {
         for (uint32_t index = 0; index < shard->options.shard_count; index++) {
             if (index != shard->options.shard_index) {
@@ -181,6 +181,6 @@ void impairment_tick(struct shard *shard) {
 }
 
 bool impairment_probes_disk(const struct shard *shard) {
-    return (shard->impairment->history & LAST_TWO_SECONDS) != 0 && !shard->load.disk_is_full &&
+    return (shard->impairment->history & LAST_TWO_SECONDS) != 0 && !load_disk_is_full(&shard->load) &&
            !shard->load.memory_is_short;
 }

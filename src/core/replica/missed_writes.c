@@ -35,7 +35,7 @@ void missed_writes_adopt(struct shard *shard) {
 
 static bool may_have_missed_since_tick(const struct shard *shard) {
     return progress_is_late(shard) || shard->load.refused != shard->missed_writes->refusals ||
-           shard->load.disk_is_full || shard->has_failed_store;
+           load_disk_is_full(&shard->load) || shard->has_failed_store;
 }
 
 void missed_writes_tick(struct shard *shard) {

@@ -174,8 +174,8 @@ static struct result admit(struct shard *shard, const struct staged_tree *tree) 
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(STORE_FAILED_DETAIL)};
     }
     if (!load_takes_put(shard)) {
-        const char *error =
-            shard->load.disk_is_full ? DISK_FULL_DETAIL : "BUSY a replica is short of memory; nothing was written";
+        const char *error = load_disk_is_full(&shard->load) ? DISK_FULL_DETAIL
+                                                            : "BUSY a replica is short of memory; nothing was written";
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = view_of_string(error)};
     }
     return (struct result){.outcome = tree->unwritten_appends < UNWRITTEN_APPENDS_MAX ? OUTCOME_DONE : OUTCOME_BUSY};

@@ -65,14 +65,14 @@ bool load_admits(struct shard *shard, const struct operation *operation) {
 }
 
 bool load_takes_put(struct shard *shard) {
-    bool is_taken = !shard->load.memory_is_short && !shard->load.disk_is_full;
+    bool is_taken = !shard->load.memory_is_short && !load_disk_is_full(&shard->load);
     shard->load.refused += is_taken ? 0 : 1;
     return is_taken;
 }
 
 /* An operation that does not fit goes to the next replica. A lock must not, or two transactions could hold the key. */
 bool load_fits_disk(const struct shard *shard, const struct operation *operation) {
-    return !shard->load.disk_is_full || operation->kind == OPERATION_LOCK || !brings_values(operation);
+    return !load_disk_is_full(&shard->load) || operation->kind == OPERATION_LOCK || !brings_values(operation);
 }
 
 void load_began(struct shard *shard, size_t bytes) {

@@ -23,6 +23,7 @@
 #ifndef GRAMME_CORE_SHARED_LOAD_H
 #define GRAMME_CORE_SHARED_LOAD_H
 
+#include "base/disk_space.h"
 #include "base/figure.h"
 #include "base/identity.h"
 #include "shared/alarm.h"
@@ -52,6 +53,7 @@ enum load_steps {
 
 struct load {
     struct budget budget;
+    struct disk_space disk; /* of the node, as its driver last reported it */
     struct memory_account lock_account, script_account;
     struct alarm memory_poll;
     uint32_t requests;     /* operations under way, coordinated here or forwarded */
@@ -60,7 +62,6 @@ struct load {
     uint64_t locked_bytes; /* of those */
     uint32_t intent_parts; /* requests for the keys of linearizable transactions, which crowd nobody out either */
     bool memory_is_short;  /* of the node, as its driver says */
-    bool disk_is_full;     /* likewise */
     uint64_t turned_away;  /* operations */
     uint64_t failed;       /* operations of this node's clients, wherever they failed */
     uint64_t refused;      /* other nodes' puts */
@@ -75,6 +76,11 @@ struct load {
     uint64_t usual_ns;     /* one operation in a hundred takes longer in such windows, an estimate */
     struct instant window_ends;
 };
+
+/* Whether the disk has no room for clients' values. */
+static inline bool load_disk_is_full(const struct load *load) {
+    return load->disk.level >= SPACE_FULL;
+}
 
 void load_init(struct shard *shard);
 /* False: answer BUSY. */

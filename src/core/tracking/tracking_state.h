@@ -77,7 +77,7 @@ static inline const struct prefix_table *caches_prefixes(const struct shard *sha
 
 /* A replica that refuses writes would not notice that its keys change. */
 static inline bool shard_can_watch(const struct shard *shard) {
-    return !shard->has_failed_store && !shard->load.memory_is_short && !shard->load.disk_is_full;
+    return !shard->has_failed_store && !shard->load.memory_is_short && !load_disk_is_full(&shard->load);
 }
 
 #endif
