@@ -6,6 +6,7 @@
 #include "sim/machine_faults.h"
 #include "sim/parts.h"
 #include "sim/redo_check.h"
+#include "sim/salvage.h"
 #include "store/object_buffer.h"
 
 enum { LEAVE_POLL_MS = 5 };
@@ -584,6 +585,9 @@ static void bring_back(struct nemesis *nemesis, struct node *node) {
         world_schedule(nemesis->world, &nemesis->mend[node->index].event, NS_PER_S);
     }
     if (!node->is_up) {
+        if (node == nemesis->victim && node->run / 4 % 2 == 0) {
+            salvage_damaged_records(node);
+        }
         node_start(node);
         if (!nemesis_tries(nemesis, node)) {
             nemesis->node_back(nemesis->self, node);

@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "sim/play/player.h"
 #include "sim/machine_faults.h"
+#include "sim/salvage.h"
 
 /* ---- nodes ---- */
 
@@ -75,6 +76,16 @@ static void damage(struct player *player, struct node *node) {
         memory_leaf_corrupt(node->leaf, LEAF_OBJECTS, read_sized(&reader), 0);
     }
     buffer_release(&keys);
+}
+
+static void lose_partition(struct player *player, struct view *line) {
+    const struct partition partition = ring_partition_of_key(player->cluster.ring, play_take_word(line));
+    const uint32_t nodes = play_take_nodes(player, line, "|");
+    for (uint32_t index = 0; index < SIM_NODES_MOST; index++) {
+        if ((nodes >> index & 1) != 0 && expect_up(player, &player->cluster.nodes[index], false)) {
+            salvage_without_partition(&player->cluster.nodes[index], partition);
+        }
+    }
 }
 
 static void pause_node(struct player *player, struct node *node) {
@@ -226,6 +237,7 @@ const struct verb play_fault_verbs[] = {
     {"wipe", .on_node = wipe},
     {"forget", .on_node = forget},
     {"damage", .on_node = damage},
+    {"lose-partition", .run = lose_partition},
     {"pause", .on_node = pause_node},
     {"resume", .on_node = resume_node},
     {"clock", .run = set_clock},

@@ -333,8 +333,8 @@ bool core_is_shard_of(const struct shard *shard, struct partition partition);
 /* Call this before a request stores anything that needs the protocol. It raises the cluster version if necessary, which
  * rules out a rollback (members/cluster_version.h). Returns NULL, or an error if a member may run an older release. */
 const char *core_require_protocol(struct shard *shard, uint16_t protocol);
-/* When linearizable keys last lost a majority of their replicas, or 0. Each key may then have gone back to an earlier
- * state. Every such loss raises the value, whatever the clocks say. */
+/* When the internal keys last lost a majority of their replicas in their home region, or 0. Each key may then have gone
+ * back to an earlier state. Every such loss raises the value, whatever the clocks say. */
 uint64_t core_majority_lost_ms(const struct shard *shard);
 /* The node began with an empty store, and may so far have met only others that did. Its keyspaces may be outdated. */
 bool core_may_be_among_empty_nodes(const struct shard *shard);

@@ -4,6 +4,7 @@
 #include "rocksdb/journal_files.h"
 #include "rocksdb/log_tail.h"
 #include "rocksdb/small_file.h"
+#include "shared/storage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -91,6 +92,18 @@ bool damage_note_loss(const char *path, const char *description) {
     return note_line(path, line);
 }
 
+/* A key begins with its partition, plus an offset for tree nodes, redo records and votes (shared/storage.h). */
+static unsigned prefix_of(struct view key) {
+    return (key.size > 0 ? (unsigned)key.data[0] << 8 : 0) | (key.size > 1 ? key.data[1] : 0U);
+}
+
+bool damage_note_lost_range(const char *path, struct view from, struct view to, const char *description) {
+    char line[LINE_SIZE];
+    ENSURE(view_compare(from, to) <= 0);
+    (void)snprintf(line, sizeof(line), LOSS_NOTE "[%04x-%04x] %.280s\n", prefix_of(from), prefix_of(to), description);
+    return note_line(path, line);
+}
+
 bool damage_is_noted(const char *path) {
     char name[PATH_SIZE];
     (void)snprintf(name, sizeof(name), "%s/" NOTES, path);
@@ -145,20 +158,45 @@ bool damage_next(struct view notes, size_t *position, struct damage *ret_damage)
     return false;
 }
 
-void damage_report_losses(struct view notes, struct buffer *report) {
+/* Adds the range at the start of a loss's note to the doubt, and returns the description that follows it. */
+static struct view take_range(struct view note, struct doubt *doubt) {
+    char range[] = "[0000-0000] ";
+    const size_t bytes = sizeof(range) - 1;
+    if (note.size >= bytes) {
+        memcpy(range, note.data, bytes);
+        char *dash;
+        char *bracket;
+        const unsigned long first = strtoul(range + 1, &dash, 16);
+        const unsigned long last = strtoul(range + 6, &bracket, 16);
+        if (range[0] == '[' && dash == range + 5 && bracket == range + 10 && first <= last && last <= UINT16_MAX) {
+            for (unsigned long prefix = first; prefix <= last; prefix++) {
+                (void)partition_set_add(&doubt->damaged, storage_keys_of((struct partition){(uint16_t)prefix}));
+            }
+            return view_slice(note, bytes, note.size - bytes);
+        }
+    }
+    doubt->is_total = true;
+    return note;
+}
+
+void damage_report_losses(struct view notes, struct buffer *report, struct doubt *doubt) {
     const struct view prefix = VIEW(LOSS_NOTE);
-    bool has_loss = false;
+    doubt->is_total |= buffer_size(report) > 0;
     for (size_t at = 0; at < notes.size;) {
         struct view rest = view_slice(notes, at, notes.size - at);
         struct view line = view_slice(rest, 0, view_find(rest, '\n'));
-        has_loss = has_loss || view_starts_with(line, prefix) || view_starts_with(line, VIEW(LOG_NOTE));
-        if (view_starts_with(line, prefix) && line.size > prefix.size) {
-            buffer_append_view(report, view_slice(line, prefix.size, line.size - prefix.size));
+        struct view description = {0};
+        doubt->is_total |= view_starts_with(line, VIEW(LOG_NOTE));
+        if (view_starts_with(line, prefix)) {
+            description = take_range(view_slice(line, prefix.size, line.size - prefix.size), doubt);
+        }
+        if (description.size > 0) {
+            buffer_append_view(report, description);
             buffer_append_byte(report, '\n');
         }
         at += line.size + 1;
     }
-    if (has_loss && buffer_size(report) == 0) {
+    if (!doubt_is_empty(doubt) && buffer_size(report) == 0) {
         buffer_append_view(report, VIEW("a file was damaged: an earlier start removed what could not be read\n"));
     }
 }

@@ -5,7 +5,8 @@
  *                                         a log: damaged batches are taken out, and the loss is noted
  *                                    ---> the store's doubt becomes durable; only then the notes are deleted
  *
- * The doubt ("doubt" in store/metadata.h) marks the whole store as catching up, and the other replicas refill it.
+ * The doubt (ring/doubt.h) marks the partitions of the lost key ranges as catching up, and the other replicas refill
+ * them. A loss that is noted without a range, as release 0.5.0 notes all, applies to every partition.
  *
  * The notes are the file "damaged" in the folder, with one line for each finding or loss. A loss is noted before
  * anything is changed, so it is still reported if the process dies in between. */
@@ -13,6 +14,7 @@
 #define GRAMME_ROCKSDB_DAMAGE_H
 
 #include "base/buffer.h"
+#include "ring/doubt.h"
 #include "store/leaf.h"
 
 enum { DAMAGE_FILE_BYTES = 24, DAMAGE_KEY_BYTES = 16 };
@@ -45,13 +47,15 @@ bool damage_note_log(const char *path, const char *name);
 /* Notes that records are lost. The description is one line for the operator; it may be empty if a later note has the
  * details. Returns false, with errno, if the note cannot be written. */
 bool damage_note_loss(const char *path, const char *description);
+/* As damage_note_loss(), if only objects or hints with keys in [from, to) are lost. */
+bool damage_note_lost_range(const char *path, struct view from, struct view to, const char *description);
 bool damage_is_noted(const char *path);
 /* The line at `position`, which begins with 0, and moves on; false at the end. Lines of logs are passed over. */
 bool damage_next(struct view notes, size_t *position, struct damage *ret_damage);
 void damage_read_notes(const char *path, struct buffer *notes);
 /* Appends a line for each loss in the notes, including those of an earlier start that was interrupted. `report` already
- * has the lines about logs that this start has repaired. */
-void damage_report_losses(struct view notes, struct buffer *report);
+ * has the lines about logs that this start has repaired. Widens `doubt` by those losses. */
+void damage_report_losses(struct view notes, struct buffer *report, struct doubt *doubt);
 void damage_forget(const char *path);
 
 /* Logs that are damaged lose what is damaged, and a torn end; what they were stays beside them, as "NAME.damaged". Adds

@@ -95,10 +95,12 @@ static char *delete_range_of(struct rocksdb_leaf *leaf, const struct table *tabl
                    "in %.100s",
                    table->name, name_kept_folder(leaf, kept));
     char *error = rocksdb_leaf_link_files(leaf, kept);
-    error = error == NULL ? note_loss(leaf, line) : error;
+    const struct view from = buffer_view(&table->from);
+    const struct view to = buffer_view(&table->to);
+    if (error == NULL && !damage_note_lost_range(leaf->path, from, to, line)) {
+        error = rocksdb_leaf_error("cannot record the loss", errno);
+    }
     if (error == NULL) {
-        struct view from = buffer_view(&table->from);
-        struct view to = buffer_view(&table->to);
         rocksdb_delete_range_cf(leaf->database, leaf->write_unlogged, leaf->families[table->family], text_of(from),
                                 from.size, text_of(to), to.size, &error);
     }

@@ -316,12 +316,21 @@ static bool open_tables(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TE
     return is_open;
 }
 
-static char *raise_doubt(struct rocksdb_leaf *leaf) {
-    struct metadata_doubt doubt;
+static char *raise_doubt(struct rocksdb_leaf *leaf, const struct doubt *loss) {
+    rocksdb_column_family_handle_t *family = leaf->families[LEAF_METADATA];
+    const struct view key = METADATA_DOUBT_KEY;
     char *error = NULL;
-    metadata_doubt_raise(&doubt, 0);
-    rocksdb_put_cf(leaf->database, leaf->write_synced, leaf->families[LEAF_METADATA], (const char *)doubt.key,
-                   sizeof(doubt.key), (const char *)doubt.value, sizeof(doubt.value), &error);
+    size_t size = 0;
+    char *stored = rocksdb_get_cf(leaf->database, leaf->read_options, family, text_of(key), key.size, &size, &error);
+    if (error != NULL) {
+        return error;
+    }
+    struct buffer sealed = {0};
+    metadata_widen_doubt(view_of(stored, size), loss, &sealed);
+    rocksdb_put_cf(leaf->database, leaf->write_synced, family, text_of(key), key.size, text_of(buffer_view(&sealed)),
+                   buffer_size(&sealed), &error);
+    buffer_release(&sealed);
+    rocksdb_free(stored);
     /* The flush frees the space that RocksDB has reserved for its own log. */
     return error == NULL ? rocksdb_leaf_flush_memtable(leaf, leaf->families[LEAF_METADATA]) : error;
 }
@@ -329,8 +338,9 @@ static char *raise_doubt(struct rocksdb_leaf *leaf) {
 /* The journal is flushed before the doubt is written: it may hold an older deletion of that record, which would win. */
 static bool report_losses(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct buffer notes = {0};
+    struct doubt loss = {0};
     damage_read_notes(leaf->path, &notes);
-    damage_report_losses(buffer_view(&notes), &leaf->report);
+    damage_report_losses(buffer_view(&notes), &leaf->report, &loss);
     buffer_release(&notes);
     if (buffer_size(&leaf->report) == 0) {
         leaf->recovery = leaf->recovery == ROCKSDB_LEAF_WHOLE ? ROCKSDB_LEAF_REPAIRED : leaf->recovery;
@@ -342,7 +352,7 @@ static bool report_losses(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_
                        atomic_load(&leaf->failed) ? leaf->failure : "the disk is full");
         return false;
     }
-    return succeeded(leaf, raise_doubt(leaf), ret_text);
+    return succeeded(leaf, raise_doubt(leaf, &loss), ret_text);
 }
 
 /* Its records go into the tables by and by. */

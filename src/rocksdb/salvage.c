@@ -15,6 +15,8 @@ struct salvage {
     struct snapshot remainder;
     struct buffer position; /* every key before it is done */
     struct view end;
+    struct buffer gap_start; /* the latest range that could not be read */
+    struct buffer gap_end;
     uint64_t records_left;
     rocksdb_writebatch_t *batch;
     char *error; /* the first one that ends the salvage */
@@ -45,7 +47,8 @@ static void write_record(struct salvage *salvage, struct view key, const struct 
 }
 
 static void note_loss(struct salvage *salvage, const char *description) {
-    if (salvage->error == NULL && !damage_note_loss(salvage->leaf->path, description)) {
+    if (salvage->error == NULL && !damage_note_lost_range(salvage->leaf->path, buffer_view(&salvage->gap_start),
+                                                          buffer_view(&salvage->gap_end), description)) {
         salvage->error = rocksdb_leaf_error("cannot record the loss", errno);
     }
 }
@@ -137,13 +140,13 @@ static void describe_gap(struct salvage *salvage, const struct damaged_block *bl
 
 /* `source` is the view in which reading failed. */
 static void salvage_gap(struct salvage *salvage, struct snapshot source, const struct damaged_block *block) {
-    struct buffer gap_end = {0};
-    cursor_find_resume(source.database, source.family, buffer_view(&salvage->position), salvage->end, &gap_end);
+    buffer_set(&salvage->gap_start, buffer_view(&salvage->position));
+    cursor_find_resume(source.database, source.family, buffer_view(&salvage->position), salvage->end,
+                       &salvage->gap_end);
     note_loss(salvage, "");
-    uint64_t lost = salvage->table == NULL ? 0 : salvage_keys(salvage, buffer_view(&gap_end));
-    delete_up_to(salvage, buffer_view(&gap_end));
+    uint64_t lost = salvage->table == NULL ? 0 : salvage_keys(salvage, buffer_view(&salvage->gap_end));
+    delete_up_to(salvage, buffer_view(&salvage->gap_end));
     describe_gap(salvage, block, lost);
-    buffer_release(&gap_end);
 }
 
 /* Takes the error. Damage to another table is noted, so that the repair removes that table too. */
@@ -224,6 +227,8 @@ static char *run(struct salvage *salvage, struct view from) {
     write_batch(salvage);
     rocksdb_writebatch_destroy(salvage->batch);
     buffer_release(&salvage->position);
+    buffer_release(&salvage->gap_start);
+    buffer_release(&salvage->gap_end);
     return salvage->error != NULL ? salvage->error : rocksdb_leaf_flush_memtable(salvage->leaf, salvage->family);
 }
 

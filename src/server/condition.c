@@ -87,7 +87,7 @@ static void log_data_loss(struct condition *condition, const struct loop *loop, 
 }
 
 static void log_majority_loss(struct condition *condition, const struct loop *loop) {
-    const uint64_t lost_ms = core_majority_lost_ms(loop->shard);
+    const uint64_t lost_ms = data_loss_majority_found_ms(loop->shard);
     if (lost_ms != condition->logged_majority_loss_ms && data_loss_majority_is_open(loop->shard)) {
         condition->logged_majority_loss_ms = lost_ms;
         log_event(CONFIG_LOG_ERROR, "majority-lost", "meaning=\"the cluster %s\"",

@@ -25,9 +25,20 @@ struct view metadata_shard_key(uint8_t to[METADATA_SHARD_KEY_BYTES], const char 
     return view_of(to, METADATA_SHARD_KEY_BYTES);
 }
 
-void metadata_doubt_raise(struct metadata_doubt *doubt, uint32_t shard_index) {
-    const struct view key = metadata_shard_key(doubt->key, "doubt", shard_index);
-    seal_write(doubt->value, METADATA_DOUBTS_ALL, place_of(key));
+void metadata_widen_doubt(struct view stored, const struct doubt *loss, struct buffer *sealed) {
+    const uint64_t place = place_of(METADATA_DOUBT_KEY);
+    struct doubt doubt = *loss;
+    struct buffer record = {0};
+    struct view earlier;
+    if (seal_open(stored, place, &earlier)) {
+        doubt_merge(&doubt, earlier);
+    } else if (stored.size > 0) {
+        doubt.is_total = true;
+    }
+    doubt_encode(&record, &doubt);
+    seal_write(buffer_reserve(sealed, SEAL_BYTES + buffer_size(&record)), buffer_view(&record), place);
+    buffer_commit(sealed, SEAL_BYTES + buffer_size(&record));
+    buffer_release(&record);
 }
 
 static void put_sealed(struct leaf_batch *batch, struct view key, struct view record) {
@@ -63,6 +74,7 @@ struct survey {
     bool is_damaged;
     uint32_t witness_shards;   /* one more than the greatest that wrote down what others told */
     uint32_t doubtful_shards;  /* one more than the greatest that was in doubt */
+    struct doubt doubt;        /* of all those shards */
     uint64_t note_checksums;   /* the sum of those in the shards' last notes */
     struct leaf_batch changes; /* that this start makes */
 
@@ -152,7 +164,7 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->birth.was_clean = true;
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("doubt"))) {
         count_shard(&survey->doubtful_shards, key);
-        survey->birth.doubts_all = survey->birth.doubts_all || (record.size > 0 && record.data[0] == 1);
+        doubt_merge(&survey->doubt, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("keysp"))) {
         survey_keyspaces(survey, key, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("cause"))) {
@@ -247,16 +259,25 @@ static enum leaf_status submit_and_wait(struct leaf_port *port, struct leaf_batc
     return status;
 }
 
-/* A new store, and one that was new and is not filled yet, may lack anything; one that did not stop cleanly, what was
- * not synced. A doubt outlives clean stops, until every shard has settled its own. */
+static void set_doubt(struct store_birth *birth, const struct doubt *doubt) {
+    birth->doubts_all = doubt->is_total;
+    birth->doubts_unsynced = doubt->has_unsynced;
+    birth->damaged = doubt->damaged;
+}
+
+/* A new store may lack anything, and one that did not stop cleanly may lack what was not synced. The number of shards
+ * may have changed, so each one starts with the doubts of all. */
 static void put_doubts(struct leaf_batch *batch, struct survey *survey, const struct store_opening *opening) {
-    struct store_birth *birth = &survey->birth;
-    uint32_t shard_count = opening->shard_count;
-    birth->doubts_all = birth->doubts_all || birth->is_new || opening->accepts_older_data;
-    birth->doubts_unsynced = birth->doubts_all || survey->doubtful_shards > 0 || !birth->was_clean;
-    if (birth->doubts_unsynced) {
-        const uint8_t which = birth->doubts_all ? 1 : 0;
-        put_for_shards(batch, "doubt", shard_count, view_of(&which, sizeof(which)));
+    const uint32_t shard_count = opening->shard_count;
+    struct doubt doubt = survey->doubt;
+    doubt.is_total |= survey->birth.is_new || opening->accepts_older_data;
+    doubt.has_unsynced |= doubt.is_total || !survey->birth.was_clean;
+    set_doubt(&survey->birth, &doubt);
+    if (!doubt_is_empty(&doubt)) {
+        struct buffer record = {0};
+        doubt_encode(&record, &doubt);
+        put_for_shards(batch, "doubt", shard_count, buffer_view(&record));
+        buffer_release(&record);
     }
     delete_for_shards(batch, "doubt", shard_count, survey->doubtful_shards);
 }
@@ -291,7 +312,7 @@ static void find_unsynced_keys(struct survey *survey, const struct keyspace_tabl
         return;
     }
     if (last_run_kept_records(survey)) {
-        if (survey->doubtful_shards > 0) {
+        if (survey->doubt.has_unsynced) {
             unsynced_keys_add(&birth->unsynced, &survey->earlier_keys.table);
         }
         if (!birth->was_clean) {
@@ -337,7 +358,8 @@ static void put_lineage(struct survey *survey, const struct store_opening *openi
 static void load_summaries(struct leaf_port *port, struct survey *survey, const struct store_opening *opening) {
     struct store_birth *birth = &survey->birth;
     struct buffer log = {0};
-    bool is_trusted = birth->lineage.count > 0 && !birth->doubts_all && !opening->was_repaired;
+    bool is_trusted =
+        birth->lineage.count > 0 && !birth->doubts_all && birth->damaged.count == 0 && !opening->was_repaired;
     uint64_t expected = is_trusted ? birth->lineage.runs[birth->lineage.count - 1].run + survey->note_checksums : 0;
     port->operations->take_summary_log(port, &log);
     birth->summaries = summary_log_replay(buffer_view(&log), expected);
@@ -467,7 +489,7 @@ bool store_read_metadata(struct leaf_port *port, struct store_birth *ret_birth) 
         return false;
     }
     survey.birth.is_foreign = false;
-    survey.birth.doubts_unsynced = survey.doubtful_shards > 0;
+    set_doubt(&survey.birth, &survey.doubt);
     *ret_birth = survey.birth;
     return true;
 }

@@ -10,7 +10,7 @@
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
  *      "evict" | shard     the greatest eviction horizon; "hrzns" | shard has their list (replica/horizons.h)
  *      "peers" | shard     what other members told of their stores (members/witness.h)
- *      "doubt" | shard     present while the shard may lack data: 1 any of it, 0 what was not synced
+ *      "doubt" | shard     present while the shard may lack data (ring/doubt.h)
  *      "cause" | shard     beside a doubt of all data: its enum refill_cause, one byte. Without it the cause is damage
  *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged (members/data_loss.h)
  *      "unsynced"          the run that wrote it (8 bytes), and the keys that were in doubt when that run began, as a
@@ -36,12 +36,10 @@
 #include "shared/storage.h"
 #include "store/seal.h"
 
-enum {
-    METADATA_SHARD_KEY_BYTES = 7,
-    METADATA_DOUBT_VALUE_BYTES = SEAL_BYTES + 1,
-};
+enum { METADATA_SHARD_KEY_BYTES = 7 };
 
-#define METADATA_DOUBTS_ALL VIEW("\1")
+/* The first shard's doubt. A start merges the doubts of all shards, so an engine adds its own losses to this one. */
+#define METADATA_DOUBT_KEY VIEW("doubt\0\0")
 
 /* Writes the key of a shard's record with one of the five-letter names above, and returns it. */
 struct view metadata_shard_key(uint8_t to[METADATA_SHARD_KEY_BYTES], const char name[6], uint32_t shard_index);
@@ -55,13 +53,8 @@ static inline struct view metadata_membership_key(enum storage_membership which)
     return keys[which];
 }
 
-struct metadata_doubt {
-    uint8_t key[METADATA_SHARD_KEY_BYTES];
-    uint8_t value[METADATA_DOUBT_VALUE_BYTES];
-};
-
-/* The sealed record that doubts all that the shard holds. */
-void metadata_doubt_raise(struct metadata_doubt *doubt, uint32_t shard_index);
+/* Appends the new value of METADATA_DOUBT_KEY. `stored` is its present value, and is empty if it has none. */
+void metadata_widen_doubt(struct view stored, const struct doubt *loss, struct buffer *sealed);
 
 struct leaf_port;
 struct store_birth;

@@ -506,19 +506,17 @@ static enum storage_status remember_flush(void *self, const struct floors *floor
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
-static enum storage_status raise_doubt(void *self) {
+static enum storage_status remember_doubt(void *self, const struct doubt *doubt) {
     struct store *store = self;
     if (!stores_metadata(store)) {
         return status_without_write(store);
     }
-    put_for_shard(store, "doubt", METADATA_DOUBTS_ALL, DURABILITY_SYNC);
-    return STORAGE_PENDING;
-}
-
-static enum storage_status settle_doubt(void *self) {
-    struct store *store = self;
-    if (!stores_metadata(store)) {
-        return status_without_write(store);
+    if (!doubt_is_empty(doubt)) {
+        struct buffer record = {0};
+        doubt_encode(&record, doubt);
+        put_for_shard(store, "doubt", buffer_view(&record), DURABILITY_SYNC);
+        buffer_release(&record);
+        return STORAGE_PENDING;
     }
     uint8_t key[METADATA_SHARD_KEY_BYTES];
     const uint32_t shard = store->options.shard_index;
@@ -613,8 +611,7 @@ struct storage store_storage(struct store *store) {
         .end_atomic = end_atomic,
         .scan = scan,
         .barrier = barrier,
-        .raise_doubt = raise_doubt,
-        .settle_doubt = settle_doubt,
+        .remember_doubt = remember_doubt,
         .remember_fence = remember_fence,
         .remember_cluster_version = remember_cluster_version,
         .remember_flush = remember_flush,

@@ -36,7 +36,12 @@ bool loss_report_decode(struct reader *reader, struct loss_report *ret_report) {
 }
 
 /* Gossip passes a record on unchanged, so its tagged fields are its own tail. */
-enum record_tag { RECORD_MAJORITY_LOSS = 1, RECORD_IS_CATCHING_UP = 2, RECORD_COPIED_MIB = 3 };
+enum record_tag {
+    RECORD_MAJORITY_LOSS = 1,
+    RECORD_IS_CATCHING_UP = 2,
+    RECORD_COPIED_MIB = 3,
+    RECORD_TABLES_SPARED_MS = 7,
+};
 
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {
     const struct message_report *report = &record->report;
@@ -66,6 +71,9 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
         tagged_write_number(buffer, RECORD_IS_CATCHING_UP, record->condition.is_catching_up ? 1 : 0);
         buffer_release(&loss);
     }
+    if (has_majorities && record->condition.tables_spared_ms != 0) {
+        tagged_write_number(buffer, RECORD_TABLES_SPARED_MS, record->condition.tables_spared_ms);
+    }
     if (report->copied_mib != 0) {
         tagged_write_number(buffer, RECORD_COPIED_MIB, report->copied_mib);
     }
@@ -87,6 +95,8 @@ static void read_condition(struct reader *reader, struct member_record *record) 
             const struct view fields = read_bytes(&tail, reader_left(&tail));
             struct reader loss = reader_of(tagged_value(fields, RECORD_MAJORITY_LOSS));
             (void)loss_report_decode(&loss, &condition->majority_loss);
+            const uint64_t spared_ms = tagged_number(fields, RECORD_TABLES_SPARED_MS);
+            condition->tables_spared_ms = spared_ms <= condition->majority_loss.found_ms ? spared_ms : 0;
             condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
             record->report.copied_mib = (uint32_t)tagged_number(fields, RECORD_COPIED_MIB);
         }

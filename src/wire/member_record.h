@@ -39,9 +39,10 @@ struct member_condition {
     uint64_t secret_before;  /* and of the one that it still takes; 0: none */
     uint64_t hints;          /* how many it holds for other members, at most UINT32_MAX */
     struct loss_report loss; /* of every replica of a partition */
-    /* These two are zero in a cluster that has never had linearizable keys. */
+    /* These three are zero in a cluster that has never had linearizable keys. */
     struct loss_report majority_loss;
-    bool is_catching_up; /* some of its replicas cannot vote */
+    uint64_t tables_spared_ms; /* the latest such loss that affected the internal keys is this much older */
+    bool is_catching_up;       /* some of its replicas cannot vote */
 };
 
 struct member_record {

@@ -19,7 +19,7 @@ enum recovery_message_kind {
     MESSAGE_MAJORITY_NEWS = 124,
 };
 
-enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST };
+enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST, NEWS_TABLES_LOST };
 
 enum replica_state {
     REPLICA_COMPLETE,   /* it has kept its data, or has got it back */

@@ -240,14 +240,9 @@ static void disk_end_atomic(void *self) {
     disk->atomic_depth--;
 }
 
-static enum storage_status disk_raise_doubt(void *self) {
+static enum storage_status disk_remember_doubt(void *self, const struct doubt *doubt) {
     struct disk *disk = self;
-    disk->doubts++;
-    return STORAGE_FOUND;
-}
-
-static enum storage_status disk_settle_doubt(void *self) {
-    (void)self;
+    disk->doubts += doubt_is_empty(doubt) ? 0 : 1;
     return STORAGE_FOUND;
 }
 
@@ -333,8 +328,7 @@ struct storage disk_storage(struct disk *disk) {
         .drop = disk_drop,
         .scan = disk_scan,
         .barrier = disk_barrier,
-        .raise_doubt = disk_raise_doubt,
-        .settle_doubt = disk_settle_doubt,
+        .remember_doubt = disk_remember_doubt,
         .remember_fence = disk_remember_fence,
         .remember_flush = disk_remember_flush,
         .remember_keyspaces = disk_remember_keyspaces,

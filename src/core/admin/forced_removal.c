@@ -195,8 +195,9 @@ static void append_entry(struct shard *shard) {
     if (lost_partitions > 0) {
         data_loss_found(shard, lost_partitions);
     }
-    if (majorities_count_lost(shard, &shard->forced_removal->excluded) > 0) {
-        data_loss_majority_found(shard);
+    const enum loss_extent extent = majorities_lost_with(shard, &shard->forced_removal->excluded);
+    if (extent != LOSS_NONE) {
+        data_loss_majority_found(shard, extent);
     }
     struct buffer entry = {0};
     encode_entry(shard, &entry);

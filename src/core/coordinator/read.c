@@ -536,7 +536,7 @@ static void count_own_copy_while_catching_up(struct shard *shard, struct request
     }
     quorum_count_copy(quorum, quorum_self(quorum), false);
     const bool is_collection = object.collection != NULL || object_has_elements(&object);
-    if (is_collection && shard->options.is_refilling && quorum->primary_read_quorum == 0) {
+    if (is_collection && informed_started_incomplete(shard, request->partition) && quorum->primary_read_quorum == 0) {
         quorum->primary_read_quorum = 1;
     }
 }

@@ -7,8 +7,9 @@
 #include "shared/shard_state.h"
 #include "wire/recovery_message.h"
 
-/* Format 1 of the stored record is the first report alone, without a number. Release 0.4.0 ignores what follows it. */
-enum { FORMAT_WITH_MAJORITY = 2 };
+/* Format 1 of the stored record is the first report alone, without a number. Each later format appends its number and
+ * its fields, which older releases ignore. */
+enum { FORMAT_WITH_MAJORITY = 2, FORMAT_WITH_TABLES = 3 };
 
 static bool reports_equal(struct loss_report a, struct loss_report b) {
     return a.found_ms == b.found_ms && a.acknowledged_ms == b.acknowledged_ms;
@@ -27,6 +28,9 @@ void data_loss_init(struct shard *shard) {
         shard->records->of[shard->self.value].condition.loss = loss->report;
         if (read_u8(&reader) == FORMAT_WITH_MAJORITY && loss_report_decode(&reader, &loss->majority)) {
             loss->stored_majority = loss->majority;
+            const bool has_tables = read_u8(&reader) == FORMAT_WITH_TABLES;
+            loss->tables_lost_ms = min_u64(has_tables ? read_varint(&reader) : UINT64_MAX, loss->majority.found_ms);
+            loss->stored_tables_lost_ms = loss->tables_lost_ms;
         }
     }
     shard->options.data_loss = (struct view){0};
@@ -42,10 +46,15 @@ static void store(struct shard *shard) {
         write_u8(&shard->encoded, FORMAT_WITH_MAJORITY);
         loss_report_encode(&shard->encoded, loss->majority);
     }
+    if (loss->tables_lost_ms != loss->majority.found_ms) {
+        write_u8(&shard->encoded, FORMAT_WITH_TABLES);
+        write_varint(&shard->encoded, loss->tables_lost_ms);
+    }
     struct view record = buffer_view(&shard->encoded);
     if (storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_DATA_LOSS, record, 0) != STORAGE_ERROR) {
         loss->stored = loss->report;
         loss->stored_majority = loss->majority;
+        loss->stored_tables_lost_ms = loss->tables_lost_ms;
     }
 }
 
@@ -53,9 +62,13 @@ static void tell_other_shards(struct shard *shard) {
     for (uint32_t index = 1; index < shard->options.shard_count; index++) {
         struct buffer *output = mail_output(shard, index);
         size_t begun = frame_begin(output, MESSAGE_MAJORITY_NEWS);
-        write_u64(output, shard->data_loss->majority.found_ms);
+        write_u64(output, shard->data_loss->tables_lost_ms);
         frame_end(output, begun);
     }
+}
+
+static uint64_t tables_lost_ms_of(const struct member_condition *condition) {
+    return condition->majority_loss.found_ms - condition->tables_spared_ms;
 }
 
 /* Stores and gossips what has changed. */
@@ -66,16 +79,20 @@ static void publish(struct shard *shard) {
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {
         is_catching_up |= loss->is_catching_up[index];
     }
-    if (!reports_equal(loss->stored, loss->report) || !reports_equal(loss->stored_majority, loss->majority)) {
+    if (!reports_equal(loss->stored, loss->report) || !reports_equal(loss->stored_majority, loss->majority) ||
+        loss->stored_tables_lost_ms != loss->tables_lost_ms) {
         store(shard);
     }
-    if (own->majority_loss.found_ms != loss->majority.found_ms) {
+    ENSURE(loss->tables_lost_ms <= loss->majority.found_ms);
+    const bool has_new_table_loss = tables_lost_ms_of(own) != loss->tables_lost_ms;
+    if (has_new_table_loss) {
         tell_other_shards(shard);
     }
     if (!reports_equal(own->loss, loss->report) || !reports_equal(own->majority_loss, loss->majority) ||
-        own->is_catching_up != is_catching_up) {
+        has_new_table_loss || own->is_catching_up != is_catching_up) {
         own->loss = loss->report;
         own->majority_loss = loss->majority;
+        own->tables_spared_ms = loss->majority.found_ms - loss->tables_lost_ms;
         own->is_catching_up = is_catching_up;
         advance_report_soon(shard);
     }
@@ -92,6 +109,7 @@ void data_loss_beat(struct shard *shard) {
         const struct member_facts *facts = &shard->records->of[index];
         merge_report(report, facts->condition.loss);
         merge_report(&loss->majority, facts->condition.majority_loss);
+        loss->tables_lost_ms = max_u64(loss->tables_lost_ms, tables_lost_ms_of(&facts->condition));
         if (index != shard->self.value && facts->generation == 0 &&
             peer_is_alive(shard, (struct member_index){(uint16_t)index})) {
             has_all_records = false;
@@ -101,9 +119,12 @@ void data_loss_beat(struct shard *shard) {
         report->found_ms = max_u64(report->found_ms, report->acknowledged_ms + 1);
         loss->is_provisional = !has_all_records;
     }
-    if (loss->has_new_majority_loss) {
+    if (loss->new_majority_loss != LOSS_NONE) {
         loss->majority.found_ms = max_u64(shard_wall(shard).ms, loss->majority.found_ms + 1);
-        loss->has_new_majority_loss = !has_all_records;
+        if (loss->new_majority_loss == LOSS_WITH_TABLES) {
+            loss->tables_lost_ms = loss->majority.found_ms;
+        }
+        loss->new_majority_loss = has_all_records ? LOSS_NONE : loss->new_majority_loss;
     }
     if (!data_loss_is_open(shard)) {
         loss->partitions_found = 0;
@@ -141,12 +162,15 @@ static void tell_first_shard(struct shard *shard, enum majority_news news) {
     frame_end(output, begun);
 }
 
-void data_loss_majority_found(struct shard *shard) {
+void data_loss_majority_found(struct shard *shard, enum loss_extent extent) {
+    ENSURE(extent != LOSS_NONE);
     if (!shard_is_first(shard)) {
-        tell_first_shard(shard, NEWS_MAJORITY_LOST);
+        tell_first_shard(shard, extent == LOSS_WITH_TABLES ? NEWS_TABLES_LOST : NEWS_MAJORITY_LOST);
         return;
     }
-    shard->data_loss->has_new_majority_loss = true;
+    if (extent > shard->data_loss->new_majority_loss) {
+        shard->data_loss->new_majority_loss = extent;
+    }
     data_loss_beat(shard);
 }
 
@@ -161,19 +185,19 @@ void data_loss_set_catching_up(struct shard *shard, bool is_catching_up) {
 void data_loss_receive_news(struct shard *shard, uint32_t from_shard, struct view body) {
     struct reader reader = reader_of(body);
     if (!shard_is_first(shard)) {
-        shard->data_loss->majority.found_ms = read_u64(&reader);
+        shard->data_loss->tables_lost_ms = read_u64(&reader);
         return;
     }
     const uint8_t news = read_u8(&reader);
-    if (news == NEWS_MAJORITY_LOST) {
-        data_loss_majority_found(shard);
+    if (news == NEWS_MAJORITY_LOST || news == NEWS_TABLES_LOST) {
+        data_loss_majority_found(shard, news == NEWS_TABLES_LOST ? LOSS_WITH_TABLES : LOSS_SPARES_TABLES);
     } else {
         shard->data_loss->is_catching_up[from_shard] = news == NEWS_CATCHING_UP;
     }
 }
 
 uint64_t core_majority_lost_ms(const struct shard *shard) {
-    return shard->data_loss->majority.found_ms;
+    return shard->data_loss->tables_lost_ms;
 }
 
 bool data_loss_is_open(const struct shard *shard) {
@@ -182,6 +206,10 @@ bool data_loss_is_open(const struct shard *shard) {
 
 bool data_loss_majority_is_open(const struct shard *shard) {
     return loss_report_is_open(shard->data_loss->majority);
+}
+
+uint64_t data_loss_majority_found_ms(const struct shard *shard) {
+    return shard->data_loss->majority.found_ms;
 }
 
 void data_loss_acknowledge(struct shard *shard) {

@@ -10,7 +10,10 @@
  * keeps its new loss above what it hears until it has the record of every reachable member.
  *
  * A second report of the same form says that linearizable keys have lost a majority of their replicas
- * (repair/majority_watch.h). One acknowledgement covers both. */
+ * (repair/majority_watch.h). One acknowledgement covers both.
+ *
+ * A last timestamp is that of the latest lost majority in the home region of the DynamoDB tables, which then get new
+ * streams. Release 0.5.0 has no such timestamp, so every loss that it stores or gossips affects the tables. */
 #ifndef GRAMME_CORE_MEMBERS_DATA_LOSS_H
 #define GRAMME_CORE_MEMBERS_DATA_LOSS_H
 
@@ -19,16 +22,20 @@
 
 struct shard;
 
+enum loss_extent { LOSS_NONE, LOSS_SPARES_TABLES, LOSS_WITH_TABLES };
+
 struct data_loss {
     struct loss_report report;
     struct loss_report stored; /* the last report that storage accepted */
     bool is_provisional;       /* the latest loss was stamped before every reachable member's record had arrived */
     uint32_t partitions_found; /* by this process, since the last acknowledgement */
 
-    struct loss_report majority; /* the other shards get its `found_ms` */
+    struct loss_report majority;
     struct loss_report stored_majority;
-    bool has_new_majority_loss; /* it is stamped at each tick, until every reachable member's record has arrived */
-    bool is_catching_up[LIMIT_SHARDS]; /* the other shards know only their own */
+    uint64_t tables_lost_ms; /* the other shards get it too */
+    uint64_t stored_tables_lost_ms;
+    enum loss_extent new_majority_loss; /* stamped at each tick, until every reachable member's record has arrived */
+    bool is_catching_up[LIMIT_SHARDS];  /* the other shards know only their own */
 };
 
 void data_loss_init(struct shard *shard);
@@ -40,7 +47,7 @@ void data_loss_found(struct shard *shard, uint32_t partitions);
 void data_loss_receive(struct shard *shard, struct view body);
 
 /* Any shard: some linearizable keys have lost a majority of their replicas. */
-void data_loss_majority_found(struct shard *shard);
+void data_loss_majority_found(struct shard *shard, enum loss_extent extent);
 /* Any shard: whether some of its replicas cannot vote. The node gossips that, for members/majorities.h. */
 void data_loss_set_catching_up(struct shard *shard, bool is_catching_up);
 /* MESSAGE_MAJORITY_NEWS. */
@@ -49,6 +56,7 @@ void data_loss_receive_news(struct shard *shard, uint32_t from_shard, struct vie
 /* First shard only. */
 bool data_loss_is_open(const struct shard *shard);
 bool data_loss_majority_is_open(const struct shard *shard);
+uint64_t data_loss_majority_found_ms(const struct shard *shard);
 void data_loss_acknowledge(struct shard *shard);
 
 #endif

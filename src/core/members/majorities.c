@@ -1,6 +1,7 @@
 #include "members/majorities.h"
 
 #include "members/member_records.h"
+#include "ring/database.h"
 #include "ring/regions.h"
 #include "shared/shard_state.h"
 
@@ -19,23 +20,19 @@ static bool is_home(const struct shard *shard, const struct ring *ring, struct r
     return false;
 }
 
-/* With several homes, it returns the largest count. */
-static uint32_t count_partitions(const struct shard *shard, struct ring *ring, partition_test *test,
-                                 const struct member_set *members) {
-    uint32_t count_max = 0;
-    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
-        if (!is_home(shard, ring, region)) {
-            continue;
-        }
-        struct ring *home = ring_seen_from(ring, region);
-        uint32_t count = 0;
-        for (uint32_t i = 0; i < ring_partition_count(home); i++) {
-            count += test(shard, home, (struct partition){(uint16_t)i}, members) ? 1 : 0;
-        }
-        ring_free(home);
-        count_max = count > count_max ? count : count_max;
+/* Returns 0 for a region that is not a home. */
+static uint32_t count_partitions(const struct shard *shard, struct ring *ring, struct region region,
+                                 partition_test *test, const struct member_set *members) {
+    if (!is_home(shard, ring, region)) {
+        return 0;
     }
-    return count_max;
+    struct ring *home = ring_seen_from(ring, region);
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < ring_partition_count(home); i++) {
+        count += test(shard, home, (struct partition){(uint16_t)i}, members) ? 1 : 0;
+    }
+    ring_free(home);
+    return count;
 }
 
 /* During a move, a round also needs a majority of the other placement, which need not be in sync. */
@@ -61,10 +58,17 @@ static bool is_unavailable(const struct shard *shard, const struct ring *home, s
            (other_count > 0 && 2 * other_votes <= other_count);
 }
 
+/* With several homes, it returns the largest count. */
 uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable) {
-    return member_set_count(reachable) < ring_present_count(shard->ring)
-               ? count_partitions(shard, shard->ring, is_unavailable, reachable)
-               : 0;
+    if (member_set_count(reachable) >= ring_present_count(shard->ring)) {
+        return 0;
+    }
+    uint32_t count_max = 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        const uint32_t count = count_partitions(shard, shard->ring, region, is_unavailable, reachable);
+        count_max = count > count_max ? count : count_max;
+    }
+    return count_max;
 }
 
 static bool is_lost(const struct shard *shard, const struct ring *home, struct partition partition,
@@ -77,11 +81,33 @@ static bool is_lost(const struct shard *shard, const struct ring *home, struct p
     return 2 * dead > ring_replica_count(home);
 }
 
-uint32_t majorities_count_lost(const struct shard *shard, const struct member_set *lost) {
-    return count_partitions(shard, shard->ring, is_lost, lost);
+/* The tables are spared only if their home is certainly another region. A home that is moving may still depend on this
+ * one, and a node with a new disk may not know their keyspace yet. */
+enum loss_extent majorities_extent_in(const struct shard *shard, const struct ring *ring, struct region region) {
+    const struct keyspace *keyspace = keyspace_of_name(shard->options.keyspaces, internal_key_mark());
+    const struct view name = view_of_string(keyspace->regions.home);
+    const bool has_stable_home = key_is_internal(keyspace_prefix(keyspace)) && !keyspace->is_switching &&
+                                 (ring_phase(ring) == RING_REST || ring_has_serving_region(ring, name));
+    struct region home;
+    const bool is_spared = has_stable_home && ring_find_home(ring, name, &home) && home.value != region.value;
+    return is_spared ? LOSS_SPARES_TABLES : LOSS_WITH_TABLES;
 }
 
-bool majorities_were_lost_since(const struct shard *shard, struct ring *before) {
+static enum loss_extent find_extent(const struct shard *shard, struct ring *ring, const struct member_set *lost) {
+    enum loss_extent extent = LOSS_NONE;
+    for (struct region region = {0}; region.value < ring_region_count(ring); region.value++) {
+        if (extent != LOSS_WITH_TABLES && count_partitions(shard, ring, region, is_lost, lost) > 0) {
+            extent = majorities_extent_in(shard, ring, region);
+        }
+    }
+    return extent;
+}
+
+enum loss_extent majorities_lost_with(const struct shard *shard, const struct member_set *lost) {
+    return find_extent(shard, shard->ring, lost);
+}
+
+enum loss_extent majorities_lost_since(const struct shard *shard, struct ring *before) {
     struct member_set dead;
     member_set_clear(&dead);
     for (size_t nth = 0; nth < ring_present_count(before); nth++) {
@@ -90,5 +116,5 @@ bool majorities_were_lost_since(const struct shard *shard, struct ring *before) 
             member_set_add(&dead, member);
         }
     }
-    return member_set_count(&dead) > 0 && count_partitions(shard, before, is_lost, &dead) > 0;
+    return member_set_count(&dead) > 0 ? find_extent(shard, before, &dead) : LOSS_NONE;
 }

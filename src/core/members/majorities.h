@@ -2,6 +2,8 @@
 #ifndef GRAMME_CORE_MEMBERS_MAJORITIES_H
 #define GRAMME_CORE_MEMBERS_MAJORITIES_H
 
+#include "members/data_loss.h"
+#include "ring/regions.h"
 #include "shared/member_set.h"
 
 struct shard;
@@ -9,9 +11,11 @@ struct shard;
 /* The partitions that have no majority until an unreachable member is back. A replica that is catching up needs all the
  * others before it can vote. */
 uint32_t majorities_count_unavailable(const struct shard *shard, const struct member_set *reachable);
-/* The partitions of which a majority would be dead if these members were declared dead too. */
-uint32_t majorities_count_lost(const struct shard *shard, const struct member_set *lost);
-/* Whether the members that were declared dead since an earlier ring have cost a partition its majority. */
-bool majorities_were_lost_since(const struct shard *shard, struct ring *before);
+/* What would lose a majority if these members were declared dead too. */
+enum loss_extent majorities_lost_with(const struct shard *shard, const struct member_set *lost);
+/* What has lost a majority through the members that were declared dead since an earlier ring. */
+enum loss_extent majorities_lost_since(const struct shard *shard, struct ring *before);
+/* What a lost majority in the region affects, if the region is the home of any keyspace. */
+enum loss_extent majorities_extent_in(const struct shard *shard, const struct ring *ring, struct region region);
 
 #endif

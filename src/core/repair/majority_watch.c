@@ -42,7 +42,10 @@ void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_mis
     }
     watch->has_unreported_loss = watch->has_unreported_loss && !has_missed_move;
     watch->is_idle = false;
-    if (!has_missed_move && has_linearizable_keys(shard, HOME_ELSEWHERE) && majorities_were_lost_since(shard, before)) {
+    const bool may_return = !has_missed_move && has_linearizable_keys(shard, HOME_ELSEWHERE);
+    const enum loss_extent extent = may_return ? majorities_lost_since(shard, before) : LOSS_NONE;
+    if (extent != LOSS_NONE) {
+        watch->returned = extent > watch->returned ? extent : watch->returned;
         shipping_sync_all(shard);
         watch->returns_since = shard_now(shard);
     }
@@ -105,7 +108,7 @@ static void report_loss(struct shard *shard) {
     }
     const bool matters = has_linearizable_keys(shard, HOME_HERE);
     if (matters) {
-        data_loss_majority_found(shard);
+        data_loss_majority_found(shard, majorities_extent_in(shard, shard->ring, ring_home(shard->ring)));
     }
     watch_of(shard)->has_unreported_loss = !matters && !lanes_reach_all(shard);
 }
@@ -123,6 +126,7 @@ void majority_watch_review(struct shard *shard) {
     }
     if (watch->returns_since.ns != 0 && shipping_is_done_until(shard, watch->returns_since)) {
         watch->returns_since = (struct instant){0};
-        data_loss_majority_found(shard);
+        data_loss_majority_found(shard, watch->returned);
+        watch->returned = LOSS_NONE;
     }
 }

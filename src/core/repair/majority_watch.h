@@ -13,6 +13,7 @@
 #ifndef GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
 #define GRAMME_CORE_REPAIR_MAJORITY_WATCH_H
 
+#include "members/data_loss.h"
 #include "ring/ring.h"
 
 struct shard;
@@ -28,6 +29,7 @@ struct majority_watch {
     bool is_idle;                 /* all replicas are in sync, and the ring has not changed since the last review */
     bool has_unreported_loss;     /* a node with a new disk must first learn the ring and the keyspaces */
     struct instant returns_since; /* 0: it is not returning writes to a home */
+    enum loss_extent returned;    /* what those writes can change */
 };
 
 void majority_watch_init(struct shard *shard);

@@ -84,7 +84,7 @@ static void update_replacement(struct shard *shard) {
 
 static bool may_lack_data(const struct shard *shard) {
     bool is_refilling = shard->options.is_refilling && shard->recovery->origin != ORIGIN_FIRST;
-    return is_refilling || !unsynced_keys_is_empty(&shard->informed->unsynced);
+    return is_refilling || informed_started_with_damage(shard) || !unsynced_keys_is_empty(&shard->informed->unsynced);
 }
 
 void readiness_update(struct shard *shard) {

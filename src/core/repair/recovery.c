@@ -65,6 +65,7 @@ static void distrust_store(struct shard *shard) {
     for (struct partition partition = {0}; partition.value < (uint16_t)ring_partition_count(shard->ring);
          partition.value++) {
         if (recovery_is_owned(shard, partition) && informed_has_met_all(shard, partition)) {
+            informed_doubt_all(shard);
             replica_lost(shard, partition);
         }
         if (recovery_is_owned(shard, partition)) {
@@ -108,13 +109,14 @@ void recovery_init(struct shard *shard) {
         majority_watch_lost(shard, (struct partition){(uint16_t)index});
     }
     region_recovery_adopt(shard, NULL);
-    if (!shard->options.is_refilling || (is_older && !recovery_has_regions(shard))) {
+    const bool is_intact = !shard->options.is_refilling && !informed_started_with_damage(shard);
+    if (is_intact || (is_older && !recovery_has_regions(shard))) {
         return;
     }
-    bool is_new = shard->options.refill_cause == REFILL_NEW_STORE;
+    bool is_new = shard->options.is_refilling && shard->options.refill_cause == REFILL_NEW_STORE;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
-        if (recovery_is_owned(shard, partition)) {
+        if (recovery_is_owned(shard, partition) && informed_started_incomplete(shard, partition)) {
             recovery_set_state(shard, partition, is_new ? REPLICA_UNVERIFIED : REPLICA_LOST);
         }
     }

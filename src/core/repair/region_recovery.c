@@ -178,8 +178,9 @@ void region_recovery_adopt(struct shard *shard, const struct ring *before) {
 
 static bool has_started_with_loss(const struct shard *shard) {
     const enum store_origin origin = shard->recovery->origin;
-    return shard->options.is_refilling ? origin == ORIGIN_REPLACEMENT || origin == ORIGIN_FILLED
-                                       : !unsynced_keys_is_empty(&shard->informed->unsynced);
+    return shard->options.is_refilling
+               ? origin == ORIGIN_REPLACEMENT || origin == ORIGIN_FILLED
+               : informed_started_with_damage(shard) || !unsynced_keys_is_empty(&shard->informed->unsynced);
 }
 
 void region_recovery_link_up(struct shard *shard, struct lane *lane) {

@@ -4,6 +4,25 @@
 #include "replica/replica.h"
 #include "shared/shard_state.h"
 
+/* This fails only if the store has failed for good, and then no later write reaches the disk either. */
+static void store_doubt(struct shard *shard) {
+    struct storage *storage = &shard->options.storage;
+    (void)storage->remember_doubt(storage->self, &shard->informed->doubt);
+}
+
+/* A partition that the shard does not store needs no doubt, because it is bootstrapped before it is read here. */
+static void adopt_damage(struct shard *shard, const struct partition_set *damaged) {
+    shard->informed->damaged_at_start = *damaged;
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        const struct partition partition = {(uint16_t)index};
+        if (partition_set_has(damaged, partition) && replica_family(shard, partition) == STORAGE_OBJECTS) {
+            shard->replica->is_lost[index] = true;
+            (void)partition_set_add(&shard->informed->doubt.damaged, partition);
+        }
+    }
+    store_doubt(shard);
+}
+
 void informed_init(struct shard *shard) {
     struct informed *informed = shard->informed;
     uint32_t partitions = ring_partition_count(shard->ring);
@@ -19,14 +38,34 @@ void informed_init(struct shard *shard) {
         unsynced_keys_init_all(&informed->unsynced);
     }
     shard->options.unsynced = NULL;
+    informed->doubt.is_total = shard->options.is_refilling;
+    informed->doubt.has_unsynced = shard->options.may_lack_unsynced;
+    if (shard->options.damaged != NULL && shard->options.damaged->count > 0) {
+        adopt_damage(shard, shard->options.damaged);
+    }
+    shard->options.damaged = NULL;
+}
+
+bool informed_started_incomplete(const struct shard *shard, struct partition partition) {
+    return shard->options.is_refilling || partition_set_has(&shard->informed->damaged_at_start, partition);
+}
+
+bool informed_started_with_damage(const struct shard *shard) {
+    return shard->informed->damaged_at_start.count > 0;
 }
 
 void informed_check_doubt(struct shard *shard) {
     struct informed *informed = shard->informed;
-    struct storage *storage = &shard->options.storage;
-    bool is_in_doubt = shard->options.is_refilling || shard->options.may_lack_unsynced || informed->has_lost;
-    if (is_in_doubt && informed->met_count == shard->replica->held) {
-        storage->settle_doubt(storage->self);
+    if (!doubt_is_empty(&informed->doubt) && informed->met_count == shard->replica->held) {
+        informed->doubt = (struct doubt){0};
+        store_doubt(shard);
+    }
+}
+
+void informed_doubt_all(struct shard *shard) {
+    if (!shard->informed->doubt.is_total) {
+        shard->informed->doubt.is_total = true;
+        store_doubt(shard);
     }
 }
 
@@ -47,6 +86,9 @@ static void met_all(struct shard *shard, struct partition partition) {
     informed->met[partition.value] = shard_now(shard);
     informed->met_count += is_first ? 1 : 0;
     shard->replica->is_lost[partition.value] = false;
+    if (partition_set_remove(&informed->doubt.damaged, partition) && !informed->doubt.is_total) {
+        store_doubt(shard);
+    }
     if (is_first) {
         informed_check_doubt(shard);
     }
@@ -116,7 +158,9 @@ void informed_forget(struct shard *shard, struct partition partition) {
     informed->met_count -= informed->met[partition.value].ns != 0 ? 1 : 0;
     informed->met[partition.value] = (struct instant){0};
     informed->met_with[partition.value] = 0;
-    informed->has_lost = true;
+    if (partition_set_add(&informed->doubt.damaged, partition) && !informed->doubt.is_total) {
+        store_doubt(shard);
+    }
 }
 
 bool informed_has_met_all(const struct shard *shard, struct partition partition) {

@@ -1,10 +1,16 @@
 /* Whether this shard has all of a partition that was acknowledged. It has once it has *met* every other replica since
  * the process began: their roots were equal, or a sync from that replica has ended (repair/exchange.h). Until then a
- * missing key may be a lost one. */
+ * missing key may be a lost one.
+ *
+ * Invariant: if the disk lacks a write that this replica has acknowledged, and the node has seen any sign of that, then
+ * the stored doubt (ring/doubt.h) or the engine's notes (rocksdb/damage.h) cover its partition. A partition enters the
+ * doubt before the damaged record is removed, and leaves it after the repairs are written. A loss of unknown extent
+ * makes the doubt total. */
 #ifndef GRAMME_CORE_REPLICA_INFORMED_H
 #define GRAMME_CORE_REPLICA_INFORMED_H
 
 #include "base/figure.h"
+#include "ring/doubt.h"
 #include "ring/ring.h"
 #include "ring/unsynced_keys.h"
 
@@ -14,12 +20,13 @@ struct informed {
     struct instant *met;           /* by partition: when it last met a replica, once it has met all; 0: not yet */
     uint8_t *met_with;             /* by partition: bit i: it has met the i-th replica since the process began */
     uint32_t met_count;            /* of the partitions that this shard holds */
-    bool has_lost;                 /* since the process began: a doubt to settle */
     bool is_idle_settled;          /* see informed_settle_idle() */
     uint64_t rounds;               /* of exchange that this shard began */
     struct unsynced_keys unsynced; /* the keys whose acknowledged writes a crash may have lost */
     bool *is_withheld;             /* by partition */
     uint32_t withheld_count;
+    struct doubt doubt;                    /* as it is stored */
+    struct partition_set damaged_at_start; /* of all shards */
 };
 
 void informed_init(struct shard *shard);
@@ -38,6 +45,11 @@ void informed_meet(struct shard *shard, struct partition partition, struct membe
 void informed_meet_nobody(struct shard *shard);
 /* This replica lost some of the partition: it must meet all others again. */
 void informed_forget(struct shard *shard, struct partition partition);
+/* The shard cannot tell which partitions a loss affects. If it restarts before it has caught up, it distrusts all. */
+void informed_doubt_all(struct shard *shard);
+/* Whether any record of the partition may have been missing when the process began. */
+bool informed_started_incomplete(const struct shard *shard, struct partition partition);
+bool informed_started_with_damage(const struct shard *shard);
 
 /* A partition is withheld while this region may have lost writes that another region has (repair/region_recovery.h).
  * No copy of it in this region is read, and no replica of it is in sync. Nodes that are no replicas know that too. */

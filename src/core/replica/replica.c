@@ -82,6 +82,7 @@ void replica_adopt(struct shard *shard, uint64_t before, const bool *was_filled)
     heads_clear(shard);
     for (uint32_t index = 0; has_missed_a_move(shard, before) && index < ring_partition_count(shard->ring); index++) {
         if (shard->replica->roles[index] == ROLE_HOLDER) {
+            informed_doubt_all(shard);
             replica_lost(shard, (struct partition){(uint16_t)index});
         }
     }
@@ -268,14 +269,12 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
 }
 
 void replica_lost(struct shard *shard, struct partition partition) {
-    struct storage *storage = &shard->options.storage;
     shard->replica->losses[partition.value]++;
     shard->replica->is_lost[partition.value] = true;
     heads_clear(shard);
     informed_forget(shard, partition);
     shard->up.partition_lost(shard, partition);
     due_look_again(shard, partition);
-    storage->raise_doubt(storage->self);
 }
 
 void replica_write_again(struct shard *shard, struct partition partition) {

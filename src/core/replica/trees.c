@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "replica/collection_work.h"
 #include "replica/due.h"
+#include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/tree_nodes.h"
 #include "ring/database.h"
@@ -95,6 +96,7 @@ void trees_init(struct shard *shard) {
         }
         take_kept(shard, (struct partition){(uint16_t)index});
     }
+    ENSURE(partitions > 0);
     trees->building = (uint32_t)rng_below(&shard->rng, partitions);
     /* The scrub follows the wall clock, so a restart does not set it back. Each node has its own offset. */
     struct node_id self = ring_member(shard->ring, shard->self)->id;
@@ -293,6 +295,7 @@ static void scan_ended(struct shard *shard) {
         trees->divergences++;
         shard_trace_peer(shard, TRACE_TREE_DIVERGED, shard->self,
                          "a partition's stored data does not match its Merkle tree");
+        informed_doubt_all(shard); /* records that vanish without an error may be missing anywhere */
         replica_lost(shard, partition);
         replica_write_again(shard, partition);
         trees_doubt(shard, partition);
@@ -327,7 +330,8 @@ static void take_record(struct shard *shard, const struct storage_scanned *scann
     struct hash_tree *next = &shard->trees->next;
     struct partition partition = {(uint16_t)shard->trees->building};
     bool is_scrub = shard->trees->states[partition.value] == TREE_BUILT;
-    bool may_be_damaged = shard->options.is_refilling || shard->replica->is_lost[partition.value];
+    bool may_be_damaged =
+        shard->options.is_refilling || informed_started_with_damage(shard) || shard->replica->is_lost[partition.value];
     struct record record;
     struct object object;
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record)) {

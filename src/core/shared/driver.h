@@ -80,6 +80,8 @@ struct shard_options {
     bool had_earlier_store;         /* something outside the store says that this node had another one before */
     struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
+    /* store_birth.damaged, lent for shard_new() only. NULL: none. */
+    const struct partition_set *damaged;
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
     struct view users; /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */

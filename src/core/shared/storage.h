@@ -7,6 +7,7 @@
 #include "base/identity.h"
 #include "base/limits.h"
 #include "base/pattern.h"
+#include "ring/doubt.h"
 #include "ring/keyspace.h"
 #include "version/floors.h"
 #include "wire/table_id.h"
@@ -185,12 +186,9 @@ struct storage {
      * for its sync, and may be answered before it. */
     enum storage_status (*barrier)(void *self, enum durability durability, uint64_t token);
 
-    /* Data of this shard was lost: should the process end before that is mended, the next start knows, if it knows of
-     * any write that was made after this call. No event follows. */
-    enum storage_status (*raise_doubt)(void *self);
-    /* What this shard holds is complete again (replica/informed.h): durably, so that the next start knows. No event
-     * follows. */
-    enum storage_status (*settle_doubt)(void *self);
+    /* Replaces the record of what this shard may lack (replica/informed.h). It is durable whenever a later write is,
+     * and only after all earlier ones. No event follows. */
+    enum storage_status (*remember_doubt)(void *self, const struct doubt *doubt);
 
     /* Makes the greatest fence's number durable, as remember_clock() does. */
     enum storage_status (*remember_fence)(void *self, uint64_t number, uint64_t token);

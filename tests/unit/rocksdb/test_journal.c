@@ -279,11 +279,9 @@ static void a_store_that_lost_something_knows_it(void **state) {
     for (int opening = 0; opening < 2; opening++) {
         struct rocksdb_leaf *leaf = leaf_open(&folder);
         struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-        struct metadata_doubt doubt;
         struct view value;
         assert_int_equal(rocksdb_leaf_recovery(leaf), opening == 0 ? ROCKSDB_LEAF_MENDED : ROCKSDB_LEAF_WHOLE);
-        metadata_doubt_raise(&doubt, 0);
-        assert_int_equal(leaf_read(port, LEAF_METADATA, view_of(doubt.key, sizeof(doubt.key)), &value), LEAF_DONE);
+        assert_int_equal(leaf_read(port, LEAF_METADATA, METADATA_DOUBT_KEY, &value), LEAF_DONE);
         rocksdb_leaf_close_port(port);
         assert_true(rocksdb_leaf_close(leaf));
     }

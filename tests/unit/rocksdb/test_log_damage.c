@@ -132,11 +132,9 @@ static void opens_with(struct folder *folder, enum rocksdb_leaf_recovery recover
 /* The store is told that it lacks something, once, and knows it from then on. */
 static bool is_in_doubt(struct rocksdb_leaf *leaf) {
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct metadata_doubt doubt;
     struct view value;
-    metadata_doubt_raise(&doubt, 0);
-    bool is_told = leaf_read(port, LEAF_METADATA, view_of(doubt.key, sizeof(doubt.key)), &value) == LEAF_DONE;
-    assert_true(!is_told || view_equal(value, view_of(doubt.value, sizeof(doubt.value))));
+    bool is_told = leaf_read(port, LEAF_METADATA, METADATA_DOUBT_KEY, &value) == LEAF_DONE;
+    assert_true(!is_told || (seal_take_off(value, &value) && view_equal(value, VIEW("\1"))));
     rocksdb_leaf_close_port(port);
     return is_told;
 }

@@ -2,6 +2,7 @@
  * what was lost from the rest: nothing older comes up in its place, everything else is there, and compactions go on. */
 #include "budget.h"
 #include "folder.h"
+#include "rocksdb/damage.h"
 #include "rocksdb/internal.h"
 
 #include "store/metadata.h"
@@ -105,14 +106,33 @@ static enum leaf_status count_all(struct rocksdb_leaf *leaf, uint32_t *ret_count
     return status;
 }
 
-static bool is_in_doubt(struct rocksdb_leaf *leaf) {
+static struct doubt doubt_of(struct rocksdb_leaf *leaf) {
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    struct metadata_doubt doubt;
+    struct doubt doubt = {0};
     struct view value;
-    metadata_doubt_raise(&doubt, 0);
-    bool is_told = leaf_read(port, LEAF_METADATA, view_of(doubt.key, sizeof(doubt.key)), &value) == LEAF_DONE;
+    if (leaf_read(port, LEAF_METADATA, METADATA_DOUBT_KEY, &value) == LEAF_DONE) {
+        assert_true(seal_take_off(value, &value));
+        doubt_merge(&doubt, value);
+    }
     rocksdb_leaf_close_port(port);
-    return is_told;
+    return doubt;
+}
+
+static bool count_by_partition(void *counts, struct view key, struct view value) {
+    (void)value;
+    ((uint32_t *)counts)[key.data[1]]++;
+    return true;
+}
+
+static void assert_doubt_covers_losses(struct rocksdb_leaf *leaf) {
+    const struct doubt doubt = doubt_of(leaf);
+    uint32_t counts[256] = {0};
+    assert_int_equal(rocksdb_leaf_scan(leaf, LEAF_OBJECTS, VIEW(""), VIEW("\xff"), count_by_partition, counts),
+                     LEAF_DONE);
+    for (struct partition partition = {0}; partition.value < 64; partition.value++) {
+        const bool is_whole = counts[partition.value] == (RECORDS + 63U - partition.value) / 64;
+        assert_true(is_whole || doubt.is_total || partition_set_has(&doubt.damaged, partition));
+    }
 }
 
 /* Every table is read and written anew; the status of a write afterwards: a compaction that failed has stopped them. */
@@ -136,14 +156,15 @@ static void is_mended(const struct folder *folder, uint32_t lost_most) {
     assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_WHOLE);
     assert_int_equal(count_all(leaf, &count), LEAF_FAILED);
     assert_true(rocksdb_leaf_is_damaged(leaf));
-    assert_false(is_in_doubt(leaf));
+    assert_int_equal(doubt_of(leaf).damaged.count, 0);
     rocksdb_leaf_close(leaf);
 
     leaf = leaf_open(folder);
     assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_MENDED);
     assert_int_equal(count_all(leaf, &count), LEAF_DONE);
     assert_in_range(count, RECORDS - lost_most, RECORDS - 1);
-    assert_true(is_in_doubt(leaf));
+    assert_doubt_covers_losses(leaf);
+    assert_in_range(doubt_of(leaf).damaged.count, 1, 2 + lost_most / 50);
     assert_int_equal(compact(leaf), LEAF_DONE);
     assert_false(rocksdb_leaf_is_damaged(leaf));
     assert_true(rocksdb_leaf_close(leaf));
@@ -263,7 +284,10 @@ static uint32_t repair_and_count(const struct folder *folder) {
     }
     if (count < RECORDS) {
         assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_MENDED);
-        assert_true(is_in_doubt(leaf));
+        assert_true(doubt_of(leaf).is_total || doubt_of(leaf).damaged.count > 0);
+    }
+    if (count > 0) {
+        assert_doubt_covers_losses(leaf);
     }
     assert_int_equal(compact(leaf), LEAF_DONE);
     assert_true(rocksdb_leaf_close(leaf));
@@ -473,11 +497,42 @@ static void a_name_that_a_crash_left_is_not_written_to(void **state) {
     folder_remove(&folder);
 }
 
+/* The notes are all that an interrupted repair leaves of a loss. */
+static void noted_losses_add_up(void **state) {
+    (void)state;
+    const struct {
+        struct view from, to;
+        uint16_t partition;
+        uint32_t total;
+    } losses[] = {
+        {VIEW("\x00\x05key"), VIEW("\x00\x06"), 5, 2},
+        {VIEW("\x40\x09tree"), VIEW("\x40\x09trees"), 9, 3},
+        {VIEW("\xbf\xffredo"), VIEW("\xc0\x01vote"), 0, 6},
+    };
+    struct folder folder;
+    folder_make_in_memory(&folder);
+    assert_true(rocksdb_leaf_close(leaf_open(&folder)));
+    for (size_t i = 0; i < sizeof(losses) / sizeof(losses[0]); i++) {
+        assert_true(damage_note_lost_range(folder.database, losses[i].from, losses[i].to, ""));
+        struct rocksdb_leaf *leaf = leaf_open(&folder);
+        const struct doubt doubt = doubt_of(leaf);
+        assert_int_equal(doubt.damaged.count, losses[i].total);
+        assert_true(partition_set_has(&doubt.damaged, (struct partition){losses[i].partition}));
+        assert_true(rocksdb_leaf_close(leaf));
+    }
+    assert_true(damage_note_loss(folder.database, "")); /* as release 0.5.0 notes a loss */
+    struct rocksdb_leaf *leaf = leaf_open(&folder);
+    assert_true(doubt_of(leaf).is_total);
+    assert_true(rocksdb_leaf_close(leaf));
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_name_that_a_crash_left_is_not_written_to),
         cmocka_unit_test(one_block_is_lost_and_nothing_older_comes_up),
         cmocka_unit_test(several_blocks_are_found_at_once),
+        cmocka_unit_test(noted_losses_add_up),
         cmocka_unit_test(a_large_value_goes_alone),
         cmocka_unit_test(a_compaction_that_fails_is_mended),
         cmocka_unit_test(any_part_of_a_table_may_be_damaged),

@@ -1,5 +1,6 @@
 /* What a node finds out about its store when it starts. */
 #include "sim/memory_leaf.h"
+#include "store/metadata.h"
 #include "store/seal.h"
 #include "store/store.h"
 
@@ -43,7 +44,7 @@ static void settle(struct memory_leaf *leaf, uint32_t shard_index) {
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store *store = store_new(port, (struct store_options){.shard_index = shard_index});
     struct storage storage = store_storage(store);
-    assert_int_equal(storage.settle_doubt(storage.self), STORAGE_PENDING);
+    assert_int_equal(storage.remember_doubt(storage.self, &(struct doubt){0}), STORAGE_PENDING);
     store_end_turn(store);
     memory_leaf_complete_all(leaf);
     store_free(store);
@@ -93,7 +94,7 @@ static void a_store_remembers_whether_it_is_new_or_damaged(void **state) {
     struct leaf_port *port = memory_leaf_open_port(leaf);
     struct store *store = store_new(port, (struct store_options){0});
     struct storage storage = store_storage(store);
-    assert_int_equal(storage.raise_doubt(storage.self), STORAGE_PENDING);
+    assert_int_equal(storage.remember_doubt(storage.self, &(struct doubt){.is_total = true}), STORAGE_PENDING);
     store_end_turn(store);
     memory_leaf_complete_all(leaf);
     store_free(store);
@@ -102,6 +103,41 @@ static void a_store_remembers_whether_it_is_new_or_damaged(void **state) {
         struct store_birth birth = open_as(leaf, node, cluster);
         assert_true(birth.doubts_all && birth.refill_cause == REFILL_DAMAGE);
     }
+    memory_leaf_free(leaf);
+}
+
+static void remember_damage(struct memory_leaf *leaf, uint32_t shard_index, struct partition partition) {
+    struct leaf_port *port = memory_leaf_open_port(leaf);
+    struct store *store = store_new(port, (struct store_options){.shard_index = shard_index});
+    struct doubt doubt = {0};
+    (void)partition_set_add(&doubt.damaged, partition);
+    assert_int_equal(store_storage(store).remember_doubt(store, &doubt), STORAGE_PENDING);
+    store_end_turn(store);
+    memory_leaf_complete_all(leaf);
+    store_free(store);
+    memory_leaf_close_port(port);
+}
+
+static void damaged_partitions_outlive_the_shards_that_found_them(void **state) {
+    (void)state;
+    struct memory_leaf *leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED);
+    const struct partition last = {PARTITION_COUNT_MOST - 1};
+    (void)open_as(leaf, node, cluster);
+    settle(leaf, 0);
+    settle(leaf, 1);
+    remember_damage(leaf, 1, (struct partition){9});
+    remember_damage(leaf, 7, last);
+    clean_stop(leaf);
+    for (int crashes = 0; crashes < 2; crashes++) {
+        const struct store_birth birth = open_as(leaf, node, cluster);
+        assert_true(!birth.doubts_all && birth.doubts_unsynced == (crashes > 0));
+        assert_true(birth.damaged.count == 2 && partition_set_has(&birth.damaged, last));
+    }
+    clean_stop(leaf);
+    assert_true(open_as(leaf, node, cluster).doubts_unsynced);
+    struct view stored;
+    assert_true(memory_leaf_durable(leaf, LEAF_METADATA, METADATA_DOUBT_KEY, &stored));
+    assert_int_equal(stored.data[SEAL_BYTES], 1); /* release 0.5.0 then distrusts all partitions */
     memory_leaf_free(leaf);
 }
 
@@ -348,6 +384,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_clean_stop_is_believed_once),
         cmocka_unit_test(doubt_outlives_stops_until_all_shards_settled_it),
+        cmocka_unit_test(damaged_partitions_outlive_the_shards_that_found_them),
         cmocka_unit_test(a_store_remembers_whether_it_is_new_or_damaged),
         cmocka_unit_test(a_crash_puts_only_keys_in_doubt_that_the_last_run_did_not_sync),
         cmocka_unit_test(a_crash_during_a_keyspace_change_counts_the_table_of_each_shard),

@@ -52,7 +52,7 @@ static struct rig rig_with_one_key(void) {
     struct rig rig = {.leaf = memory_leaf_new(MEMORY_LEAF_SIMULATED), .opening = {.shard_count = 1}};
     assert_int_equal(restart(&rig, 0), UNKNOWN);
     struct storage storage = store_storage(rig.stores[0]);
-    (void)storage.settle_doubt(storage.self);
+    (void)storage.remember_doubt(storage.self, &(struct doubt){0});
     summary_log_tree(storage.summary_entries, partition, &(struct hash_tree){0});
     add_key(&rig, 0);
     return rig;
@@ -131,7 +131,7 @@ static void a_store_that_was_damaged_gets_no_summaries(void **state) {
     assert_int_equal(restart(&rig, 0), UNKNOWN);
     release(&rig);
     rig = rig_with_one_key();
-    (void)store_storage(rig.stores[0]).raise_doubt(rig.stores[0]);
+    (void)store_storage(rig.stores[0]).remember_doubt(rig.stores[0], &(struct doubt){.is_total = true});
     end_turn(&rig, 0);
     assert_int_equal(restart(&rig, 0), UNKNOWN);
     release(&rig);
