@@ -220,13 +220,18 @@ static bool has_copy(const struct participant *participant, bool counts_pending)
     return participant->state == PARTICIPANT_ANSWERED || (counts_pending && participant->state == PARTICIPANT_ASKED);
 }
 
-/* A fallback's hint will be handed to its replica and then deleted, so the two together are only one copy. */
+/* A fallback's hint will be handed to its replica and then deleted, so a replica and all its fallbacks
+ * together are only one copy. */
 static uint32_t count_written(const struct quorum *quorum, enum placement_kind placement, bool counts_pending) {
     uint32_t count = 0;
     for (uint32_t i = 0; i < quorum->count; i++) {
         const struct participant *participant = &quorum->participants[i];
-        bool is_duplicate =
-            i >= quorum->replica_count && has_copy(&quorum->participants[participant->stands_for], counts_pending);
+        bool is_duplicate = false;
+        for (uint32_t j = 0; i >= quorum->replica_count && j < i; j++) {
+            const struct participant *other = &quorum->participants[j];
+            is_duplicate =
+                is_duplicate || (other->stands_for == participant->stands_for && has_copy(other, counts_pending));
+        }
         count += is_in(participant, placement) && has_copy(participant, counts_pending) && !is_duplicate ? 1 : 0;
     }
     return count;

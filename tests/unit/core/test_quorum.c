@@ -133,6 +133,7 @@ static void the_fallback_of_a_fallback_stands_for_the_same_replica(void **state)
     assert_int_equal(quorum_add_fallback(&quorum, member(FALLBACK + 1), 3)->stands_for, 2);
     assert_true(quorum.participants[3].is_replaced);
     assert_int_equal(judge(&quorum, "dfffd"), QUORUM_SUCCEEDED);
+    assert_int_equal(judge(&quorum, "fffdd"), QUORUM_IN_DOUBT);
 }
 
 /* The partition moves from members 0, 1 and 2 to members 1, 2 and 3. */
