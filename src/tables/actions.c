@@ -406,8 +406,9 @@ static void close_bucket(const struct run *run, struct bucket *bucket, bool writ
     }
 }
 
-void actions_run(const struct program_call *call, struct delivered_marks *marks, bool limits_stored_bytes) {
-    struct run run = {.call = call, .limits_stored_bytes = limits_stored_bytes};
+void actions_run(const struct program_call *call, struct program_notes *notes) {
+    enum { CREDIT_PER_EXPIRY = 3 }; /* enough to catch up, although the credit is halved before it is used */
+    struct run run = {.call = call, .limits_stored_bytes = notes->limits_stored_bytes};
     if (!decode(&run)) {
         program_refuse_malformed(call);
         return;
@@ -425,7 +426,9 @@ void actions_run(const struct program_call *call, struct delivered_marks *marks,
     for (size_t i = 0; i < run.bucket_count; i++) {
         struct bucket *bucket = run.buckets[i];
         const bool stores_time = run.has_changes && bucket->change_us != 0;
-        close_bucket(&run, bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time), marks);
+        close_bucket(&run, bucket, status == BUCKET_DONE && (buffer_size(&bucket->changes) > 0 || stores_time),
+                     &notes->marks);
+        notes->expiry_credit += (uint64_t)CREDIT_PER_EXPIRY * bucket->new_expiries;
     }
     if (status == BUCKET_DONE && run.token.size > 0 && !MUTANT(TOKEN_NOT_STORED)) {
         store_token(&run);

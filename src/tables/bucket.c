@@ -340,6 +340,7 @@ void bucket_change_item(struct bucket *bucket, struct attribute old, struct attr
     const struct view expires_by = expiry_row_of_item(table, new, bucket->call->memory);
     if (!view_equal(expired_by, expires_by)) {
         move_row(bucket, expired_by, expires_by, ROW_PRESENT);
+        bucket->new_expiries += expires_by.size > 0 ? 1 : 0;
     }
     if (table->stream.is_enabled) {
         add_to_stream(bucket, old, new, has_expired);

@@ -76,7 +76,8 @@ struct bucket {
     struct bucket_state state;
     struct view stored_state;
     struct buffer changes;
-    uint64_t change_us; /* the time of these changes; 0: it keeps no history */
+    uint64_t change_us;    /* the time of these changes; 0: it keeps no history */
+    uint32_t new_expiries; /* the expiry rows that these changes add */
 };
 
 /* For any internal key that holds rows. */

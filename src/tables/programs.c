@@ -230,10 +230,10 @@ static void run(void *self, const struct program_call *call) {
     switch ((enum table_program)call->message->kind) {
     case PROGRAM_ACTIONS:
         ++*runs;
-        actions_run(call, &notes->marks, notes->limits_stored_bytes);
+        actions_run(call, notes);
         break;
     case PROGRAM_UPKEEP:
-        upkeep_run(call, &notes->marks);
+        upkeep_run(call, notes);
         break;
     case PROGRAM_DELIVERY:
         *runs += run_delivery(call) ? 1 : 0;

@@ -17,7 +17,10 @@ struct program_notes {
     uint32_t
         runs[LOAD_SLOTS]; /* since the last sweep. A bucket that shares its slot may split earlier than it needs to */
     uint8_t busy_sweeps[LOAD_SLOTS]; /* in a row */
-    bool limits_stored_bytes;        /* dynamodb-strict-transaction-size */
+    /* How many items may still expire at full speed. Writes of items with a TTL add to it, and each sweep halves it.
+     * Expiry thus keeps up with the clients, but a mass expiry of old items does not slow them down. */
+    uint64_t expiry_credit;
+    bool limits_stored_bytes; /* dynamodb-strict-transaction-size */
 };
 
 static inline size_t load_slot(struct view bucket_key) {
@@ -77,7 +80,7 @@ uint32_t actions_derived_rows(const struct table *table);
 bool actions_take_reply(struct action *const *actions, size_t count, struct view reply);
 /* Items that do not fit into memory are refused with REASON_LIMIT. With `limits_stored_bytes`, so are those that exceed
  * ACTIONS_BYTES_MAX together, as they are stored or as they would be. */
-void actions_run(const struct program_call *call, struct delivered_marks *marks, bool limits_stored_bytes);
+void actions_run(const struct program_call *call, struct program_notes *notes);
 
 /* ---- upkeep: one step of a bucket's background work (upkeep.c) ---- */
 
@@ -109,7 +112,7 @@ struct upkeep_reply {
 struct operation upkeep_operation(const struct table *table, uint32_t bucket, const struct upkeep_request *request,
                                   struct arena *arena);
 bool upkeep_take_reply(struct view reply, struct arena *arena, struct upkeep_reply *ret_reply);
-void upkeep_run(const struct program_call *call, struct delivered_marks *marks);
+void upkeep_run(const struct program_call *call, struct program_notes *notes);
 
 struct upkeep_outlook {
     uint64_t due_ms; /* when the bucket next has work unless it is written; UINT64_MAX: never */

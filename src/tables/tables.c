@@ -1,11 +1,14 @@
 #include "tables/tables.h"
 
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "items/text.h"
 #include "tables/growth.h"
 #include "tables/jobs.h"
 
-enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_UPKEEPS_MAX = 1, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
+enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
+/* One bucket at a time does bulk work, and one more for so much expiry credit (tables/programs.h). */
+enum { CREDIT_PER_BULK_UPKEEP = 4096, BULK_UPKEEPS_MAX = 8 };
 /* A client's write does not wait for a slower delivery. It notices that at the next tick. */
 enum { DELIVERY_WAIT_MS = 50 };
 /* By then a sweep has removed the delivered entries. */
@@ -294,7 +297,11 @@ static void on_tick(void *self) {
     struct tables *tables = self;
     const struct instant now = core_moment(tables->scheduler.core).now;
     scheduler_tick(&tables->scheduler);
+    tables->bulk_upkeeps.running_max =
+        (uint32_t)min_u64(1 + tables->notes.expiry_credit / CREDIT_PER_BULK_UPKEEP, BULK_UPKEEPS_MAX);
+    start_queued(&tables->bulk_upkeeps);
     if (now.ns >= tables->next_sweep.ns) {
+        tables->notes.expiry_credit /= 2;
         tables->next_sweep = instant_after_ms(now, SWEEP_MS);
         delivered_marks_prune(&tables->notes.marks, MARK_SWEEPS);
         catalogue_prune(&tables->catalogue, now);
@@ -311,7 +318,7 @@ static void on_rows_stored(void *self, struct view key) {
 }
 
 void tables_attach(struct tables *tables, struct shard *core) {
-    *tables = (struct tables){.upkeeps.running_max = UPKEEPS_MAX, .bulk_upkeeps.running_max = BULK_UPKEEPS_MAX};
+    *tables = (struct tables){.upkeeps.running_max = UPKEEPS_MAX, .bulk_upkeeps.running_max = 1};
     scheduler_init(&tables->scheduler, core);
     catalogue_init(&tables->catalogue, core_moment(core).wall.ms);
     map_init(&tables->jobs, 0);

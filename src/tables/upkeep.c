@@ -5,13 +5,15 @@
  *     reply = u8 status, u8 has more, varint expired items, sized state, the start of the outbox as in types/rows.h */
 #include "tables/programs.h"
 
+#include "base/numbers.h"
 #include "items/text.h"
 #include "tables/history.h"
 #include "tables/rebuild.h"
 #include "tables/records.h"
 #include "tables/shards.h"
 
-enum { STEP_ROWS = 256, STEP_BYTES = 1024 * 1024, STEP_EXPIRIES = 32, EXPIRY_NAME_BYTES = 9 };
+enum { STEP_ROWS = 256, STEP_BYTES = 1024 * 1024, EXPIRY_NAME_BYTES = 9 };
+enum { STEP_EXPIRIES_MIN = 32, STEP_EXPIRIES_MAX = 1024 };
 /* As in DynamoDB, an older time is taken for a mistake, and the item stays. */
 enum { EXPIRY_AGE_MAX_S = 5 * 365 * 24 * 60 * 60 };
 
@@ -119,12 +121,10 @@ static void note_built(struct bucket *bucket, struct view until) {
 static uint32_t expire_items(struct bucket *bucket, uint32_t count_max) {
     const struct program_call *call = bucket->call;
     const struct row_page page = bucket_read_page(bucket, rows_of_kind(ROW_EXPIRY, count_max, call->memory));
-    struct row_range names[STEP_EXPIRIES];
-    struct row_page items[STEP_EXPIRIES];
+    struct row_range *names = ARENA_ARRAY(call->memory, struct row_range, page.count);
+    struct row_page *items = ARENA_ARRAY(call->memory, struct row_page, page.count);
     size_t count = 0;
-    for (;
-         count < page.count && count < STEP_EXPIRIES && expiry_due_ms(bucket->table, page.rows[count]) <= call->wall.ms;
-         count++) {
+    for (; count < page.count && expiry_due_ms(bucket->table, page.rows[count]) <= call->wall.ms; count++) {
         struct reader name = reader_of(page.rows[count].name);
         (void)read_bytes(&name, EXPIRY_NAME_BYTES);
         names[count] = row_named(read_bytes(&name, reader_left(&name)));
@@ -153,12 +153,14 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
-/* How many entries a step may add to the outbox. While clients keep the outbox long, background work gets a quarter of
- * what was delivered, so that it neither starves nor makes the outbox grow. */
-static uint32_t outbox_room(const struct bucket_state *state, uint64_t trimmed) {
+/* How many items a step may delete. Beyond its credit, and while clients keep the outbox long, it gets a quarter of
+ * what was delivered, so that expiry neither starves nor makes the outbox grow. */
+static uint32_t expiry_room(const struct bucket_state *state, uint64_t trimmed, uint64_t credit) {
     enum { SHARE_DIVISOR = 4 };
-    const bool is_short = state->outbox_tail.sequence - state->outbox_head.sequence < STEP_ROWS;
-    return is_short ? STEP_ROWS : (uint32_t)(trimmed + SHARE_DIVISOR - 1) / SHARE_DIVISOR;
+    const uint64_t entries = state->outbox_tail.sequence - state->outbox_head.sequence;
+    const uint64_t share = entries < STEP_ROWS ? STEP_ROWS : (trimmed + SHARE_DIVISOR - 1) / SHARE_DIVISOR;
+    const uint64_t credited = min_u64(credit, entries < STEP_ROWS ? STEP_EXPIRIES_MAX : min_u64(trimmed, STEP_ROWS));
+    return (uint32_t)max_u64(min_u64(share, STEP_EXPIRIES_MIN), credited);
 }
 
 static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row_page expiries,
@@ -170,7 +172,7 @@ static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row
     const bool has_old_records = records.count > 0 && record_due_ms(records.rows[0]) <= now.ms;
     struct upkeep_reply reply = {.has_more = has_expiries || has_old_records};
     if (has_expiries && room > 0) {
-        reply.expired = expire_items(bucket, room < STEP_EXPIRIES ? room : STEP_EXPIRIES);
+        reply.expired = expire_items(bucket, room);
     }
     shards_close_if_due(bucket);
     if (has_old_records) {
@@ -188,7 +190,7 @@ static bool take_delivered(struct bucket *bucket, const struct upkeep_request *r
     return request->scope != UPKEEP_CONFIRMS || !outbox_is_short(stored_head, bucket->state.outbox_head);
 }
 
-void upkeep_run(const struct program_call *call, struct delivered_marks *marks) {
+void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     struct reader reader = reader_of(call->message->text);
     const struct table *table = table_decode(read_sized(&reader), call->memory);
     struct upkeep_request request;
@@ -213,10 +215,12 @@ void upkeep_run(const struct program_call *call, struct delivered_marks *marks) 
     bool writes = status == BUCKET_DONE;
     if (works) {
         const uint64_t first = bucket.state.outbox_head.sequence;
-        writes = take_delivered(&bucket, &request, marks);
+        writes = take_delivered(&bucket, &request, &notes->marks);
         const uint64_t trimmed = bucket.state.outbox_head.sequence - first;
         reply =
-            work(&bucket, request.scope == UPKEEP_ALL ? outbox_room(&bucket.state, trimmed) : 0, pages[0], pages[1]);
+            work(&bucket, request.scope == UPKEEP_ALL ? expiry_room(&bucket.state, trimmed, notes->expiry_credit) : 0,
+                 pages[0], pages[1]);
+        notes->expiry_credit -= min_u64(notes->expiry_credit, reply.expired);
         reply.has_more |= request.scope != UPKEEP_CONFIRMS && bucket.state.history.bytes > 0 && history_trim(&bucket);
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
         note_built(&bucket, request.built_until);
