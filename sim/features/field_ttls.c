@@ -2,6 +2,7 @@
  * Afterwards the replicas must become equal, and expired fields must leave the disks. The owners then go on for a
  * while, which shows that nothing else has left. */
 #include "sim/divergence.h"
+#include "sim/features/long_outage.h"
 #include "sim/field_owner.h"
 #include "sim/field_races.h"
 #include "sim/final.h"
@@ -105,6 +106,9 @@ static void check(struct feature_run *run, void *state) {
     each_owner(fields, line_client_start);
     feature_run_pass_s(run, 2);
     each_owner(fields, line_client_stop);
+    if (run->feature_count == 1 && !run->world.failed && run->options->seed % 2 == 0) {
+        long_outage_run(run, RACED_PREFIX);
+    }
 }
 
 static void release(struct feature_run *run, void *state) {

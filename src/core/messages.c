@@ -186,6 +186,9 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_CONFIRM] = {.of_several = reaper_receive},
     [MESSAGE_CONFIRMED] = {.of_several = reaper_receive},
     [MESSAGE_REAP] = {.of_several = reaper_receive},
+    [MESSAGE_EXPIRED_ASK] = {.of_several = expired_values_receive},
+    [MESSAGE_EXPIRED_VOTES] = {.of_several = expired_values_receive},
+    [MESSAGE_EXPIRED_FREE] = {.of_several = expired_values_receive},
     [MESSAGE_QUESTION] = {.of_several = everyone_receive},
     [MESSAGE_REPLY] = {.of_several = everyone_receive},
 };

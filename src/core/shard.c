@@ -467,6 +467,7 @@ void shard_free(struct shard *shard) {
     listing_release(shard);
     publish_release(shard);
     reaper_release(shard);
+    due_release(shard);
     flush_release(shard);
     council_release(shard);
     cluster_tables_release(shard);

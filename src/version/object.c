@@ -5,6 +5,7 @@
 #include "base/numbers.h"
 #include "version/counter.h"
 #include "version/fold.h"
+#include "version/freed.h"
 
 static bool value_equal(const struct value *a, const struct value *b) {
     return dot_equal(a->dot, b->dot) && a->time.value == b->time.value && a->expiry.at.ms == b->expiry.at.ms &&
@@ -39,7 +40,17 @@ static int value_compare_contents(const struct value *a, const struct value *b) 
     return order != 0 ? order : compare_u64(a->bytes.size, b->bytes.size);
 }
 
+/* A string outlives its freed copy only with a later TTL (version/freed.h). */
+static bool is_renewal_of(const struct value *value, const struct value *freed) {
+    const struct expiry merged = expiry_merge(value->expiry, freed->expiry);
+    return value->type == VALUE_STRING && value_is_freed(freed) &&
+           (merged.stamp.value != freed->expiry.stamp.value || merged.at.ms != freed->expiry.at.ms);
+}
+
 static struct value value_merge(const struct value *a, const struct value *b) {
+    if (a->type != b->type && (is_renewal_of(a, b) || is_renewal_of(b, a))) {
+        return a->type == VALUE_STRING ? *a : *b;
+    }
     struct value merged = value_compare_contents(a, b) >= 0 ? *a : *b;
     if (!MUTANT(LOSE_EXPIRY_ON_MERGE)) {
         merged.expiry = expiry_merge(a->expiry, b->expiry);

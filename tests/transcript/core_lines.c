@@ -473,6 +473,11 @@ static void print_notice(struct rig *rig, const struct frame *frame) {
     case MESSAGE_CLUSTER_VERSION:
         print_format(&rig->log, "cluster version");
         break;
+    case MESSAGE_EXPIRED_ASK:
+    case MESSAGE_EXPIRED_VOTES:
+    case MESSAGE_EXPIRED_FREE:
+        print_format(&rig->log, "about expired keys");
+        break;
     case MESSAGE_SEEKER:
         print_format(&rig->log, "a node waits to join");
         break;

@@ -48,12 +48,13 @@ static void a_tombstone_goes_when_all_hold_it_and_two_fences_have_passed(void **
     rig_free(rig);
 }
 
-static void one_deletion_makes_the_reaper_scan_only_its_segment(void **state) {
+static void an_unlisted_deletion_makes_the_reaper_scan_only_its_segment(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     const uint32_t segment = hash_tree_segment(trees_place(rig->shard, rig_key_name(rig, "k")));
     uint64_t first;
     uint64_t last;
+    rig->shard->load.budget.expiry_queue_bytes = 0;
     pass_ms(rig, 5000);
     assert_int_equal(due_partitions(rig->shard), 0);
     peer_puts(rig, 'B', "k", "b1=(deleted)", 0);
@@ -289,8 +290,9 @@ static void what_expired_goes_when_no_clock_can_differ(void **state) {
     rig_free(rig);
 }
 
-static struct rig *rig_proving_expired_key(void) {
+static struct rig *rig_proving_expired_key(bool is_listed) {
     struct rig *rig = rig_new((struct rig_options){0});
+    rig->shard->load.budget.expiry_queue_bytes = is_listed ? DUE_KEYS_BYTES_MAX : 0;
     peer_puts(rig, 'B', "k", "b1=v~5000", 0);
     disk_done(rig);
     rig_forget(rig);
@@ -301,7 +303,7 @@ static struct rig *rig_proving_expired_key(void) {
 
 static void a_segment_is_not_scanned_again_after_its_expired_keys_were_purged(void **state) {
     (void)state;
-    struct rig *rig = rig_proving_expired_key();
+    struct rig *rig = rig_proving_expired_key(false);
     peer_proves(rig, 'B', MESSAGE_PROVEN, "k", NULL, 1);
     peer_proves(rig, 'C', MESSAGE_PROVEN, "k", NULL, 1);
     everybody_drains(rig, 2);
@@ -319,10 +321,12 @@ static void a_segment_is_not_scanned_again_after_its_expired_keys_were_purged(vo
 
 static void a_failed_purge_of_an_expired_key_is_repeated(void **state) {
     (void)state;
-    struct rig *rig = rig_proving_expired_key();
-    pass_ms(rig, DUE_EXPIRED_MS + 1000);
-    says(rig, "B: prove k, fence 1", "C: prove k, fence 1");
-    rig_free(rig);
+    for (int is_listed = 0; is_listed <= 1; is_listed++) {
+        struct rig *rig = rig_proving_expired_key(is_listed != 0);
+        pass_ms(rig, DUE_EXPIRED_MS + 1000);
+        says(rig, "B: prove k, fence 1", "C: prove k, fence 1");
+        rig_free(rig);
+    }
 }
 
 static void counting_an_expired_key_starts_no_prune(void **state) {
@@ -708,7 +712,7 @@ int main(void) {
         cmocka_unit_test(an_entry_goes_when_all_cover_it_and_two_fences_have_passed),
         cmocka_unit_test(an_owner_prunes_what_it_covers_and_does_not_bear),
         cmocka_unit_test(an_owner_proves_nothing_of_its_own_actor),
-        cmocka_unit_test(one_deletion_makes_the_reaper_scan_only_its_segment),
+        cmocka_unit_test(an_unlisted_deletion_makes_the_reaper_scan_only_its_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

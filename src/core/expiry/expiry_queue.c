@@ -9,6 +9,7 @@
 #include "replica/replica.h"
 #include "replica/trees.h"
 #include "shared/shard_state.h"
+#include "version/freed.h"
 
 enum {
     INDEX_BYTES_PER_ENTRY = 96,         /* its share of the map and of two heaps, which grow by doubling */
@@ -219,6 +220,11 @@ static bool was_emptied(const struct object *before, const struct object *after)
            (latest == NULL || object_find(before, latest->dot) != NULL);
 }
 
+static bool was_freed(const struct object *after, uint64_t at_ms) {
+    const struct value *latest = object_latest(after);
+    return latest != NULL && value_is_freed(latest) && latest->expiry.at.ms == at_ms;
+}
+
 /* A renewal or a delete that was made in time may arrive after the expiry. Its timestamp shows that, unless this
  * replica has been out of touch and gets it only together with later writes. */
 static bool was_replaced_after_expiry(const struct shard *shard, struct partition partition,
@@ -227,8 +233,9 @@ static bool was_replaced_after_expiry(const struct shard *shard, struct partitio
                               shard_now(shard).ns < instant_after_ms(shard->last_heartbeat, SILENCE_MS).ns;
     /* The timestamps of a node that has just restarted run ahead, and it may not have connected to this one yet. */
     const bool may_run_ahead = written_ms(after) > shard_wall(shard).ms && !lanes_reach_all(shard);
-    return object_is_absent(after) || (written_ms(after) >= at_ms && !was_renewed(before, after) &&
-                                       ((was_in_touch && !may_run_ahead) || was_emptied(before, after)));
+    return object_is_absent(after) || was_freed(after, at_ms) ||
+           (written_ms(after) >= at_ms && !was_renewed(before, after) &&
+            ((was_in_touch && !may_run_ahead) || was_emptied(before, after)));
 }
 
 /* Whether the write has replaced an expired field whose check is pending, and would now find nothing. */

@@ -1,5 +1,7 @@
 #include "repair/candidates.h"
 
+#include "shared/shard_state.h"
+
 static uint64_t *marks_of(const struct candidates *candidates) {
     return (uint64_t *)(void *)candidates->marks.data;
 }
@@ -55,4 +57,15 @@ void candidates_keep_done(struct candidates *candidates, struct blobs *blobs) {
     }
     memset(candidates->marks.data, 0, candidates->marks.size);
     candidates->done = 0;
+}
+
+void candidates_park(struct shard *shard, const struct source *source, uint8_t kind,
+                     const struct message_proof *message, const struct proof_key *key, parked_handler *resume) {
+    struct buffer body = {0};
+    message_add_proof_head(&body, message);
+    message_add_proof(&body, key);
+    struct parked *parked = replica_park(shard, key->key, resume, kind);
+    parked->source = *source;
+    parked->body = blob_copy(&shard->blobs, buffer_view(&body));
+    buffer_release(&body);
 }

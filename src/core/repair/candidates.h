@@ -10,6 +10,7 @@
 #include "base/blobs.h"
 #include "base/list.h"
 #include "base/map.h"
+#include "replica/parking.h"
 #include "ring/regions.h"
 #include "wire/fence_message.h"
 
@@ -58,5 +59,9 @@ uint64_t *candidates_find(const struct candidates *candidates, struct candidates
                           const struct proof_key *key);
 /* Drops those that are not done, and begins to mark anew. */
 void candidates_keep_done(struct candidates *candidates, struct blobs *blobs);
+
+/* Parks the message with that key alone, until storage has read the key. The parked `id` is the message's kind. */
+void candidates_park(struct shard *shard, const struct source *source, uint8_t kind,
+                     const struct message_proof *message, const struct proof_key *key, parked_handler *resume);
 
 #endif

@@ -26,10 +26,12 @@ enum {
     /* When an expired field is reclaimed, a renewal of its TTL is older than this, whichever clock made it. */
     SHIPPING_LAG_MS_MAX = (DUE_MARGIN_MS - CLOCK_SKEW_LIMIT_MS) / 4,
     QUEUED_WORK_MAX = 8192, /* a pass waits while this many collections do; the scrub pauses sooner */
+    STALLED_MS = 30000,     /* an epoch that takes this long counts as blocked, although all members are reachable */
 };
 
 static alarm_handler on_rested;
 static parked_handler on_loaded;
+static parked_handler on_listed_key_loaded;
 static scan_handler on_scanned;
 
 /* Every member can be asked, and nobody holds what he is not to hold: what he has might come back. */
@@ -46,9 +48,11 @@ void reaper_init(struct shard *shard) {
     pool_init(&reaper->pool, sizeof(struct candidates), 64);
     reaper->under_way = ARENA_ZEROED(&shard->permanent, uint32_t, partitions);
     reaper->rest.ring = on_rested;
+    expired_values_init(shard);
 }
 
 void reaper_release(struct shard *shard) {
+    expired_values_release(shard);
     map_release(&shard->reaper->by_attempt);
     pool_release(&shard->reaper->pool);
     for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
@@ -232,18 +236,6 @@ static enum storage_status load_same(struct shard *shard, const struct message_p
     return is_same ? STORAGE_FOUND : STORAGE_ABSENT;
 }
 
-/* Asked again for that key alone when storage has answered. */
-static void park(struct shard *shard, const struct source *source, uint8_t kind, const struct message_proof *message,
-                 const struct proof_key *key) {
-    struct buffer body = {0};
-    message_add_proof_head(&body, message);
-    message_add_proof(&body, key);
-    struct parked *parked = replica_park(shard, key->key, on_loaded, kind);
-    parked->source = *source;
-    parked->body = blob_copy(&shard->blobs, buffer_view(&body));
-    buffer_release(&body);
-}
-
 /* A leader with a slow clock could still serve or renew a linearizable key whose expiry is after the list's time. */
 static bool awaits_leaders_time(const struct shard *shard, const struct message_proof *message,
                                 const struct proof_key *key, const struct object *object) {
@@ -281,7 +273,7 @@ static void on_prove(struct shard *shard, const struct source *source, const str
         enum storage_status status = load_same(shard, message, &key, &copy);
         bool is_informed = replica_is_informed(shard, keyspace, message->partition); /* reading may find damage */
         if (status == STORAGE_PENDING) {
-            park(shard, source, MESSAGE_PROVE, message, &key);
+            candidates_park(shard, source, MESSAGE_PROVE, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND && awaits_leaders_time(shard, message, &key, &copy.object)) {
             needs_leader = true;
         } else if (status == STORAGE_FOUND && is_informed) {
@@ -349,9 +341,7 @@ static void let_go(struct shard *shard, const struct message_proof *message, con
     } else if (message->aim == PROOF_REAPS && !shard->up.is_proposing(shard, key->key) &&
                replica_reap(shard, message->partition, key->key, copy)) {
         reaper->reaped++;
-        if (copy->was.is_key) {
-            due_expired_key_purged(shard, message->partition, trees_place(shard, key->key));
-        }
+        due_purged(shard, message->partition, trees_place(shard, key->key), key->key, copy->was.is_key);
     }
 }
 
@@ -362,7 +352,7 @@ static void on_reap(struct shard *shard, const struct source *source, const stru
         struct copy copy;
         enum storage_status status = load_same(shard, message, &key, &copy);
         if (status == STORAGE_PENDING) {
-            park(shard, source, MESSAGE_REAP, message, &key);
+            candidates_park(shard, source, MESSAGE_REAP, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND) {
             let_go(shard, message, &key, &copy);
         } else {
@@ -406,7 +396,7 @@ static void on_confirm(struct shard *shard, const struct source *source, const s
         enum storage_status status = load_same(shard, message, &key, &copy);
         bool is_nothing = status == STORAGE_ABSENT && object_is_absent(&copy.object);
         if (status == STORAGE_PENDING) {
-            park(shard, source, MESSAGE_CONFIRM, message, &key);
+            candidates_park(shard, source, MESSAGE_CONFIRM, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND || is_nothing) {
             message_add_proof(&confirmed, &key);
         } else {
@@ -454,31 +444,19 @@ void reaper_receive(struct shard *shard, const struct source *source, uint8_t ki
 static bool choose_partition(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     uint32_t partitions = ring_partition_count(shard->ring);
-    bool may_purge = may_reap(shard);
+    bool may_purge = may_reap(shard) && reaper->keys < REAPER_KEYS_MOST;
     for (uint32_t step = 1; step <= partitions; step++) {
         struct partition partition = {(uint16_t)((shard->due->passes[DUE_REAPER].partition.value + step) % partitions)};
         bool purges = may_purge && reaper->under_way[partition.value] == 0;
         if (trees_known(shard, partition) != NULL && due_is_due(shard, partition, purges)) {
             due_begin_pass(shard, DUE_REAPER, partition);
             due_narrow_pass(shard, purges, trees_segments_per_scan(shard, partition));
-            reaper->is_midway = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
-            ENSURE(reaper->is_midway);
+            reaper->has_range = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
+            reaper->is_midway = true;
             return true;
         }
     }
     return false;
-}
-
-static void scan_on(struct shard *shard) {
-    struct reaper *reaper = shard->reaper;
-    if (reaper->keys >= REAPER_KEYS_MOST || shard->collection_work->items.size >= QUEUED_WORK_MAX ||
-        (!reaper->is_midway && !choose_partition(shard))) {
-        return;
-    }
-    const struct scan_range range = {STORAGE_OBJECTS,          shard->due->passes[DUE_REAPER].partition,
-                                     reaper->next_hash,        reaper->last_hash,
-                                     load_scan_records(shard), REAPER_SCAN_BYTES};
-    reaper->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 /* The owners are asked about all that was found for one aim. */
@@ -507,7 +485,7 @@ static void begin_proof(struct shard *shard, struct partition partition, enum pr
     found->time = (struct hybrid_time){0};
     buffer_clear(&found->keys);
     struct message_proof message = head_of(candidates);
-    message.ground = ground_of(shard, partition);
+    message.ground = reaper->ground;
     message.list = blob_view(&candidates->keys);
     tell_owners(shard, MESSAGE_PROVE, &message);
     add_owner(shard, candidates, shard->self, &message, NULL);
@@ -554,67 +532,71 @@ static void reclaim_fields(struct shard *shard, struct partition partition, stru
     }
 }
 
-static void take_record(struct shard *shard, struct partition partition, const struct storage_scanned *scanned) {
-    struct record record;
-    struct object object;
-    if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||
-        !object_decode(record.object_bytes, &shard->scratch, &object)) {
-        return;
-    }
-    due_pass_timestamp(shard, &object);
-    due_found(shard, DUE_REAPER, scanned->hash, scanned->key, &object);
-    if (!floor_leaves_bytes(shard, scanned->key, record.object_bytes)) {
-        return;
-    }
-    const struct copy copy = {.record = record, .object = object};
+static void take_copy(struct shard *shard, struct partition partition, uint64_t hash, struct view key,
+                      const struct copy *copy) {
+    const struct object *object = &copy->object;
     struct object forgetful;
-    bool forgets =
-        due_part_may_forget(&object) && stable_point_forget(shard, partition, scanned->key, &copy, &forgetful);
+    bool forgets = due_part_may_forget(object) && stable_point_forget(shard, partition, key, copy, &forgetful);
     if (forgets) {
-        due_found_part(shard, scanned->hash, &object);
+        due_found_part(shard, hash, key, object);
     }
-    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, scanned->key);
+    if (shard->due->passes[DUE_REAPER].frees && expired_values_offer(shard, partition, key, object)) {
+        return;
+    }
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
     if (!shard->due->passes[DUE_REAPER].purges || !may_reap(shard) ||
         !ring_is_first_of_all(shard->ring, partition, shard->self) ||
         !replica_is_informed(shard, keyspace, partition)) {
         return;
     }
-    if (keeps_old_format(shard, partition, scanned->key, &object)) {
+    if (keeps_old_format(shard, partition, key, object)) {
         return;
     }
-    if (page_is(scanned->key) || due_is_reapable(shard, &object)) {
-        propose(shard, partition, scanned->key, PROOF_REAPS, trees_entry(shard, scanned->key, record.object_bytes),
-                object_greatest_time(&object));
+    if (page_is(key) || due_is_reapable(shard, object)) {
+        propose(shard, partition, key, PROOF_REAPS, trees_entry(shard, key, copy->record.object_bytes),
+                object_greatest_time(object));
         return;
     }
-    if (expiry_is_due(partial_expiry_of(&object), shard_wall(shard))) {
-        collection_work_add(shard, partition, scanned->key, WORK_TIDY);
+    if (expiry_is_due(partial_expiry_of(object), shard_wall(shard))) {
+        collection_work_add(shard, partition, key, WORK_TIDY);
     }
-    if (due_part_has_expired(&object)) {
-        const struct digest cutoff = {.low = stable_point_hidden_before(shard, &object).ms};
-        propose(shard, partition, scanned->key, PROOF_EXPIRED, cutoff, (struct hybrid_time){0});
+    if (due_part_has_expired(object)) {
+        const struct digest cutoff = {.low = stable_point_hidden_before(shard, object).ms};
+        propose(shard, partition, key, PROOF_EXPIRED, cutoff, (struct hybrid_time){0});
     }
-    if (due_has_fields_to_reclaim(shard, &object)) {
-        reclaim_fields(shard, partition, scanned->key, record.object_bytes);
+    if (due_has_fields_to_reclaim(shard, object)) {
+        reclaim_fields(shard, partition, key, copy->record.object_bytes);
         return;
     }
-    const struct fold fold = due_fold(shard, &object);
+    const struct fold fold = due_fold(shard, object);
     if (fold.latest != NULL) {
-        propose(shard, partition, scanned->key, PROOF_FOLDS, fold.name, (struct hybrid_time){0});
+        propose(shard, partition, key, PROOF_FOLDS, fold.name, (struct hybrid_time){0});
     }
-    if (!forgets && !due_should_prune(shard, scanned->hash, &object)) {
+    if (!forgets && !due_should_prune(shard, hash, key, object)) {
         return;
     }
-    const struct context *context = &object.context;
-    uint32_t place = due_next_prunable(shard, &object, 0);
+    const struct context *context = &object->context;
+    uint32_t place = due_next_prunable(shard, object, 0);
     if (forgets && place >= context->vector_count) { /* pruning would change the object, and fail this proof */
-        propose(shard, partition, scanned->key, PROOF_STABLE, stable_point_claim(shard, scanned->key, &copy),
-                object_greatest_time(&object));
+        propose(shard, partition, key, PROOF_STABLE, stable_point_claim(shard, key, copy),
+                object_greatest_time(object));
     }
     for (uint32_t count = 0; place < context->vector_count && count < ENTRIES_AT_ONCE; count++) {
-        propose(shard, partition, scanned->key, PROOF_PRUNES, proof_of_entry(context->vector[place]),
-                (struct hybrid_time){0});
-        place = due_next_prunable(shard, &object, place + 1);
+        propose(shard, partition, key, PROOF_PRUNES, proof_of_entry(context->vector[place]), (struct hybrid_time){0});
+        place = due_next_prunable(shard, object, place + 1);
+    }
+}
+
+static void take_record(struct shard *shard, struct partition partition, const struct storage_scanned *scanned) {
+    struct copy copy = {0};
+    if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &copy.record) ||
+        !object_decode(copy.record.object_bytes, &shard->scratch, &copy.object)) {
+        return;
+    }
+    due_pass_timestamp(shard, &copy.object);
+    due_found(shard, DUE_REAPER, scanned->hash, scanned->key, &copy.object);
+    if (floor_leaves_bytes(shard, scanned->key, copy.record.object_bytes)) {
+        take_copy(shard, partition, scanned->hash, scanned->key, &copy);
     }
 }
 
@@ -622,6 +604,83 @@ static void take_record(struct shard *shard, struct partition partition, const s
 static void rest(struct shard *shard, uint32_t ms) {
     uint64_t rest_ms = ms * LOAD_SHARE_WHOLE / load_share(shard, LOAD_SHARE_WHOLE);
     timers_schedule(&shard->timers, &shard->reaper->rest.timer, instant_after_ms(shard_now(shard), rest_ms));
+}
+
+static void ask_about_found(struct shard *shard, struct partition partition) {
+    for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
+        begin_proof(shard, partition, (enum proof_aim)aim);
+    }
+    expired_values_ask(shard, partition);
+}
+
+static void read_listed_key(struct shard *shard, struct view key) {
+    const struct partition partition = shard->due->passes[DUE_REAPER].partition;
+    struct copy copy;
+    const enum storage_status status = replica_role(shard, partition) == ROLE_HOLDER
+                                           ? replica_load_to_read(shard, partition, key, &copy)
+                                           : STORAGE_ERROR;
+    if (status == STORAGE_PENDING) {
+        shard->reaper->reads++;
+        replica_park(shard, key, on_listed_key_loaded, 0);
+    } else if (status != STORAGE_ERROR) {
+        due_pass_timestamp(shard, &copy.object);
+        due_found_key(shard, trees_place(shard, key), key, &copy.object);
+    }
+    if (status == STORAGE_FOUND) {
+        take_copy(shard, partition, trees_place(shard, key), key, &copy);
+    }
+}
+
+static void end_reads(struct shard *shard) {
+    ask_about_found(shard, shard->due->passes[DUE_REAPER].partition);
+    if (!shard->reaper->is_midway) {
+        due_end_pass(shard, DUE_REAPER);
+    }
+    rest(shard, REAPER_REST_MS);
+}
+
+static void on_listed_key_loaded(struct shard *shard, const struct parked *parked) {
+    read_listed_key(shard, blob_view(&parked->key));
+    if (--shard->reaper->reads == 0) {
+        end_reads(shard);
+    }
+}
+
+/* The pass ends with the last of its listed keys. */
+static void read_listed_keys(struct shard *shard) {
+    struct reaper *reaper = shard->reaper;
+    size_t bytes = 0;
+    reaper->ground = ground_of(shard, shard->due->passes[DUE_REAPER].partition);
+    for (uint32_t count = 0; reaper->is_midway && count < CANDIDATES_TOGETHER && bytes < REAPER_SCAN_BYTES; count++) {
+        const struct due_key *listed = due_next_key(shard);
+        reaper->is_midway = listed != NULL;
+        if (listed != NULL) {
+            bytes += listed->value_bytes;
+            read_listed_key(shard, arena_copy(&shard->scratch, due_key_name(listed)));
+        }
+    }
+    if (reaper->reads == 0) {
+        end_reads(shard);
+    }
+}
+
+/* Purges that wait for an absent member must not keep a pass from freeing values. */
+static void continue_pass(struct shard *shard) {
+    struct reaper *reaper = shard->reaper;
+    struct due_pass *pass = &shard->due->passes[DUE_REAPER];
+    const bool is_full = reaper->keys >= REAPER_KEYS_MOST;
+    if ((is_full && shard->due->free_retry_ms == 0) || shard->collection_work->items.size >= QUEUED_WORK_MAX ||
+        expired_values_is_busy(shard) || (!reaper->is_midway && !choose_partition(shard))) {
+        return;
+    }
+    pass->purges = pass->purges && !is_full;
+    if (!reaper->has_range) {
+        read_listed_keys(shard);
+        return;
+    }
+    const struct scan_range range = {STORAGE_OBJECTS,   pass->partition,          reaper->next_hash,
+                                     reaper->last_hash, load_scan_records(shard), REAPER_SCAN_BYTES};
+    reaper->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
 static void on_scanned(struct shard *shard, const struct scan_page *page) {
@@ -636,19 +695,19 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
         return;
     }
     reaper->unconverted_root = 0;
+    reaper->ground = ground_of(shard, partition);
     for (uint32_t index = 0; index < page->count; index++) {
         bytes += page->records[index].key.size + page->records[index].record.size;
         take_record(shard, partition, &page->records[index]);
     }
-    for (uint32_t aim = 0; aim < PROOF_AIMS; aim++) {
-        begin_proof(shard, partition, (enum proof_aim)aim);
-    }
     reaper->next_hash = page->next_hash;
-    reaper->is_midway = !page->is_end || due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1,
+    reaper->has_range = !page->is_end || due_next_range(shard, hash_tree_segment(reaper->last_hash) + 1,
                                                         &reaper->next_hash, &reaper->last_hash);
-    due_advance_pass(shard, reaper->next_hash, bytes);
-    if (!reaper->is_midway) {
-        due_end_pass(shard, DUE_REAPER);
+    due_advance_pass(shard, reaper->has_range ? reaper->next_hash : UINT64_MAX, bytes);
+    ask_about_found(shard, partition);
+    if (!reaper->has_range) {
+        read_listed_keys(shard);
+        return;
     }
     rest(shard, reaper->keys > keys ? REAPER_REST_MS : REAPER_IDLE_REST_MS);
 }
@@ -673,7 +732,7 @@ static void step(struct shard *shard) {
         confirm(shard, CONTAINER_OF(passed, struct candidates, waiting));
         rest(shard, REAPER_REST_MS);
     } else {
-        scan_on(shard);
+        continue_pass(shard);
     }
 }
 
@@ -700,6 +759,15 @@ static void settle(struct shard *shard, struct candidates *candidates) {
     }
 }
 
+/* How long ago the first purge in progress began its current step. */
+static uint64_t reaper_under_way_ms(const struct shard *shard) {
+    struct list_node *passed = list_first(&shard->reaper->passed);
+    struct list_node *first = passed != NULL ? passed : list_first(&shard->reaper->waiting);
+    return first == NULL
+               ? 0
+               : (shard_now(shard).ns - CONTAINER_OF(first, struct candidates, waiting)->since.ns) / NS_PER_MS;
+}
+
 void reaper_beat(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     uint64_t wanted = equalizing_wanted_epoch(shard);
@@ -713,21 +781,14 @@ void reaper_beat(struct shard *shard) {
     }
     fence_want(shard, wanted, time);
     due_tick(shard);
-    if (!reaper->is_scanning && !timer_is_scheduled(&reaper->rest.timer)) {
+    expired_values_tick(shard,
+                        !may_reap(shard) || (list_empty(&reaper->passed) && reaper_under_way_ms(shard) > STALLED_MS));
+    if (!reaper->is_scanning && reaper->reads == 0 && !timer_is_scheduled(&reaper->rest.timer)) {
         step(shard);
     }
 }
 
 /* ---- for those who look ---- */
-
-/* How long ago the first purge in progress began its current step. */
-static uint64_t reaper_under_way_ms(const struct shard *shard) {
-    struct list_node *passed = list_first(&shard->reaper->passed);
-    struct list_node *first = passed != NULL ? passed : list_first(&shard->reaper->waiting);
-    return first == NULL
-               ? 0
-               : (shard_now(shard).ns - CONTAINER_OF(first, struct candidates, waiting)->since.ns) / NS_PER_MS;
-}
 
 void reaper_figures(const struct shard *shard, const struct figure_list *list) {
     const struct reaper *reaper = shard->reaper;
@@ -737,6 +798,7 @@ void reaper_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_tombstones_reaped"), reaper->reaped);
     figure_count(list, VIEW("gramme_tombstones_changed"), reaper->changed);
     figure_count(list, VIEW("gramme_vector_entries_pruned"), reaper->pruned);
+    expired_values_figures(shard, list);
 }
 
 static void on_loaded(struct shard *shard, const struct parked *parked) {

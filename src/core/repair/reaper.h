@@ -14,7 +14,8 @@
  *
  * What has expired goes the same way, some time after: every owner holds the same value with the same expiry, and each
  * finds by its own clock that it has expired, longer ago than clocks may differ. No replica discards bytes on its own
- * clock alone, and an EXPIRE that was on its way would have been of before the fence.
+ * clock alone, and an EXPIRE that was on its way would have been of before the fence. While purging is blocked,
+ * repair/expired_values.h frees the bytes of expired values.
  *
  * An entry of a living key's vector whose actor has ended (its process runs no more) goes by the same steps. What each
  * owner proves of it stays true whatever is written meanwhile, unless the owner loses its copy: that it covers all of
@@ -41,6 +42,7 @@
 #include "base/map.h"
 #include "base/pool.h"
 #include "repair/candidates.h"
+#include "repair/expired_values.h"
 #include "shared/alarm.h"
 
 struct source;
@@ -74,8 +76,12 @@ struct reaper {
     uint64_t last_hash;        /* of the range that is being scanned */
     uint64_t unconverted_root; /* the hash of its key, so that a scan need not decode a root for each of its pages */
     bool is_midway;            /* of the partition of the reaper's pass (replica/due.h) */
+    bool has_range;            /* that pass has not scanned all its segments yet */
+    uint32_t reads;            /* of listed keys, that storage has not answered */
+    uint64_t ground;           /* of this replica before it read the keys in `found` */
     bool is_scanning;          /* storage owes an answer */
     uint64_t proofs, reaped, pruned, changed;
+    struct expired_values expired_values;
 };
 
 void reaper_init(struct shard *shard);

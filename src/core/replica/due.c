@@ -1,6 +1,7 @@
 #include "replica/due.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "links/clocks.h"
 #include "links/lane.h"
 #include "replica/partial_expiry.h"
@@ -15,11 +16,14 @@ enum {
      * share each scan. */
     COUNT_PAUSE_MS = 1000,
     COUNT_BYTES_PER_PAUSE_MS = 32,
+    /* Each pass that purges nothing lengthens the pause before the next one. */
+    PURGE_PAUSE_STEP_MS = 1000,
+    PURGE_PAUSE_MS_MAX = 5 * 60000,
+    CLOCK_SLACK_MS = 500, /* an expired key is due this much later, so that slower clocks agree */
+    /* Between two passes that free values, so that keys share messages. */
+    FREE_PAUSE_MS = 5000,
+    LISTED_BYTES_MAX = 32 * 1024 * 1024,
 };
-
-static uint64_t sooner_ms(uint64_t a, uint64_t b) {
-    return a == 0 || (b != 0 && b < a) ? b : a;
-}
 
 static bool is_reached(uint64_t due_ms, uint64_t until_ms) {
     return due_ms != 0 && due_ms <= until_ms;
@@ -138,7 +142,33 @@ bool due_has_fields_to_reclaim(const struct shard *shard, const struct object *o
 /* The monotonic time of the pass for something that may go at that wall time. */
 static uint64_t pass_ms(const struct shard *shard, uint64_t at_ms) {
     uint64_t wall_ms = shard_wall(shard).ms;
-    return now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms : DUE_EXPIRED_MS);
+    return now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms + CLOCK_SLACK_MS : DUE_EXPIRED_MS);
+}
+
+/* A cache evicts its keys without a tombstone, and a counter is hardly larger than one. */
+bool due_may_free(const struct shard *shard, struct view key, const struct object *object) {
+    bool has_bytes = object->collection != NULL;
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        has_bytes = has_bytes || (object->values[i].type == VALUE_STRING && object->values[i].expiry.at.ms != 0);
+    }
+    return has_bytes && !page_is(key) && !due_needs_conversion(object) &&
+           !keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key));
+}
+
+/* The monotonic time at which to free what expires at that wall time. */
+static uint64_t free_ms_after(const struct shard *shard, uint64_t expiry_ms) {
+    const uint64_t wall_ms = shard_wall(shard).ms;
+    return now_ms(shard) + max_u64(expiry_ms + DUE_MARGIN_MS + CLOCK_SLACK_MS, wall_ms + 1) - wall_ms;
+}
+
+/* `expired_ms` is the key's expiry time if that has been counted, and otherwise 0. */
+static uint64_t free_ms_of(const struct shard *shard, struct view key, const struct object *object,
+                           uint64_t expired_ms) {
+    uint64_t at_ms = due_sooner_ms(expired_ms, partial_expiry_of(object).ms);
+    if (object->collection != NULL) {
+        at_ms = due_part_has_expired(object) ? 1 : due_sooner_ms(at_ms, object->collection->field_expiries.first.ms);
+    }
+    return at_ms != 0 && due_may_free(shard, key, object) ? free_ms_after(shard, at_ms) : 0;
 }
 
 /* Expiries up to this time are included in the partition's count, for a key at that place. */
@@ -157,6 +187,7 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     uint64_t at_ms = reapable_ms(object);
     bool is_old_format = due_needs_conversion(object) || page_is(key);
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
+    time.free_ms = free_ms_of(shard, key, object, time.expiry_ms == 0 ? expires_at_ms : 0);
     if (at_ms == 1 || is_old_format) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
         time.prunes = true;
@@ -167,13 +198,13 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
         time.at_ms = pass_ms(shard, at_ms);
     }
     if (due_part_has_expired(object)) {
-        time.at_ms = sooner_ms(time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
+        time.at_ms = due_sooner_ms(time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
     }
     if (partial_expiry_of(object).ms != 0) {
-        time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, partial_expiry_of(object).ms));
+        time.at_ms = due_sooner_ms(time.at_ms, pass_ms(shard, partial_expiry_of(object).ms));
     }
     if (reclaimable_ms(object) != 0) {
-        time.at_ms = sooner_ms(time.at_ms, pass_ms(shard, reclaimable_ms(object)));
+        time.at_ms = due_sooner_ms(time.at_ms, pass_ms(shard, reclaimable_ms(object)));
     }
     return time;
 }
@@ -181,13 +212,6 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
 /* ---- the times of segments ---- */
 
 static const struct due_time unseen = {.at_ms = DUE_UNSEEN, .expiry_ms = DUE_UNSEEN, .prunes = true};
-
-static void bring_forward(struct due_time *time, struct due_time other) {
-    time->at_ms = sooner_ms(time->at_ms, other.at_ms);
-    time->oldest_ms = sooner_ms(time->oldest_ms, other.oldest_ms);
-    time->expiry_ms = sooner_ms(time->expiry_ms, other.expiry_ms);
-    time->prunes = time->prunes || other.prunes;
-}
 
 /* Monotonic times mean nothing after a restart, so a segment that waits for a purge is then read at once. */
 static uint32_t saved_form(struct due_time time) {
@@ -198,39 +222,64 @@ static uint32_t saved_form(struct due_time time) {
     return expiry_s < UINT32_MAX ? (uint32_t)expiry_s : UINT32_MAX;
 }
 
+static struct due_time with_listed(const struct due_partition *state, uint32_t segment) {
+    struct due_time time = state->segments[segment];
+    if (state->lists[segment] != NULL) {
+        due_time_bring_forward(&time, state->lists[segment]->earliest);
+    }
+    return time;
+}
+
 static void save_segments(struct shard *shard, struct partition partition, uint32_t first, uint32_t count) {
     const struct due_partition *state = &shard->due->partitions[partition.value];
     uint32_t saved[HASH_TREE_SEGMENTS];
     for (uint32_t i = 0; i < count; i++) {
-        saved[i] = saved_form(state->is_first ? state->segments[first + i] : unseen);
+        saved[i] = saved_form(state->is_first ? with_listed(state, first + i) : unseen);
     }
     summary_log_due(shard->options.storage.summary_entries, partition, first, saved, count);
 }
 
-/* Returns whether the segment must be saved. A pass may have read it already, and must not forget this when it ends. */
-static bool make_due(struct due *due, struct partition partition, uint32_t segment, struct due_time time) {
+/* `saved` is the segment's saved form from before a change. */
+static void save_if_changed(struct shard *shard, struct partition partition, uint32_t segment, uint32_t saved) {
+    if (saved != saved_form(with_listed(&shard->due->partitions[partition.value], segment))) {
+        save_segments(shard, partition, segment, 1);
+    }
+}
+
+/* A pass may have scanned the segment already, and must not forget this when it ends. */
+static void make_due(struct due *due, struct partition partition, uint32_t segment, struct due_time time) {
     struct due_partition *state = &due->partitions[partition.value];
-    uint32_t saved = saved_form(state->segments[segment]);
-    bring_forward(&state->earliest, time);
-    bring_forward(&state->segments[segment], time);
+    due_time_bring_forward(&state->earliest, time);
+    due_time_bring_forward(&state->segments[segment], time);
     for (uint32_t reader = 0; reader < DUE_READERS; reader++) {
         if (partition.value == due->passes[reader].partition.value) {
-            bring_forward(&due->passes[reader].found[segment], time);
+            due_time_bring_forward(&due->passes[reader].found[segment], time);
         }
     }
-    return saved != saved_form(state->segments[segment]);
+}
+
+static void clear_lists(struct due *due, struct due_partition *state) {
+    for (uint32_t segment = 0; state->lists != NULL && segment < HASH_TREE_SEGMENTS; segment++) {
+        due_keys_clear(&state->lists[segment], &due->listed_bytes);
+    }
 }
 
 static void reset_partition(struct shard *shard, struct partition partition, bool is_first) {
     struct due_partition *state = &shard->due->partitions[partition.value];
     struct due_pass *pass = &shard->due->passes[DUE_REAPER];
-    *state = (struct due_partition){.is_first = is_first, .segments = state->segments, .expired = state->expired};
+    clear_lists(shard->due, state);
+    *state = (struct due_partition){.is_first = is_first,
+                                    .stands_in = state->stands_in,
+                                    .lists = state->lists,
+                                    .segments = state->segments,
+                                    .expired = state->expired};
     pass->counting_ms = pass->partition.value == partition.value ? 0 : pass->counting_ms;
     if (!is_first) {
         return;
     }
     if (state->segments == NULL) {
         state->segments = ARENA_ARRAY(&shard->permanent, struct due_time, HASH_TREE_SEGMENTS);
+        state->lists = ARENA_ZEROED(&shard->permanent, struct due_keys *, HASH_TREE_SEGMENTS);
         state->expired = ARENA_ARRAY(&shard->permanent, struct key_count, DATABASE_COUNT);
     }
     memset(state->segments, 0, sizeof(*state->segments) * HASH_TREE_SEGMENTS);
@@ -239,16 +288,25 @@ static void reset_partition(struct shard *shard, struct partition partition, boo
 
 static bool is_first_replica(const struct shard *shard, struct partition partition) {
     return shard_of_partition(shard, partition) == shard->options.shard_index &&
-           member_index_equal(ring_preference(shard->ring, partition)[0], shard->self);
+           (member_index_equal(ring_preference(shard->ring, partition)[0], shard->self) ||
+            (shard->due->partitions[partition.value].stands_in && ring_is_owner(shard->ring, partition, shard->self)));
 }
 
 void due_look_again(struct shard *shard, struct partition partition) {
     bool is_first = is_first_replica(shard, partition);
     reset_partition(shard, partition, is_first);
     for (uint32_t segment = 0; is_first && segment < HASH_TREE_SEGMENTS; segment++) {
-        (void)make_due(shard->due, partition, segment, unseen);
+        make_due(shard->due, partition, segment, unseen);
     }
     save_segments(shard, partition, 0, HASH_TREE_SEGMENTS);
+}
+
+void due_stand_in(struct shard *shard, struct partition partition, bool stands_in) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    state->stands_in = stands_in;
+    if (is_first_replica(shard, partition) != state->is_first) {
+        due_look_again(shard, partition);
+    }
 }
 
 static void load_partition(struct shard *shard, struct partition partition) {
@@ -260,7 +318,7 @@ static void load_partition(struct shard *shard, struct partition partition) {
     reset_partition(shard, partition, true);
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         struct due_time time = {.expiry_ms = summary->due[segment] * UINT64_C(1000)};
-        (void)make_due(shard->due, partition, segment, summary->due[segment] == SUMMARY_DUE_NOW ? unseen : time);
+        make_due(shard->due, partition, segment, summary->due[segment] == SUMMARY_DUE_NOW ? unseen : time);
     }
 }
 
@@ -275,6 +333,13 @@ void due_init(struct shard *shard) {
         }
     }
     due_runs_changed(shard);
+}
+
+void due_release(struct shard *shard) {
+    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+        clear_lists(shard->due, &shard->due->partitions[index]);
+    }
+    ENSURE(shard->due->listed_bytes == 0);
 }
 
 /* The incarnation of a member that has not connected yet is 0. Nothing is pruned until all members are reachable. */
@@ -293,6 +358,8 @@ void due_runs_changed(struct shard *shard) {
     }
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
         struct partition partition = {(uint16_t)index};
+        due->partitions[index].failed_purges = 0;
+        due->partitions[index].next_purge_ms = 0;
         if (is_first_replica(shard, partition) != due->partitions[index].is_first) {
             due_look_again(shard, partition);
         }
@@ -304,7 +371,7 @@ static void retry_purges(struct shard *shard, struct partition partition) {
     state->retry_ms = 0;
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         if (state->segments[segment].purging > 0) {
-            (void)make_due(shard->due, partition, segment, (struct due_time){.at_ms = now_ms(shard)});
+            make_due(shard->due, partition, segment, (struct due_time){.at_ms = now_ms(shard)});
             state->segments[segment].purging = 0;
         }
     }
@@ -318,7 +385,7 @@ void due_tick(struct shard *shard) {
             if (is_reached(due->partitions[index].retry_ms, now_ms(shard))) {
                 retry_purges(shard, (struct partition){(uint16_t)index});
             }
-            due->retry_ms = sooner_ms(due->retry_ms, due->partitions[index].retry_ms);
+            due->retry_ms = due_sooner_ms(due->retry_ms, due->partitions[index].retry_ms);
         }
     }
     bool was_set_back = due->counted_ms_max > shard_wall(shard).ms + DUE_MARGIN_MS;
@@ -330,18 +397,98 @@ void due_tick(struct shard *shard) {
     due->counted_ms_max = was_set_back ? 0 : due->counted_ms_max;
 }
 
+/* ---- the times of keys ---- */
+
+struct located_key {
+    struct partition partition;
+    uint64_t place;
+    struct view key;
+};
+
+static struct due_key *find_listed(const struct due *due, struct located_key at) {
+    const struct due_partition *state = &due->partitions[at.partition.value];
+    return state->is_first ? due_keys_find(state->lists[hash_tree_segment(at.place)], at.place, at.key) : NULL;
+}
+
+/* The fuller the lists are, the sooner a key must be due, so that long TTLs leave room for deletions. */
+static bool deserves_listing(const struct shard *shard, struct due_time time, bool is_listed) {
+    enum { MINUTE_MS = 60000, QUARTERS = 4 };
+    static const uint64_t horizons_ms[QUARTERS] = {UINT64_MAX, UINT64_C(60) * MINUTE_MS, UINT64_C(5) * MINUTE_MS,
+                                                   DUE_TOMBSTONES_MS};
+    const uint64_t wall_ms = shard_wall(shard).ms;
+    const uint64_t expiry_ms = time.expiry_ms == 0 ? 0 : now_ms(shard) + max_u64(time.expiry_ms, wall_ms) - wall_ms;
+    const uint64_t at_ms = due_sooner_ms(expiry_ms, shard->due->free_retry_ms != 0 ? time.free_ms : time.at_ms);
+    const uint64_t room = min_u64(shard->load.budget.expiry_queue_bytes, LISTED_BYTES_MAX);
+    const uint64_t quarter = (shard->due->listed_bytes + 1) * QUARTERS / (room + 1);
+    const uint64_t wait_ms = max_u64(at_ms, now_ms(shard)) - now_ms(shard);
+    return at_ms != 0 &&
+           ((is_listed && wait_ms <= horizons_ms[2]) || (quarter < QUARTERS && wait_ms <= horizons_ms[quarter]));
+}
+
+/* Replaces the times of a key, whose entry is `listed` or NULL. Returns the entry, or NULL if the times have gone to
+ * the segment. The pages of release 0.2.0 are converted in the order of a scan, so they are never listed. */
+static struct due_key *set_times(struct shard *shard, struct located_key at, struct due_key *listed,
+                                 struct due_time time) {
+    struct due *due = shard->due;
+    struct due_partition *state = &due->partitions[at.partition.value];
+    const uint32_t segment = hash_tree_segment(at.place);
+    const uint32_t saved = saved_form(with_listed(state, segment));
+    if (!page_is(at.key) && deserves_listing(shard, time, listed != NULL)) {
+        listed = listed != NULL ? listed : due_keys_add(&state->lists[segment], at.place, at.key, &due->listed_bytes);
+    } else if (listed != NULL) {
+        listed->time = (struct due_time){0};
+        listed = NULL;
+        due_keys_tidy(&state->lists[segment], &due->listed_bytes);
+    }
+    if (listed != NULL) {
+        listed->time = time;
+        due_time_bring_forward(&state->lists[segment]->earliest, time);
+        due_time_bring_forward(&state->earliest, time);
+    } else {
+        make_due(due, at.partition, segment, time);
+    }
+    save_if_changed(shard, at.partition, segment, saved);
+    return listed;
+}
+
+static void note_size(struct due_key *listed, const struct object *object) {
+    const size_t part_bytes = object->collection != NULL ? object->collection->bytes.size : 0;
+    listed->value_bytes = (uint32_t)min_u64(object_value_bytes(object) + part_bytes, UINT32_MAX);
+}
+
 /* ---- writes ---- */
+
+/* The write may still fail, so only due_changed() changes the expiry of a listed key. */
+static void note_write(struct shard *shard, struct located_key at, const struct object *object, struct due_time time) {
+    struct due_key *listed = find_listed(shard->due, at);
+    const struct due_time old = listed != NULL ? listed->time : (struct due_time){0};
+    due_time_bring_forward(&time, (struct due_time){.at_ms = old.at_ms,
+                                                    .free_ms = time.free_ms != 0 ? old.free_ms : 0,
+                                                    .expiry_ms = old.expiry_ms,
+                                                    .prunes = old.prunes});
+    listed = set_times(shard, at, listed, time);
+    if (listed != NULL) {
+        listed->time.expiry_ms = old.expiry_ms;
+        note_size(listed, object);
+    }
+}
+
+static bool is_plain_string(struct view key, const struct object *object) {
+    return object->value_count == 1 && object->values[0].type == VALUE_STRING && object->values[0].expiry.at.ms == 0 &&
+           object->collection == NULL && object->context.vector_count < DUE_PRUNABLE_ENTRIES && !object->is_split &&
+           !page_is(key);
+}
 
 void due_stored(struct shard *shard, struct partition partition, uint64_t place, struct view key,
                 const struct object *object) {
     struct due *due = shard->due;
-    if (!due->partitions[partition.value].is_first) {
+    if (!due->partitions[partition.value].is_first || is_plain_string(key, object)) {
         return;
     }
     struct due_time time = time_for(shard, key, object, counted_ms_at(due, partition, place), DUE_PRUNABLE_ENTRIES);
-    time.at_ms = sooner_ms(time.at_ms, part_due_ms(shard, object));
-    if ((time.at_ms != 0 || time.expiry_ms != 0) && make_due(due, partition, hash_tree_segment(place), time)) {
-        save_segments(shard, partition, hash_tree_segment(place), 1);
+    time.at_ms = due_sooner_ms(time.at_ms, part_due_ms(shard, object));
+    if (due_time_is_set(time)) {
+        note_write(shard, (struct located_key){partition, place, key}, object, time);
     }
 }
 
@@ -372,6 +519,13 @@ void due_changed(struct shard *shard, struct partition partition, uint64_t place
         uint64_t counted_ms = counted_ms_at(shard->due, partition, place);
         count_expired(&shard->due->partitions[partition.value], key, if_expired(change->was, counted_ms),
                       if_expired(change->is, counted_ms));
+        const struct located_key at = {partition, place, key};
+        struct due_key *listed = find_listed(shard->due, at);
+        if (listed != NULL) {
+            struct due_time time = listed->time;
+            time.expiry_ms = change->is.expires_at_ms > counted_ms ? change->is.expires_at_ms : 0;
+            (void)set_times(shard, at, listed, time);
+        }
     }
 }
 
@@ -383,24 +537,57 @@ static bool is_time_to_count(const struct shard *shard, const struct due_partiti
 
 bool due_is_due(const struct shard *shard, struct partition partition, bool may_purge) {
     const struct due_partition *state = &shard->due->partitions[partition.value];
-    return is_reached(state->earliest.at_ms, may_purge ? now_ms(shard) : DUE_UNSEEN) || is_time_to_count(shard, state);
+    const bool purges = may_purge && now_ms(shard) >= state->next_purge_ms;
+    const bool frees = shard->due->free_retry_ms != 0 && now_ms(shard) >= state->next_free_ms;
+    return is_reached(state->earliest.at_ms, purges ? now_ms(shard) : DUE_UNSEEN) ||
+           (frees && is_reached(state->earliest.free_ms, now_ms(shard))) || is_time_to_count(shard, state);
 }
 
 void due_begin_pass(struct shard *shard, enum due_reader reader, struct partition partition) {
     shard->due->passes[reader] = (struct due_pass){.partition = partition};
 }
 
+/* A tombstone can be purged before its time, and so share the messages of others. */
+static bool is_worth_reading(const struct shard *shard, const struct due_pass *pass, struct due_time time) {
+    return (pass->purges && is_reached(time.at_ms, now_ms(shard) + (time.prunes ? DUE_TOMBSTONES_MS : 0))) ||
+           (pass->frees && is_reached(time.free_ms, now_ms(shard)));
+}
+
+/* Counts the expiries in the list of a segment that the pass does not scan, and marks the keys that it must read. */
+static void select_listed(struct shard *shard, struct due_pass *pass, uint32_t segment) {
+    struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    struct due_keys *list = state->lists[segment];
+    if (list == NULL ||
+        (!is_reached(list->earliest.expiry_ms, pass->counting_ms) && !is_worth_reading(shard, pass, list->earliest))) {
+        return;
+    }
+    for (struct due_key *listed = NULL; (listed = due_keys_next(list, listed)) != NULL;) {
+        const uint64_t expiry_ms = listed->time.expiry_ms;
+        if (is_reached(expiry_ms, pass->counting_ms)) {
+            const struct key_life life = {.is_key = true, .expires_at_ms = expiry_ms};
+            count_expired(state, due_key_name(listed), if_expired(life, state->counted_ms), life);
+            listed->time.expiry_ms = 0;
+            due_time_bring_forward(&listed->time, (struct due_time){.at_ms = free_ms_after(shard, expiry_ms),
+                                                                    .free_ms = free_ms_after(shard, expiry_ms)});
+        }
+        listed->is_wanted = is_worth_reading(shard, pass, listed->time);
+    }
+    segment_set_add(&pass->selected, segment);
+}
+
 void due_narrow_pass(struct shard *shard, bool may_purge, uint32_t gap_max) {
     struct due_pass *pass = &shard->due->passes[DUE_REAPER];
     const struct due_partition *state = &shard->due->partitions[pass->partition.value];
-    uint64_t until_ms = may_purge ? now_ms(shard) + DUE_TOMBSTONES_MS : DUE_UNSEEN;
+    pass->purges = may_purge && now_ms(shard) >= state->next_purge_ms;
+    pass->frees = shard->due->free_retry_ms != 0;
+    uint64_t until_ms = pass->purges ? now_ms(shard) + DUE_TOMBSTONES_MS : DUE_UNSEEN;
     uint32_t gap_start = 0; /* 0 until a segment is due */
-    pass->purges = may_purge;
     if (is_time_to_count(shard, state)) {
         pass->counting_ms = shard_wall(shard).ms > state->counted_ms ? shard_wall(shard).ms : state->counted_ms;
     }
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
         pass->skips[segment] = !is_reached(state->segments[segment].at_ms, until_ms) &&
+                               !is_worth_reading(shard, pass, state->segments[segment]) &&
                                !is_reached(state->segments[segment].expiry_ms, pass->counting_ms);
         if (pass->skips[segment]) {
             continue;
@@ -410,6 +597,30 @@ void due_narrow_pass(struct shard *shard, bool may_purge, uint32_t gap_max) {
         }
         gap_start = segment + 1;
     }
+    for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
+        if (pass->skips[segment]) {
+            select_listed(shard, pass, segment);
+        }
+    }
+}
+
+const struct due_key *due_next_key(struct shard *shard) {
+    struct due_pass *pass = &shard->due->passes[DUE_REAPER];
+    const struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    for (; pass->next_list < HASH_TREE_SEGMENTS; pass->next_list++) {
+        struct due_keys *list =
+            segment_set_has(&pass->selected, pass->next_list) ? state->lists[pass->next_list] : NULL;
+        for (struct due_key *listed = NULL; (listed = due_keys_next(list, listed)) != NULL;) {
+            if (listed->is_wanted) {
+                listed->is_wanted = false;
+                /* These times hold if the read fails. */
+                listed->time.at_ms = max_u64(listed->time.at_ms, now_ms(shard) + DUE_TOMBSTONES_MS);
+                listed->time.free_ms = now_ms(shard) + DUE_EXPIRED_MS;
+                return listed;
+            }
+        }
+    }
+    return NULL;
 }
 
 bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_first, uint64_t *ret_last) {
@@ -429,29 +640,81 @@ bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_f
 }
 
 /* A mass expiry reads most segments, and must not turn into a prune of every key that was written before a restart. */
-static uint32_t prunable_min_of(const struct due *due, enum due_reader reader, uint64_t place,
+static uint32_t prunable_min_of(const struct due *due, enum due_reader reader, struct located_key at,
                                 const struct object *object) {
-    const struct due_partition *state = &due->partitions[due->passes[reader].partition.value];
-    bool prunes = reader == DUE_TREES || state->segments[hash_tree_segment(place)].prunes;
+    const struct due_key *listed = find_listed(due, at);
+    bool prunes = reader == DUE_TREES || (listed != NULL && listed->time.prunes) ||
+                  due->partitions[at.partition.value].segments[hash_tree_segment(at.place)].prunes;
     return prunes || due_part_may_forget(object) ? 1 : DUE_PRUNABLE_ENTRIES;
 }
 
-bool due_should_prune(const struct shard *shard, uint64_t place, const struct object *object) {
-    return has_prunable(shard, object, prunable_min_of(shard->due, DUE_REAPER, place, object));
+bool due_should_prune(const struct shard *shard, uint64_t place, struct view key, const struct object *object) {
+    const struct located_key at = {shard->due->passes[DUE_REAPER].partition, place, key};
+    return has_prunable(shard, object, prunable_min_of(shard->due, DUE_REAPER, at, object));
 }
 
-void due_expired_key_purged(struct shard *shard, struct partition partition, uint64_t place) {
+void due_purged(struct shard *shard, struct partition partition, uint64_t place, struct view key, bool had_expired) {
     struct due_partition *state = &shard->due->partitions[partition.value];
+    const struct located_key at = {partition, place, key};
+    struct due_key *listed = find_listed(shard->due, at);
     uint32_t segment = hash_tree_segment(place);
-    if (state->is_first && state->segments[segment].purging > 0 && --state->segments[segment].purging == 0) {
+    state->failed_purges = 0;
+    state->next_purge_ms = 0;
+    if (listed != NULL) {
+        (void)set_times(shard, at, listed, (struct due_time){0});
+    } else if (had_expired && state->is_first && state->segments[segment].purging > 0 &&
+               --state->segments[segment].purging == 0) {
         save_segments(shard, partition, segment, 1);
     }
+}
+
+/* When to read an object again. A pass must not postpone work that it does not do itself. */
+static struct due_time time_after_reading(struct shard *shard, enum due_reader reader, struct located_key at,
+                                          const struct object *object, const struct due_key *listed) {
+    struct due *due = shard->due;
+    struct due_pass *pass = &due->passes[reader];
+    struct due_time time = time_for(shard, at.key, object, counted_ms_at(due, at.partition, at.place),
+                                    prunable_min_of(due, reader, at, object));
+    due->read_keys += reader == DUE_REAPER ? 1 : 0;
+    pass->has_found_reapable = pass->has_found_reapable || (pass->purges && due_is_reapable(shard, object));
+    time.at_ms = due_sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
+    if (!pass->purges && (due_needs_conversion(object) || page_is(at.key))) {
+        time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
+    } else if (!pass->purges && listed != NULL && time.at_ms != 0) {
+        time.at_ms = due_sooner_ms(time.at_ms, listed->time.at_ms);
+    }
+    if (pass->frees && time.free_ms != 0) {
+        const bool is_attempt = time.free_ms <= now_ms(shard) + 1;
+        time.free_ms = max_u64(time.free_ms, now_ms(shard) + (is_attempt ? due->free_retry_ms : DUE_EXPIRED_MS));
+    }
+    return time;
+}
+
+void due_found_key(struct shard *shard, uint64_t place, struct view key, const struct object *object) {
+    const struct located_key at = {shard->due->passes[DUE_REAPER].partition, place, key};
+    struct due_key *listed = find_listed(shard->due, at);
+    if (listed != NULL) {
+        struct due_time time = time_after_reading(shard, DUE_REAPER, at, object, listed);
+        time.expiry_ms = listed->time.expiry_ms; /* the object lacks what a flush has left in the store */
+        (void)set_times(shard, at, listed, time);
+    }
+}
+
+/* The segment is scanned again only if one of its expired keys is still stored after a while. */
+static void expect_purge(struct shard *shard, struct partition partition, uint32_t segment) {
+    struct due_partition *state = &shard->due->partitions[partition.value];
+    if (state->segments[segment].purging++ == 0) {
+        save_segments(shard, partition, segment, 1);
+    }
+    state->retry_ms = due_sooner_ms(state->retry_ms, now_ms(shard) + DUE_EXPIRED_MS);
+    shard->due->retry_ms = due_sooner_ms(shard->due->retry_ms, state->retry_ms);
 }
 
 void due_found(struct shard *shard, enum due_reader reader, uint64_t place, struct view key,
                const struct object *object) {
     struct due_pass *pass = &shard->due->passes[reader];
     struct due_partition *state = &shard->due->partitions[pass->partition.value];
+    const struct located_key at = {pass->partition, place, key};
     if (!state->is_first) {
         return;
     }
@@ -460,26 +723,28 @@ void due_found(struct shard *shard, enum due_reader reader, uint64_t place, stru
         count_expired(state, key, if_expired(life, state->counted_ms), if_expired(life, pass->counting_ms));
     }
     pass->cursor = place + 1;
-    struct due_time time = time_for(shard, key, object, counted_ms_at(shard->due, pass->partition, place),
-                                    prunable_min_of(shard->due, reader, place, object));
-    if (pass->purges && object_is_key(object) && due_is_reapable(shard, object)) {
-        if (state->segments[hash_tree_segment(place)].purging++ == 0) {
-            save_segments(shard, pass->partition, hash_tree_segment(place), 1);
-        }
-        state->retry_ms = sooner_ms(state->retry_ms, now_ms(shard) + DUE_EXPIRED_MS);
-        shard->due->retry_ms = sooner_ms(shard->due->retry_ms, state->retry_ms);
+    struct due_key *listed = find_listed(shard->due, at);
+    struct due_time time = time_after_reading(shard, reader, at, object, listed);
+    if (listed == NULL && pass->purges && object_is_key(object) && due_is_reapable(shard, object)) {
+        expect_purge(shard, at.partition, hash_tree_segment(place));
         time.at_ms = time.prunes ? time.at_ms : 0;
+        due_time_bring_forward(&pass->found[hash_tree_segment(place)], time);
+    } else if (listed != NULL || due_time_is_set(time)) {
+        listed = set_times(shard, at, listed, time);
     }
-    time.at_ms = sooner_ms(time.at_ms, reader == DUE_TREES ? part_due_ms(shard, object) : 0);
-    if (!pass->purges && (due_needs_conversion(object) || page_is(key))) {
-        time.at_ms = now_ms(shard); /* this pass starts no conversion, and clients may be waiting for one */
+    if (listed != NULL) {
+        note_size(listed, object);
     }
-    bring_forward(&pass->found[hash_tree_segment(place)], time);
 }
 
-void due_found_part(struct shard *shard, uint64_t place, const struct object *object) {
-    bring_forward(&shard->due->passes[DUE_REAPER].found[hash_tree_segment(place)],
-                  (struct due_time){.at_ms = part_due_ms(shard, object)});
+void due_found_part(struct shard *shard, uint64_t place, struct view key, const struct object *object) {
+    const struct located_key at = {shard->due->passes[DUE_REAPER].partition, place, key};
+    if (shard->due->partitions[at.partition.value].is_first) {
+        struct due_key *listed = find_listed(shard->due, at);
+        struct due_time time = listed != NULL ? listed->time : (struct due_time){0};
+        time.at_ms = due_sooner_ms(time.at_ms, part_due_ms(shard, object));
+        (void)set_times(shard, at, listed, time);
+    }
 }
 
 void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes) {
@@ -488,14 +753,23 @@ void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes) {
 }
 
 /* Returns whether the segment must be saved. A pass that purges nothing must not postpone a purge. */
-static bool take_found(struct due_time *time, struct due_time found, bool purges) {
-    uint32_t saved = saved_form(*time);
-    if (!purges && time->at_ms > DUE_UNSEEN) {
-        found.at_ms = sooner_ms(found.at_ms, time->at_ms);
+static bool take_found(struct due *due, const struct due_pass *pass, uint32_t segment) {
+    struct due_partition *state = &due->partitions[pass->partition.value];
+    if (pass->skips[segment] && !segment_set_has(&pass->selected, segment)) {
+        return false;
     }
-    found.purging = time->purging;
-    *time = found;
-    return saved != saved_form(found);
+    const uint32_t saved = saved_form(with_listed(state, segment));
+    if (!pass->skips[segment]) {
+        struct due_time *time = &state->segments[segment];
+        struct due_time found = pass->found[segment];
+        if (!pass->purges && time->at_ms > DUE_UNSEEN) {
+            found.at_ms = due_sooner_ms(found.at_ms, time->at_ms);
+        }
+        found.purging = time->purging;
+        *time = found;
+    }
+    due_keys_tidy(&state->lists[segment], &due->listed_bytes);
+    return saved != saved_form(with_listed(state, segment));
 }
 
 void due_end_pass(struct shard *shard, enum due_reader reader) {
@@ -508,21 +782,26 @@ void due_end_pass(struct shard *shard, enum due_reader reader) {
     if (pass->counting_ms != 0) {
         state->counted_ms = pass->counting_ms;
         state->next_count_ms =
-            now_ms(shard) + sooner_ms(COUNT_PAUSE_MS + pass->bytes / COUNT_BYTES_PER_PAUSE_MS, DUE_EXPIRED_MS);
+            now_ms(shard) + due_sooner_ms(COUNT_PAUSE_MS + pass->bytes / COUNT_BYTES_PER_PAUSE_MS, DUE_EXPIRED_MS);
         if (state->counted_ms > shard->due->counted_ms_max) {
             shard->due->counted_ms_max = state->counted_ms;
         }
         pass->counting_ms = 0;
     }
+    if (pass->has_found_reapable) {
+        const uint64_t pause_ms = (uint64_t)state->failed_purges++ * PURGE_PAUSE_STEP_MS;
+        state->next_purge_ms = now_ms(shard) + min_u64(pause_ms, PURGE_PAUSE_MS_MAX);
+    }
+    state->next_free_ms = pass->frees ? now_ms(shard) + FREE_PAUSE_MS : state->next_free_ms;
     state->earliest = (struct due_time){0};
     for (uint32_t segment = 0; segment < HASH_TREE_SEGMENTS; segment++) {
-        if (!pass->skips[segment] && take_found(&state->segments[segment], pass->found[segment], pass->purges)) {
+        if (take_found(shard->due, pass, segment)) {
             unsaved++;
         } else if (unsaved > 0) {
             save_segments(shard, pass->partition, segment - unsaved, unsaved);
             unsaved = 0;
         }
-        bring_forward(&state->earliest, state->segments[segment]);
+        due_time_bring_forward(&state->earliest, with_listed(state, segment));
     }
     if (unsaved > 0) {
         save_segments(shard, pass->partition, HASH_TREE_SEGMENTS - unsaved, unsaved);
@@ -551,7 +830,7 @@ uint64_t due_oldest_ms(const struct shard *shard) {
     uint64_t oldest_ms = 0;
     uint64_t wall_ms = shard_wall(shard).ms;
     for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
-        oldest_ms = sooner_ms(oldest_ms, shard->due->partitions[index].earliest.oldest_ms);
+        oldest_ms = due_sooner_ms(oldest_ms, shard->due->partitions[index].earliest.oldest_ms);
     }
     return oldest_ms == 0 || oldest_ms > wall_ms ? 0 : wall_ms - oldest_ms;
 }
@@ -559,4 +838,6 @@ uint64_t due_oldest_ms(const struct shard *shard) {
 void due_figures(const struct shard *shard, const struct figure_list *list) {
     figure_level(list, VIEW("gramme_tombstone_partitions"), due_partitions(shard));
     figure_most(list, VIEW("gramme_tombstones_oldest_ms"), due_oldest_ms(shard));
+    figure_count(list, VIEW("gramme_purge_keys_read"), shard->due->read_keys);
+    figure_level(list, VIEW("gramme_purge_index_bytes"), shard->due->listed_bytes);
 }

@@ -1,15 +1,22 @@
-/* When the first replica of a partition has to scan each segment of it: to purge tombstones, expired values and version
- * entries (repair/reaper.h), or to count the keys that have expired. A write brings its segment's times forward, and a
- * scan, or *pass*, replaces them with what it finds. The times survive restarts (shared/summary.h).
+/* When the first replica of a partition has to read its keys again: to purge tombstones, expired values and version
+ * entries (repair/reaper.h), to free expired values (repair/expired_values.h), or to count the keys that have expired.
+ *
+ * A key that will be due is *listed* in memory (replica/due_keys.h), and a *pass* reads just that key. If there is no
+ * room, the key brings the times of its Merkle segment forward instead. A pass then scans the segment, lists what it
+ * can, and sets the segment's times from the rest. Only the earliest time of each segment and its list survives a
+ * restart (shared/summary.h).
  *
  * An expired key is purged only minutes later. So that DBSIZE need not wait for that, a partition counts the stored
- * keys whose expiry time is at most `counted_ms`. A pass raises that time, and reads the segments with an expiry in
- * between.
- */
+ * keys whose expiry time is at most `counted_ms`. A pass raises that time, and scans the segments with an
+ * unlisted expiry in between.
+ *
+ * Invariant: a stored key is due no sooner than its list entry or its segment. The `expiry_ms` of a listed key is exact
+ * or 0, so the key can be counted without a read. */
 #ifndef GRAMME_CORE_REPLICA_DUE_H
 #define GRAMME_CORE_REPLICA_DUE_H
 
 #include "base/figure.h"
+#include "replica/due_keys.h"
 #include "shared/hash_tree.h"
 #include "version/fold.h"
 
@@ -27,22 +34,18 @@ enum {
 /* The scan that builds or scrubs a Merkle tree is a pass too. */
 enum due_reader { DUE_REAPER, DUE_TREES, DUE_READERS };
 
-/* Of one segment, or the earliest of a whole partition. 0 means none. */
-struct due_time {
-    uint64_t at_ms;     /* monotonic: when there may be something to purge */
-    uint64_t oldest_ms; /* wall clock: the oldest known tombstone */
-    uint64_t expiry_ms; /* wall clock: the first expiry that has not been counted */
-    uint32_t purging;   /* of a segment: expired keys that a pass found ready for a purge, and that are still stored */
-    bool prunes;        /* it is due for more than expiries, so its pass prunes every version entry that it can */
-};
-
 struct due_partition {
-    bool is_first;             /* this shard is the first replica; otherwise nothing else here is maintained */
-    struct due_time earliest;  /* of all its segments */
-    struct due_time *segments; /* NULL until this shard has been the first replica */
+    bool is_first;             /* this shard is the first replica or stands in; otherwise nothing here is maintained */
+    bool stands_in;            /* for earlier replicas, which are unreachable */
+    struct due_time earliest;  /* of all its segments and lists */
+    struct due_time *segments; /* of the keys that are not listed; NULL until this shard has been the first replica */
+    struct due_keys **lists;   /* by segment; allocated with `segments` */
     struct key_count *expired; /* by database; allocated with `segments` */
     uint64_t counted_ms;       /* wall clock */
     uint64_t next_count_ms;    /* monotonic: no pass raises `counted_ms` sooner */
+    uint64_t next_free_ms;     /* monotonic: no pass begins sooner only to free values */
+    uint64_t next_purge_ms;    /* monotonic: no pass purges sooner */
+    uint32_t failed_purges;    /* passes that have found something to purge since a key was last purged */
     uint64_t retry_ms;         /* monotonic: segments that are still `purging` then become due again; 0: none is */
 };
 
@@ -52,6 +55,10 @@ struct due_pass {
     struct due_time found[HASH_TREE_SEGMENTS]; /* in the segments that it has read, and in writes since it began */
     bool skips[HASH_TREE_SEGMENTS];
     bool purges;
+    bool frees;
+    bool has_found_reapable;
+    struct segment_set selected; /* the lists with keys that it counts or reads */
+    uint32_t next_list;
     uint64_t counting_ms; /* the new `counted_ms`, valid below `cursor` and in skipped segments; 0: it does not count */
     uint64_t cursor;
     uint64_t bytes; /* that it has read */
@@ -64,9 +71,15 @@ struct due {
     uint64_t expired;        /* INFO's expired_keys */
     uint64_t counted_ms_max; /* of all partitions */
     uint64_t retry_ms;       /* the soonest of all partitions */
+    uint64_t free_retry_ms;  /* between two attempts to free a value; 0: purging works, so passes free nothing */
+    size_t listed_bytes;
+    uint64_t read_keys; /* by the reaper's passes */
 };
 
 void due_init(struct shard *shard);
+void due_release(struct shard *shard);
+/* Whether this replica does the first replica's counting and freeing. */
+void due_stand_in(struct shard *shard, struct partition partition, bool stands_in);
 /* Makes segments due whose purge has failed. Makes everything due when the wall clock has been set far back. */
 void due_tick(struct shard *shard);
 /* The ring has changed, or a member has restarted. */
@@ -95,25 +108,31 @@ void due_begin_pass(struct shard *shard, enum due_reader reader, struct partitio
 void due_narrow_pass(struct shard *shard, bool may_purge, uint32_t gap_max);
 /* The next range of key hashes that the reaper's pass must read, from that segment on. False if there is none. */
 bool due_next_range(const struct shard *shard, uint32_t segment, uint64_t *ret_first, uint64_t *ret_last);
-/* A pass reports every object that it reads, in the order of their places. */
+/* The next listed key that the reaper's pass must read, or NULL. The pass reads these after its ranges. */
+const struct due_key *due_next_key(struct shard *shard);
+/* The reaper's pass has read such a key. The object may be absent. */
+void due_found_key(struct shard *shard, uint64_t place, struct view key, const struct object *object);
+/* A pass reports every object that it scans, in the order of their places. */
 void due_found(struct shard *shard, enum due_reader reader, uint64_t place, struct view key,
                const struct object *object);
 /* The object's collection part may have something to forget; only the reaper finds out whether it has. */
 bool due_part_may_forget(const struct object *object);
-/* The reaper has found something to forget in the part, so the segment stays due until that is done. */
-void due_found_part(struct shard *shard, uint64_t place, const struct object *object);
+/* The reaper has found something to forget in the part, so the key stays due until that is done. */
+void due_found_part(struct shard *shard, uint64_t place, struct view key, const struct object *object);
 /* The reaper's pass has read `bytes` more, and will read nothing else below this place. */
 void due_advance_pass(struct shard *shard, uint64_t place, size_t bytes);
 void due_end_pass(struct shard *shard, enum due_reader reader);
 /* Whether the reaper's pass should prune the object at that place. */
-bool due_should_prune(const struct shard *shard, uint64_t place, const struct object *object);
-/* An expired key has been purged. Its segment needs no further scan once all of them have been. */
-void due_expired_key_purged(struct shard *shard, struct partition partition, uint64_t place);
+bool due_should_prune(const struct shard *shard, uint64_t place, struct view key, const struct object *object);
+/* The key has been purged, and need not be read again. */
+void due_purged(struct shard *shard, struct partition partition, uint64_t place, struct view key, bool had_expired);
 
 /* ---- objects ---- */
 
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
+/* Whether the object has strings or elements that expire, and that repair/expired_values.h is responsible for. */
+bool due_may_free(const struct shard *shard, struct view key, const struct object *object);
 /* Moves the hybrid clock past an object whose purge would otherwise wait for the timestamp of a clock that was far
  * ahead and has been corrected. */
 void due_pass_timestamp(struct shard *shard, const struct object *object);

@@ -1,0 +1,482 @@
+#include "repair/expired_values.h"
+
+#include "base/numbers.h"
+#include "consensus/leader.h"
+#include "repair/expired_copy.h"
+#include "repair/reaper.h"
+#include "replica/due.h"
+#include "replica/hint_count.h"
+#include "replica/replica.h"
+#include "replica/trees.h"
+#include "shared/shard_state.h"
+
+enum {
+    BATCHES_MAX = 32,
+    VOTE_TIMEOUT_MS = 2000,
+    LEADER_WAIT_MS = 100, /* for the leader to raise the time of its intent list */
+    START_MS = 10000,     /* a purge is cheaper, so a short obstacle is waited out */
+    CLOCK_JUMP_MS = 5000,
+    RETRY_MS_MAX = 60 * 60 * 1000,
+    /* The replica that takes over must scan the partition, which an ordinary restart should not cause. */
+    TAKEOVER_MS = DUE_MARGIN_MS,
+};
+
+enum batch_state { ASKING_OTHERS, ASKING_REPLICAS };
+
+struct expired_batch {
+    struct list_node link;
+    struct partition partition;
+    enum batch_state state;
+    uint64_t attempt; /* differs between the states, so that a late vote does not count */
+    uint64_t ring_version;
+    uint64_t keyspaces_version;
+    struct blob keys;
+    uint32_t count;
+    struct blob votes; /* an enum expired_vote for each member and key */
+    uint32_t awaited;  /* votes */
+    bool awaits_leader;
+    struct instant since;
+};
+
+static struct expired_values *state_of(const struct shard *shard) {
+    return &shard->reaper->expired_values;
+}
+
+void expired_values_init(struct shard *shard) {
+    struct expired_values *values = state_of(shard);
+    list_init(&values->batches);
+    pool_init(&values->pool, sizeof(struct expired_batch), BATCHES_MAX);
+    values->starts_at = instant_after_ms(shard_now(shard), START_MS);
+    values->replaced_at = ARENA_ARRAY(&shard->permanent, struct instant, shard_member_capacity(shard));
+    for (size_t i = 0; i < shard_member_capacity(shard); i++) {
+        values->replaced_at[i] = values->starts_at;
+    }
+}
+
+static void end_batch(struct shard *shard, struct expired_batch *batch) {
+    state_of(shard)->batch_count--;
+    list_remove(&batch->link);
+    blob_give(&shard->blobs, &batch->keys);
+    blob_give(&shard->blobs, &batch->votes);
+    pool_give(&state_of(shard)->pool, batch);
+}
+
+void expired_values_release(struct shard *shard) {
+    pool_release(&state_of(shard)->pool);
+    buffer_release(&state_of(shard)->found);
+}
+
+static void report(struct shard *shard, enum expired_obstacle obstacle) {
+    state_of(shard)->reported_until[obstacle] = instant_after_ms(shard_now(shard), 2 * shard->due->free_retry_ms);
+}
+
+/* ---- messages ---- */
+
+static bool runs_old_release(const struct shard *shard, struct member_index member) {
+    return !member_index_equal(member, shard->self) && peer_is_alive(shard, member) &&
+           shard->peers[member.value].version < PROTOCOL_WITH_FREED_VALUES;
+}
+
+static void encode(struct buffer *output, enum fence_message_kind kind, const struct message_proof *message) {
+    const size_t begun = message_begin_proof(output, kind, message);
+    buffer_append_view(output, message->list);
+    frame_end(output, begun);
+}
+
+static bool send_to(struct shard *shard, struct member_index member, enum fence_message_kind kind,
+                    const struct message_proof *message) {
+    const bool can_send = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
+                          peer_is_reachable(shard, member, message->partition) && !runs_old_release(shard, member);
+    struct buffer *output = can_send ? lane_output(shard, member, message->partition, message->list.size) : NULL;
+    if (output != NULL) {
+        encode(output, kind, message);
+    }
+    return output != NULL;
+}
+
+static struct expired_key expired_key_of(struct partition partition, const struct proof_key *key) {
+    return (struct expired_key){partition, key->key, {key->what.low}, key->what.high};
+}
+
+static void on_loaded(struct shard *shard, const struct parked *parked) {
+    expired_values_receive(shard, &parked->source, (uint8_t)parked->id, blob_view(&parked->body));
+}
+
+/* ---- at each member ---- */
+
+static void take_votes(struct shard *shard, struct member_index member, const struct message_proof *message);
+
+static void on_ask(struct shard *shard, const struct source *source, const struct message_proof *message) {
+    const bool has_lost_hints = shard->hint_count->lost != state_of(shard)->hints_lost;
+    struct reader list = reader_of(message->list);
+    struct buffer votes = {0};
+    for (struct proof_key key; proof_next_key(&list, &key);) {
+        const struct expired_key expired = expired_key_of(message->partition, &key);
+        enum expired_vote vote = expired_copy_vote(shard, &expired, message->ground, has_lost_hints);
+        vote = vote == EXPIRED_VOUCHES && message->number != ring_version(shard->ring) ? EXPIRED_BY_CLOCK : vote;
+        if (vote == EXPIRED_NO_VOTE) {
+            candidates_park(shard, source, MESSAGE_EXPIRED_ASK, message, &key, on_loaded);
+        } else {
+            message_add_proof(&votes, &(struct proof_key){key.key, {.low = vote}});
+        }
+    }
+    struct message_proof answer = *message;
+    answer.list = arena_adopt(&shard->scratch, &votes);
+    if (source->lane == NULL) {
+        take_votes(shard, shard->self, &answer);
+        return;
+    }
+    struct buffer *output = answer.list.size > 0 ? source_output(shard, source, answer.list.size) : NULL;
+    if (output != NULL) {
+        encode(output, MESSAGE_EXPIRED_VOTES, &answer);
+    }
+}
+
+static void on_free(struct shard *shard, const struct source *source, const struct message_proof *message) {
+    struct reader list = reader_of(message->list);
+    for (struct proof_key key; proof_next_key(&list, &key);) {
+        const struct expired_key expired = expired_key_of(message->partition, &key);
+        const enum storage_status status = expired_copy_free(shard, &expired);
+        if (status == STORAGE_PENDING) {
+            candidates_park(shard, source, MESSAGE_EXPIRED_FREE, message, &key, on_loaded);
+        } else if (status == STORAGE_FOUND) {
+            state_of(shard)->freed++;
+        }
+    }
+}
+
+/* ---- counting the votes ---- */
+
+static uint8_t *vote_of(const struct expired_batch *batch, struct member_index member, uint32_t index) {
+    return &batch->votes.data[(size_t)member.value * batch->count + index];
+}
+
+/* Of the members of one region, for one key. */
+struct tally {
+    uint32_t members;
+    uint32_t voted;
+    uint32_t vouched;
+    uint32_t old; /* they cannot vote */
+    bool has_objection;
+};
+
+static struct tally tally_of(const struct shard *shard, const struct expired_batch *batch, uint32_t index,
+                             struct region region) {
+    struct tally tally = {0};
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) && ring_region_of(shard->ring, member).value == region.value) {
+            const uint8_t vote = *vote_of(batch, member, index);
+            tally.members++;
+            tally.voted += vote != EXPIRED_NO_VOTE ? 1 : 0;
+            tally.vouched += vote == EXPIRED_VOUCHES ? 1 : 0;
+            tally.old += vote == EXPIRED_NO_VOTE && runs_old_release(shard, member) ? 1 : 0;
+            tally.has_objection = tally.has_objection || vote == EXPIRED_OBJECTS;
+        }
+    }
+    return tally;
+}
+
+static enum expired_obstacle obstacle_to_proof(const struct shard *shard, const struct expired_key *expired,
+                                               struct region region, struct tally tally) {
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, expired->key);
+    const uint32_t replicas = ring_region_replicas(shard->ring, region, expired->partition).current;
+    const uint64_t write_quorum = min_u64(keyspace->write_quorum, replicas);
+    if (ring_phase(shard->ring) != RING_REST) {
+        return OBSTACLE_MEMBERSHIP_CHANGE;
+    }
+    const bool is_proven =
+        keyspace_is_linearizable(keyspace)
+            ? region.value != ring_home(shard->ring).value || tally.vouched > ring_replica_count(shard->ring) / 2
+            : tally.members == tally.vouched || tally.members - tally.vouched < write_quorum;
+    if (is_proven) {
+        return OBSTACLE_NONE;
+    }
+    if (tally.old > 0 || tally.voted == 0) {
+        return tally.old > 0 ? OBSTACLE_OLD_RELEASE : OBSTACLE_REGION_ABSENT;
+    }
+    return tally.members - tally.voted < write_quorum ? OBSTACLE_CATCHING_UP : OBSTACLE_WRITE_QUORUM_ABSENT;
+}
+
+static bool has_passed(struct shard *shard, const struct expired_batch *batch, uint32_t index,
+                       const struct expired_key *expired) {
+    enum expired_obstacle obstacle = OBSTACLE_NONE;
+    struct tally local = {0};
+    uint32_t clocks = 0;
+    for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
+        const struct tally tally = tally_of(shard, batch, index, region);
+        if (tally.has_objection) {
+            return false;
+        }
+        clocks += tally.voted;
+        local = region.value == ring_home(shard->ring).value ? tally : local;
+        if (expired->ttl_hash != 0 && obstacle == OBSTACLE_NONE) {
+            obstacle = obstacle_to_proof(shard, expired, region, tally);
+        }
+    }
+    if (clocks < 2 || local.voted <= local.members / 2) {
+        obstacle = local.old > 0 ? OBSTACLE_OLD_RELEASE : OBSTACLE_NO_MAJORITY;
+    }
+    report(shard, obstacle);
+    return obstacle == OBSTACLE_NONE;
+}
+
+static void decide(struct shard *shard, struct expired_batch *batch) {
+    struct reader list = reader_of(blob_view(&batch->keys));
+    struct buffer passed = {0};
+    struct proof_key key;
+    for (uint32_t index = 0; proof_next_key(&list, &key); index++) {
+        const struct expired_key expired = expired_key_of(batch->partition, &key);
+        if (has_passed(shard, batch, index, &expired)) {
+            message_add_proof(&passed, &key);
+        }
+    }
+    const struct message_proof message = {.partition = batch->partition, .list = arena_adopt(&shard->scratch, &passed)};
+    end_batch(shard, batch);
+    for (uint16_t i = 0; message.list.size > 0 && i < ring_member_count(shard->ring); i++) {
+        (void)send_to(shard, (struct member_index){i}, MESSAGE_EXPIRED_FREE, &message);
+    }
+    on_free(shard, &(struct source){.shard = shard->options.shard_index}, &message);
+}
+
+/* ---- the states ---- */
+
+static bool is_replica(const struct shard *shard, struct partition partition, struct member_index member) {
+    struct member_index replicas[ALL_REPLICAS_MAX];
+    uint32_t count = ring_all_replicas(shard->ring, partition, replicas);
+    while (count > 0 && !member_index_equal(replicas[count - 1], member)) {
+        count--;
+    }
+    return count > 0 || member_index_equal(member, shard->self);
+}
+
+static void enter(struct shard *shard, struct expired_batch *batch, enum batch_state state) {
+    batch->state = state;
+    batch->attempt = shard->next_request++;
+    batch->since = shard_now(shard);
+    batch->awaited = 0;
+    const struct message_proof message = {.partition = batch->partition,
+                                          .number = batch->ring_version,
+                                          .attempt = batch->attempt,
+                                          .ground = expired_term_hash(shard, batch->partition),
+                                          .list = blob_view(&batch->keys)};
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (is_replica(shard, batch->partition, member) == (state == ASKING_REPLICAS) &&
+            send_to(shard, member, MESSAGE_EXPIRED_ASK, &message)) {
+            batch->awaited += batch->count;
+        }
+    }
+    if (state == ASKING_REPLICAS) {
+        batch->awaited += batch->count;
+        on_ask(shard, &(struct source){.shard = shard->options.shard_index}, &message);
+    }
+}
+
+static bool is_current(const struct shard *shard, const struct expired_batch *batch) {
+    return batch->ring_version == ring_version(shard->ring) &&
+           batch->keyspaces_version == shard->options.keyspaces->version;
+}
+
+static bool has_ended_state(const struct shard *shard, const struct expired_batch *batch) {
+    const uint64_t least_ms = batch->state == ASKING_OTHERS && batch->awaits_leader ? LEADER_WAIT_MS : 0;
+    return shard_now(shard).ns >= instant_after_ms(batch->since, batch->awaited == 0 ? least_ms : VOTE_TIMEOUT_MS).ns;
+}
+
+static void advance_batches(struct shard *shard) {
+    LIST_FOR_EACH_SAFE (struct expired_batch, batch, link, &state_of(shard)->batches) {
+        if (!is_current(shard, batch)) {
+            end_batch(shard, batch);
+        } else if (has_ended_state(shard, batch) && batch->state == ASKING_OTHERS) {
+            enter(shard, batch, ASKING_REPLICAS);
+        } else if (has_ended_state(shard, batch)) {
+            decide(shard, batch);
+        }
+    }
+}
+
+/* Votes come in the order of the question, without the keys that the member must first read. */
+static void take_votes(struct shard *shard, struct member_index member, const struct message_proof *message) {
+    LIST_FOR_EACH (struct expired_batch, batch, link, &state_of(shard)->batches) {
+        if (batch->attempt != message->attempt || !is_current(shard, batch)) {
+            continue;
+        }
+        struct reader asked = reader_of(blob_view(&batch->keys));
+        struct reader votes = reader_of(message->list);
+        struct proof_key key;
+        struct proof_key vote;
+        bool has_vote = member.value < ring_member_count(shard->ring) && proof_next_key(&votes, &vote);
+        for (uint32_t index = 0; has_vote && batch->awaited > 0 && proof_next_key(&asked, &key); index++) {
+            if (view_equal(key.key, vote.key) && *vote_of(batch, member, index) == EXPIRED_NO_VOTE) {
+                const bool agrees = vote.what.low == EXPIRED_BY_CLOCK || vote.what.low == EXPIRED_VOUCHES;
+                *vote_of(batch, member, index) = agrees ? (uint8_t)vote.what.low : (uint8_t)EXPIRED_OBJECTS;
+                batch->awaited--;
+                has_vote = proof_next_key(&votes, &vote);
+            }
+        }
+    }
+}
+
+void expired_values_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
+    struct message_proof message;
+    if (!message_decode_proof(body, &message) || message.partition.value >= ring_partition_count(shard->ring) ||
+        shard_of_partition(shard, message.partition) != shard->options.shard_index) {
+        return;
+    }
+    if (kind == MESSAGE_EXPIRED_ASK) {
+        on_ask(shard, source, &message);
+    } else if (kind == MESSAGE_EXPIRED_FREE) {
+        on_free(shard, source, &message);
+    } else if (source->lane != NULL) {
+        take_votes(shard, source->lane->peer->member, &message);
+        advance_batches(shard);
+    }
+}
+
+/* ---- finding the keys ---- */
+
+static void begin_batch(struct shard *shard, struct partition partition) {
+    struct expired_values *values = state_of(shard);
+    struct expired_batch *batch = pool_take(&values->pool);
+    *batch = (struct expired_batch){
+        .partition = partition,
+        .ring_version = ring_version(shard->ring),
+        .keyspaces_version = shard->options.keyspaces->version,
+        .keys = blob_copy(&shard->blobs, buffer_view(&values->found)),
+        .count = values->found_count,
+        .votes = blob_take(&shard->blobs, ring_member_count(shard->ring) * values->found_count),
+        .awaits_leader = values->awaits_leader,
+    };
+    memset(batch->votes.data, EXPIRED_NO_VOTE, batch->votes.size);
+    list_push_back(&values->batches, &batch->link);
+    values->batch_count++;
+    values->found_count = 0;
+    buffer_clear(&values->found);
+    enter(shard, batch, ASKING_OTHERS);
+}
+
+void expired_values_ask(struct shard *shard, struct partition partition) {
+    struct expired_values *values = state_of(shard);
+    if (values->found_count > 0) {
+        begin_batch(shard, partition);
+    }
+    if (values->awaits_leader) {
+        values->awaits_leader = false;
+        shard->up.pass_expiries(shard, partition);
+    }
+    advance_batches(shard);
+}
+
+bool expired_values_offer(struct shard *shard, struct partition partition, struct view key,
+                          const struct object *object) {
+    struct expired_values *values = state_of(shard);
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
+    if (!due_may_free(shard, key, object)) {
+        return false;
+    }
+    const struct expired_key expired = expired_copy_describe(shard, partition, key, object);
+    if (expired.until.ms == 0) {
+        if (object->collection != NULL && expiry_is_due(object->collection->field_expiries.first, shard_wall(shard))) {
+            report(shard, OBSTACLE_FIELD_TTLS);
+        }
+        return false;
+    }
+    if (keyspace_is_linearizable(keyspace) && !leaders_are_local(shard, keyspace)) {
+        return false; /* the home region frees it for all regions */
+    }
+    if (values->found_count == CANDIDATES_TOGETHER || buffer_size(&values->found) >= CANDIDATES_BYTES) {
+        begin_batch(shard, partition);
+    }
+    message_add_proof(&values->found, &(struct proof_key){key, {.low = expired.until.ms, .high = expired.ttl_hash}});
+    values->found_count++;
+    values->awaits_leader = values->awaits_leader || expired_copy_awaits_leader(shard, &expired);
+    return true;
+}
+
+bool expired_values_is_busy(const struct shard *shard) {
+    return state_of(shard)->batch_count >= BATCHES_MAX;
+}
+
+/* ---- when and where to free ---- */
+
+static bool should_stand_in(const struct shard *shard, struct partition partition) {
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        if (member_index_equal(replicas[i], shard->self)) {
+            return i > 0;
+        }
+        if (shard_now(shard).ns < state_of(shard)->replaced_at[replicas[i].value].ns) {
+            return false;
+        }
+    }
+    return false;
+}
+
+static bool has_ttls(const struct hash_tree *tree) {
+    bool has_any = false;
+    for (uint32_t database = 0; tree != NULL && database < DATABASE_COUNT; database++) {
+        has_any = has_any || tree->counts[database].expiring > 0;
+    }
+    return has_any;
+}
+
+static void choose_partitions(struct shard *shard, bool frees) {
+    for (struct partition partition = {0}; partition.value < ring_partition_count(shard->ring); partition.value++) {
+        if (shard_of_partition(shard, partition) == shard->options.shard_index) {
+            const bool did = shard->due->partitions[partition.value].stands_in;
+            due_stand_in(shard, partition,
+                         frees && should_stand_in(shard, partition) &&
+                             (did || has_ttls(trees_known(shard, partition))));
+        }
+    }
+}
+
+static void start_no_sooner(struct shard *shard, uint64_t after_ms) {
+    struct instant *starts_at = &state_of(shard)->starts_at;
+    starts_at->ns = max_u64(starts_at->ns, instant_after_ms(shard_now(shard), after_ms).ns);
+}
+
+/* After a jump of the clock, a renewal may still be running although its key seems to have expired long ago. */
+static void watch_clock(struct shard *shard) {
+    struct expired_values *values = state_of(shard);
+    const int64_t offset_ms = (int64_t)shard_wall(shard).ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
+    if (values->clock_offset_ms != 0 && offset_ms > values->clock_offset_ms + CLOCK_JUMP_MS) {
+        start_no_sooner(shard, expired_request_ms(shard));
+    }
+    values->clock_offset_ms = offset_ms;
+}
+
+void expired_values_tick(struct shard *shard, bool is_purging_blocked) {
+    struct expired_values *values = state_of(shard);
+    const struct instant now = shard_now(shard);
+    size_t reachable = 0;
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (!is_purging_blocked || peer_is_alive(shard, member)) {
+            values->replaced_at[member.value] = instant_after_ms(now, TAKEOVER_MS);
+            reachable++;
+        }
+    }
+    if (!is_purging_blocked) {
+        start_no_sooner(shard, START_MS);
+        values->hints_lost = shard->hint_count->lost;
+    }
+    watch_clock(shard);
+    const bool frees = now.ns >= values->starts_at.ns;
+    values->steady_since = frees && reachable == values->reachable ? values->steady_since : now;
+    values->reachable = reachable;
+    if (frees || shard->due->free_retry_ms != 0) {
+        choose_partitions(shard, frees);
+    }
+    /* The keys that cannot be freed pile up, so they are read less often the longer nothing changes. */
+    const uint64_t retry_ms = DUE_EXPIRED_MS + (now.ns - values->steady_since.ns) / NS_PER_MS / 8;
+    shard->due->free_retry_ms = frees ? min_u64(retry_ms, RETRY_MS_MAX) : 0;
+    advance_batches(shard);
+}
+
+void expired_values_figures(const struct shard *shard, const struct figure_list *list) {
+    const struct expired_values *values = state_of(shard);
+    uint32_t obstacle = shard->due->free_retry_ms != 0 ? EXPIRED_OBSTACLES - 1 : OBSTACLE_NONE;
+    while (obstacle != OBSTACLE_NONE && shard_now(shard).ns >= values->reported_until[obstacle].ns) {
+        obstacle--;
+    }
+    figure_count(list, VIEW("gramme_expired_values_freed"), values->freed);
+    figure_most(list, VIEW("gramme_expired_kept_reason"), obstacle);
+}
