@@ -18,6 +18,7 @@ set(CMAKE_ARCHIVE_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
+pkg_check_modules(lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(zstd REQUIRED IMPORTED_TARGET libzstd)
 # Linked statically: scripts run on what was tested, whatever a machine has.
 find_path(LUA_INCLUDE lua.h PATH_SUFFIXES lua5.1 REQUIRED)
@@ -96,7 +97,8 @@ if(NOT GRAMME_PURE_ONLY)
     pkg_check_modules(jansson REQUIRED IMPORTED_TARGET jansson)
     pkg_check_modules(openssl REQUIRED IMPORTED_TARGET openssl)
 
-    gramme_layer(rocksdb DEPENDS store PACKAGES PkgConfig::rocksdb Threads::Threads)
+    gramme_layer(rocksdb DEPENDS store PACKAGES PkgConfig::rocksdb PkgConfig::lz4 PkgConfig::zstd Threads::Threads
+                 ${CMAKE_DL_LIBS})
     gramme_layer(tls DEPENDS base PACKAGES PkgConfig::openssl)
     gramme_layer(server DEPENDS node store rocksdb tls http PACKAGES PkgConfig::libuv Threads::Threads m)
     include(cmake/page.cmake)

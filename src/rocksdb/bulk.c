@@ -56,11 +56,7 @@ static bool leave_out_own_keys(struct rocksdb_leaf *leaf, struct leaf_bulk *bulk
  * The range stays locked until then (room.h). */
 static bool succeeded(struct rocksdb_leaf *leaf, char *error) {
     const bool has_error = error != NULL;
-    if (has_error && !room_is_lacking(leaf->path, error)) {
-        rocksdb_leaf_fail(leaf, error);
-    } else {
-        rocksdb_free(error);
-    }
+    room_take_error(leaf, error);
     while (has_error && atomic_load(&leaf->must_reopen) && !atomic_load(&leaf->gives_up) &&
            !atomic_load(&leaf->failed)) {
         room_pause();
@@ -131,18 +127,11 @@ static bool ingest(struct rocksdb_leaf *leaf, struct leaf_bulk *bulk) {
            succeeded(leaf, has_large ? ingest_with_large_values(leaf, records) : ingest_table(leaf, records));
 }
 
-/* Returns about how many bytes the range has in tables. */
-static uint64_t delete_range(struct rocksdb_leaf *leaf, const struct leaf_range *range, rocksdb_writebatch_t *batch) {
-    rocksdb_column_family_handle_t *family = leaf->families[LEAF_OBJECTS];
-    const char *from = (const char *)range->from;
-    const char *to = (const char *)range->to;
-    const size_t size = LEAF_PLACE_BYTES;
-    uint64_t bytes = 0;
-    char *error = NULL;
-    rocksdb_writebatch_delete_range_cf(batch, family, from, size, to, size);
-    rocksdb_approximate_sizes_cf(leaf->database, family, 1, &from, &size, &to, &size, &bytes, &error);
-    rocksdb_free(error);
-    return bytes;
+static void note_dropped(struct rocksdb_leaf *leaf, const struct leaf_bulk *bulk) {
+    for (const struct leaf_range *range = bulk->ranges; range < bulk->ranges + bulk->range_count; range++) {
+        garbage_note_dropped(&leaf->garbage, view_of(range->from, LEAF_PLACE_BYTES),
+                             view_of(range->to, LEAF_PLACE_BYTES));
+    }
 }
 
 /* Draining the WAL leaves none of the ranges' keys in it. */
@@ -151,15 +140,18 @@ static bool drop(struct rocksdb_leaf *leaf, const struct work_list *drops) {
         return false;
     }
     rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
-    uint64_t bytes = 0;
     for (struct work_item *item = drops->first; item != NULL; item = item->next) {
-        for (uint32_t i = 0; i < work_of(item)->bulk->range_count; i++) {
-            bytes += delete_range(leaf, &work_of(item)->bulk->ranges[i], batch);
+        const struct leaf_bulk *bulk = work_of(item)->bulk;
+        for (const struct leaf_range *range = bulk->ranges; range < bulk->ranges + bulk->range_count; range++) {
+            rocksdb_writebatch_delete_range_cf(batch, leaf->families[LEAF_OBJECTS], (const char *)range->from,
+                                               LEAF_PLACE_BYTES, (const char *)range->to, LEAF_PLACE_BYTES);
         }
     }
     char *error = flush_write_batch(leaf, LEAF_OBJECTS, batch);
     rocksdb_writebatch_destroy(batch);
-    rocksdb_leaf_note_dropped(leaf, bytes);
+    for (struct work_item *item = drops->first; item != NULL; item = item->next) {
+        note_dropped(leaf, work_of(item)->bulk);
+    }
     return succeeded(leaf, error);
 }
 

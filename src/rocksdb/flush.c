@@ -30,6 +30,7 @@ struct sorted_list {
     const uint64_t *offsets;
     uint32_t count;
     struct pace *pace;
+    bool is_recovered; /* from the WAL of an earlier process */
 };
 
 /* The list is passed from its begin to its end. */
@@ -55,9 +56,10 @@ static char *note_database_error(struct rocksdb_leaf *leaf, char *error) {
 
 /* ---- large values ---- */
 
-/* Running out of space inside RocksDB costs a restart, so a disk that is nearly full is tested first. */
+/* Running out of space inside RocksDB costs a restart, so the disk is tested first if it is nearly full, or if
+ * these values may have caused the last restart. */
 static bool large_values_fit(struct rocksdb_leaf *leaf, const struct sorted_list *list) {
-    if (!rocksdb_leaf_is_full(leaf)) {
+    if (!rocksdb_leaf_is_full(leaf) && !list->is_recovered) {
         return true;
     }
     uint64_t bytes = 0;
@@ -65,7 +67,7 @@ static bool large_values_fit(struct rocksdb_leaf *leaf, const struct sorted_list
         const size_t size = generation_entry(list->generation, list->offsets[i]).value.size;
         bytes += size >= LARGE_VALUE_BYTES ? size : 0;
     }
-    return bytes == 0 || room_is_available(leaf->path, bytes + BATCH_BYTES_MOST);
+    return bytes == 0 || room_is_available(leaf->path, bytes + ROOM_MARGIN_BYTES);
 }
 
 static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch) {
@@ -75,14 +77,18 @@ static char *write_batch(struct rocksdb_leaf *leaf, rocksdb_writebatch_t *batch)
     return error;
 }
 
-/* Writes the last batch unless there is an error already, flushes the memtable and unlocks it. */
-static char *finish_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch,
-                             char *error) {
-    error = note_database_error(leaf, error == NULL ? write_batch(leaf, batch) : error);
+char *flush_and_unlock_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, char *error) {
+    error = note_database_error(leaf, error);
     error =
         note_database_error(leaf, error == NULL ? rocksdb_leaf_flush_memtable(leaf, leaf->families[family]) : error);
     pthread_mutex_unlock(&leaf->memtable_mutex);
     return error;
+}
+
+/* Writes the last batch unless there is an error already, flushes the memtable and unlocks it. */
+static char *finish_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch,
+                             char *error) {
+    return flush_and_unlock_memtable(leaf, family, error == NULL ? write_batch(leaf, batch) : error);
 }
 
 char *flush_write_batch(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch) {
@@ -193,39 +199,97 @@ static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, con
     return error;
 }
 
-static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, const struct generation *generation,
+/* A flush usually takes one segment. If that does not fit on the disk, it takes all segments up to `newest` together,
+ * and leaves out the entries that a later one of them replaces. */
+struct flush_group {
+    const struct journal_volume *newest;
+    const struct journal_volume *current;
+    uint64_t table_bytes;
+};
+
+static bool is_replaced(const struct flush_group *group, const struct leaf_entry *entry) {
+    const struct journal_volume *newer = group->newest;
+    struct leaf_entry found;
+    while (newer != NULL && newer != group->current &&
+           !generation_find(&newer->generation, entry->family, entry->key, &found)) {
+        newer = journal_older(newer);
+    }
+    return newer != group->current;
+}
+
+static void count_entry(void *self, const struct leaf_entry *entry) {
+    enum { ENTRY_OVERHEAD_BYTES = 16 };
+    struct flush_group *group = self;
+    group->table_bytes += is_replaced(group, entry) ? 0 : ENTRY_OVERHEAD_BYTES + entry->key.size + entry->value.size;
+}
+
+uint64_t flush_table_bytes(const struct journal_volume *newest) {
+    struct flush_group group = {.newest = newest};
+    for (group.current = newest; group.current != NULL; group.current = journal_older(group.current)) {
+        for (int family = 0; family < LEAF_FAMILY_COUNT; family++) {
+            generation_each(&group.current->generation, (enum leaf_family)family, VIEW(""), VIEW(""), count_entry,
+                            &group);
+        }
+    }
+    return group.table_bytes;
+}
+
+/* Returns how many offsets are left. */
+static uint32_t leave_out_replaced(const struct flush_group *group, uint64_t *offsets, uint32_t count) {
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct leaf_entry entry = generation_entry(&group->current->generation, offsets[i]);
+        if (!is_replaced(group, &entry)) {
+            offsets[kept++] = offsets[i];
+        }
+    }
+    return kept;
+}
+
+static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, const struct flush_group *group,
                           struct pace *pace) {
+    const struct generation *generation = &group->current->generation;
     uint64_t *offsets = heap_take((generation->key_count + 1) * sizeof(*offsets));
     uint32_t count = generation_sort(generation, family, pace, offsets);
-    const struct sorted_list list = {generation, offsets, count, pace};
+    count = group->current == group->newest ? count : leave_out_replaced(group, offsets, count);
+    const struct sorted_list list = {generation, offsets, count, pace, .is_recovered = group->current->filled_ms == 0};
     char *error = count == 0 ? NULL : flush_large(leaf, family, &list);
     error = count == 0 || error != NULL ? error : flush_small(leaf, family, &list);
     heap_give(offsets);
     return error;
 }
 
-/* A copy of the database has a volume whole or not at all. So has the machine after a power failure: the tables of one
- * family may be all that is durable, and the file has the rest. */
-static char *flush_volume(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
+static char *retire_oldest(struct rocksdb_leaf *leaf, struct pace *pace) {
+    struct journal_volume *volume = journal_oldest_full(&leaf->journal);
+    char what[sizeof("cannot delete ") + JOURNAL_NAME_BYTES];
+    (void)snprintf(what, sizeof(what), "cannot delete %s", volume->name);
+    garbage_note_flushed(&leaf->garbage, &volume->generation);
+    summary_file_append(&leaf->summary_file, leaf->path, volume);
+    return rocksdb_leaf_error(what, journal_retire(&leaf->journal, volume, pace));
+}
+
+/* Flushes the segments up to `newest`. A copy of the database has all of them or none. So has the machine after a power
+ * failure: the tables of one family may be all that is durable, and the segments' files have the rest. */
+static char *flush_segments(struct rocksdb_leaf *leaf, const struct journal_volume *newest) {
+    struct flush_group group = {.newest = newest};
+    uint32_t count = 0;
     char *error = NULL;
     if (!rocksdb_leaf_sync(leaf)) {
         return no_space();
     }
-    struct pace pace = {.leisure_ns = journal_leisure_ms(&leaf->journal, volume) * NS_PER_MS};
+    struct pace pace = {.leisure_ns = journal_leisure_ms(&leaf->journal, newest) * NS_PER_MS};
     pthread_mutex_lock(&leaf->flush_mutex);
-    for (int family = 0; error == NULL && family < LEAF_FAMILY_COUNT; family++) {
-        error = flush_family(leaf, (enum leaf_family)family, &volume->generation, &pace);
+    for (group.current = newest; group.current != NULL; group.current = journal_older(group.current), count++) {
+        for (int family = 0; error == NULL && family < LEAF_FAMILY_COUNT; family++) {
+            error = flush_family(leaf, (enum leaf_family)family, &group, &pace);
+        }
     }
     pthread_mutex_unlock(&leaf->flush_mutex);
     error = error == NULL ? metadata_copy_refresh(leaf) : error;
-    if (error == NULL) {
-        summary_file_append(&leaf->summary_file, leaf->path, volume);
+    for (; error == NULL && count > 0; count--) {
+        error = retire_oldest(leaf, &pace);
     }
-    int number = error == NULL ? journal_retire(&leaf->journal, volume, &pace) : 0;
     journal_free_retired(&leaf->journal, &pace);
-    if (number != 0 && asprintf(&error, "cannot delete %s: %s", volume->name, strerrordesc_np(number)) < 0) {
-        error = NULL;
-    }
     return error;
 }
 
@@ -237,11 +301,11 @@ static bool has_background_error(struct rocksdb_leaf *leaf) {
 }
 
 /* Tables that wait to be merged make reading dear: there are no more of them than this for long. A compaction that
- * fails without stopping RocksDB has found no space. */
+ * lacks space is not waited for, because the deletions that would make it fit may still be in the WAL. */
 static void wait_for_compaction(struct rocksdb_leaf *leaf) {
     const uint64_t errors_before = rocksdb_leaf_error_count(leaf);
     while (rocksdb_leaf_young_tables(leaf) > YOUNG_TABLES_MOST && !atomic_load(&leaf->gives_up) &&
-           !atomic_load(&leaf->failed) && !has_background_error(leaf)) {
+           !atomic_load(&leaf->failed) && !has_background_error(leaf) && !room_pauses_compactions(leaf)) {
         rocksdb_leaf_resume_compactions(leaf);
         atomic_store(&leaf->is_behind, true);
         atomic_store(&leaf->flush_lacks_room, rocksdb_leaf_error_count(leaf) != errors_before);
@@ -264,10 +328,9 @@ static void tidy_memory(void) {
     (void)mallctl(purge, NULL, NULL, NULL, 0);
 }
 
-/* The next start must be able to flush all segments, or the node would restart again and again. */
 void flush_halt_if_there_is_room(struct rocksdb_leaf *leaf) {
     if (atomic_load(&leaf->must_reopen) && !atomic_load(&leaf->failed) &&
-        room_is_available(leaf->path, atomic_load(&leaf->journal.memory_bytes) + BATCH_BYTES_MOST)) {
+        room_is_available(leaf->path, ROOM_MARGIN_BYTES)) {
         atomic_store(&leaf->is_halted, true);
         journal_give_up(&leaf->journal); /* a backup that waits for a flush would hold up the restart */
     }
@@ -284,19 +347,46 @@ static void halt_when_there_is_room(struct rocksdb_leaf *leaf) {
     }
 }
 
-/* Retries for as long as there is no space, unless RocksDB has stopped (rocksdb/room.h). */
-static char *flush_when_there_is_room(struct rocksdb_leaf *leaf, struct journal_volume *volume) {
-    char *error = flush_volume(leaf, volume);
+/* Returns the newest segment of the smallest group whose tables fit on the disk, or NULL. */
+static const struct journal_volume *find_group_that_fits(struct rocksdb_leaf *leaf) {
+    const struct journal_volume *found = NULL;
+    const uint64_t room = room_for_tables(leaf);
+    for (const struct journal_volume *newest = journal_newest(&leaf->journal); newest != NULL;
+         newest = journal_older(newest)) {
+        found =
+            atomic_load(&leaf->journal.memory_bytes) < room / 2 || flush_table_bytes(newest) <= room ? newest : found;
+    }
+    if (found != NULL && !atomic_load(&found->is_ended)) {
+        journal_end_volume(&leaf->journal);
+    }
+    return found;
+}
+
+/* Retries for as long as there is no space, unless RocksDB has stopped (rocksdb/room.h). An attempt that cannot succeed
+ * is left out, because it would take the last bytes from the deletions and compactions that free some. */
+static char *flush_when_there_is_room(struct rocksdb_leaf *leaf, const struct journal_volume *oldest) {
+    struct instant next_search = {0};
+    char *error = flush_segments(leaf, oldest);
     while (error != NULL && room_is_lacking(leaf->path, error) && !atomic_load(&leaf->gives_up)) {
         atomic_store(&leaf->flush_lacks_room, true);
         if (atomic_load(&leaf->must_reopen)) {
             halt_when_there_is_room(leaf);
             return error;
         }
-        rocksdb_free(error);
         room_pause();
-        error = flush_volume(leaf, volume);
+        if (instant_now().ns < next_search.ns) {
+            continue;
+        }
+        const struct journal_volume *newest = find_group_that_fits(leaf);
+        if (newest == NULL) {
+            journal_set_stuck(&leaf->journal, true);
+            next_search = instant_after_ms(instant_now(), PROBE_MS);
+        } else {
+            rocksdb_free(error);
+            error = flush_segments(leaf, newest);
+        }
     }
+    journal_set_stuck(&leaf->journal, false);
     atomic_store(&leaf->flush_lacks_room, false);
     return error;
 }

@@ -16,6 +16,10 @@ void *flush_main(void *leaf);
 char *flush_ingest_file(struct rocksdb_leaf *leaf, enum leaf_family family, const char *path);
 /* Likewise for a batch, which goes through RocksDB's memtable. */
 char *flush_write_batch(struct rocksdb_leaf *leaf, enum leaf_family family, rocksdb_writebatch_t *batch);
+/* The caller has locked `memtable_mutex` and written to RocksDB's memtable, with the result `error`. */
+char *flush_and_unlock_memtable(struct rocksdb_leaf *leaf, enum leaf_family family, char *error);
+/* About the size of the tables that this segment and all older ones would become if they were flushed together. */
+uint64_t flush_table_bytes(const struct journal_volume *newest);
 /* Asks for a restart if RocksDB has stopped for lack of space (room.h). */
 void flush_halt_if_there_is_room(struct rocksdb_leaf *leaf);
 

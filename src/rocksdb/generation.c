@@ -58,7 +58,6 @@ void generation_shed(struct generation *generation, struct pace *pace) {
 void generation_empty(struct generation *generation) {
     generation->bytes = 0;
     generation->key_count = 0;
-    generation->deletion_count = 0;
     memset((void *)generation->slots, 0, generation->slot_count * sizeof(*generation->slots));
     memset(generation->chains, 0, generation->slot_count * sizeof(*generation->chains));
     memset((void *)generation->buckets, 0, sizeof(generation->buckets));
@@ -116,7 +115,6 @@ static void add_entry(struct generation *generation, const struct leaf_entry *en
     uint64_t hash = hash_of(entry->family, entry->key);
     uint32_t at = probe(generation, entry->family, entry->key, hash, &before, &slot);
     atomic_store_explicit(&generation->slots[at], (hash & ~offset_mask) | offset, memory_order_release);
-    generation->deletion_count += entry->is_delete && entry->family != LEAF_METADATA ? 1 : 0;
     if (slot == 0) {
         _Atomic uint32_t *bucket = &generation->buckets[first_two(entry->key) % GENERATION_BUCKETS];
         generation->chains[at] = atomic_load_explicit(bucket, memory_order_relaxed);

@@ -24,7 +24,6 @@ struct generation {
     size_t bytes; /* of the image that are in use; whoever adds knows it alone */
     uint32_t slot_count;
     uint32_t key_count;
-    uint32_t deletion_count; /* of objects and hints, even if they were written again */
     _Atomic uint64_t *slots;
     uint32_t *chains; /* of each slot: one more than the next slot in its bucket, 0 at the end */
     _Atomic uint32_t buckets[GENERATION_BUCKETS];

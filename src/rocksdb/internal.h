@@ -8,6 +8,8 @@
 #include "rocksdb/backup/staged_checkpoint.h"
 #include "rocksdb/journal.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "rocksdb/space/garbage.h"
+#include "rocksdb/space/reclaim.h"
 #include "rocksdb/summary_file.h"
 #include "rocksdb/work_queue.h"
 
@@ -22,15 +24,6 @@ enum { READERS_MOST = 64, SYNCS_REMEMBERED = 4, LARGE_VALUE_BYTES = 64 * 1024 };
 enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, TTL_CLAIMS_FAMILY, VERSION_FAMILY, FAMILIES };
 
 extern const char *const rocksdb_family_names[FAMILIES];
-
-/* See reclaim.c. */
-struct reclaim {
-    uint64_t deletions_seen; /* at the last look */
-    uint64_t dropped_bytes_seen;
-    bool has_thread; /* that compacts `family`, and has not been joined */
-    pthread_t thread;
-    enum leaf_family family;
-};
 
 struct rocksdb_leaf {
     struct rocksdb_leaf_options options;
@@ -50,7 +43,10 @@ struct rocksdb_leaf {
     struct journal journal;
     struct summary_file summary_file;
     struct buffer summary_log; /* from the opening until the store takes it */
+    struct garbage garbage;
     struct reclaim reclaim;
+    atomic_bool is_squeezing;             /* see compaction_squeeze() */
+    atomic_uint_fast64_t rewritten_bytes; /* large values that exist twice until the current collection ends */
     struct snapshots snapshots;
     struct staged_checkpoint staged;
     struct work_queue writes;
@@ -87,6 +83,11 @@ struct rocksdb_leaf {
     atomic_bool must_reopen; /* RocksDB has stopped writing (room.h) */
     atomic_bool is_behind;   /* more young tables wait to be merged than reading can bear */
     atomic_bool defers_compactions;
+    atomic_bool compactions_lack_room[LEAF_FAMILY_COUNT];
+    pthread_mutex_t compactions_mutex;
+    bool compactions_are_off[LEAF_FAMILY_COUNT];  /* RocksDB's setting; guarded by that mutex */
+    uint64_t compaction_bytes[LEAF_FAMILY_COUNT]; /* the space that compactions needed at `measured_version` */
+    uint64_t measured_version;
     atomic_bool gives_up;
     atomic_bool is_damaged; /* noted: the next opening mends it */
     atomic_bool is_halted;  /* RocksDB ran out of space, and writes again only after it is reopened */
@@ -156,13 +157,13 @@ void rocksdb_port_complete(struct rocksdb_work *work);
 /* Empties the list. */
 void rocksdb_complete_all(struct work_list *list, bool has_failed);
 
+void rocksdb_leaf_start_thread(pthread_t *thread, void *(*body)(void *leaf), struct rocksdb_leaf *leaf,
+                               const char *name);
 /* The bodies of the threads; each ends when its queue is over. */
 void *rocksdb_writer_main(void *leaf);
 void *rocksdb_reader_main(void *leaf);
 void *rocksdb_bulk_main(void *leaf);
 bool rocksdb_leaf_accepts_bulk(struct rocksdb_leaf *leaf, enum leaf_bulk_kind kind);
-/* Counts the bytes of range deletions in a file, so that their space is also reclaimed after a restart. */
-void rocksdb_leaf_note_dropped(struct rocksdb_leaf *leaf, uint64_t bytes);
 /* Everything that was written before is durable, or the leaf has failed. False: there is no room to prove it
  * (journal_prove()), and it is tried again with the next sync. */
 bool rocksdb_leaf_sync(struct rocksdb_leaf *leaf);
@@ -213,8 +214,6 @@ void rocksdb_use_table_options(rocksdb_options_t *options, rocksdb_block_based_t
 uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property);
 /* How many of RocksDB's flushes and compactions have failed. */
 uint64_t rocksdb_leaf_error_count(const struct rocksdb_leaf *leaf);
-/* Cancels a compaction that rocksdb_leaf_reclaim_space() has started, and waits for its thread. */
-void rocksdb_leaf_stop_reclaiming(struct rocksdb_leaf *leaf);
 /* The size of all tables and blob files. */
 uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf);
 /* Tables of objects that were flushed and not merged yet. */

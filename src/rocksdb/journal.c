@@ -270,7 +270,8 @@ static int make_room(struct journal *journal, size_t bytes, uint32_t records) {
         if (is_open(newest)) {
             end_volume(journal, newest);
         }
-        if (journal->waiting - journal->held < journal->options.waiting_most) {
+        if (journal->waiting - journal->held < journal->options.waiting_most ||
+            journal->waiting < journal->stuck_limit) {
             return begin_volume(journal, bytes, records);
         }
         if (atomic_load(&journal->gives_up)) {
@@ -379,13 +380,12 @@ int journal_append_end(struct journal *journal, bool syncs) {
         volume->generation.bytes = journal->frame_at;
     } else {
         uint32_t keys = volume->generation.key_count;
-        uint32_t deletions = volume->generation.deletion_count;
         bool is_added =
             generation_add(&volume->generation, journal->frame_at + JOURNAL_FRAME_BYTES, volume->generation.bytes);
         ENSURE(is_added);
         atomic_fetch_add(&journal->memory_bytes, volume->generation.bytes - journal->frame_at);
         atomic_fetch_add(&journal->keys, volume->generation.key_count - keys);
-        atomic_fetch_add(&journal->deletions, volume->generation.deletion_count - deletions);
+        atomic_fetch_add(&journal->appended_bytes, volume->generation.bytes - journal->frame_at);
         atomic_store(&volume->written, volume->generation.bytes);
         if (follows_synced && atomic_load(&volume->proof_end) == 0) {
             atomic_store(&volume->proof_end, volume->generation.bytes);
@@ -595,7 +595,6 @@ int journal_retire(struct journal *journal, struct journal_volume *volume, struc
     pthread_mutex_unlock(&journal->sync_mutex);
     atomic_fetch_sub(&journal->memory_bytes, volume->generation.bytes);
     atomic_fetch_sub(&journal->keys, volume->generation.key_count);
-    atomic_fetch_sub(&journal->deletions, volume->generation.deletion_count);
     volume->buried_at = atomic_fetch_add(&journal->epoch, 1) + 1;
     pthread_mutex_unlock(&journal->mutex);
 
@@ -637,6 +636,29 @@ bool journal_drain(struct journal *journal) {
     bool is_drained = volume == NULL || volume->number > last;
     pthread_mutex_unlock(&journal->mutex);
     return is_drained;
+}
+
+uint64_t journal_last_number(struct journal *journal) {
+    pthread_mutex_lock(&journal->mutex);
+    const uint64_t number = journal->last_number;
+    pthread_mutex_unlock(&journal->mutex);
+    return number;
+}
+
+bool journal_has_flushed(struct journal *journal, uint64_t number) {
+    pthread_mutex_lock(&journal->mutex);
+    const bool has_flushed = oldest(journal) == NULL || oldest(journal)->number > number;
+    pthread_mutex_unlock(&journal->mutex);
+    return has_flushed;
+}
+
+void journal_set_stuck(struct journal *journal, bool is_stuck) {
+    pthread_mutex_lock(&journal->mutex);
+    if (is_stuck != (journal->stuck_limit != 0)) {
+        journal->stuck_limit = is_stuck ? journal->waiting + journal->options.waiting_most : 0;
+        pthread_cond_broadcast(&journal->changed);
+    }
+    pthread_mutex_unlock(&journal->mutex);
 }
 
 void journal_begin_close(struct journal *journal) {

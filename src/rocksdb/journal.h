@@ -7,8 +7,8 @@
  * A volume is a file (rocksdb/journal_frame.h) and its generation (rocksdb/generation.h). Records are looked for in the
  * newest volume first, and in the tables last.
  *
- * - A volume goes only when all that it has is in tables, durably; its file goes durably before the next one's records
- *   reach the tables. So what is read again after a crash is never older than what it is put on.
+ * - A volume goes only when all that it has is in tables, durably, or is replaced by a newer volume's records that
+ *   are. Files go in order, and durably. So what is read again after a crash is never older than what it is put on.
  * - Writes become durable in order: before anything is synced in a volume, all older ones are.
  * - A file that a newer one says was synced does not end in zeros: they would pass for frames that were lost.
  * - Files and memory of volumes go back to the kernel without a lock: that takes milliseconds, and writers go on.
@@ -68,8 +68,9 @@ struct journal {
     pthread_cond_t changed; /* measured on CLOCK_MONOTONIC */
     struct journal_volume *_Atomic newest;
     uint64_t last_number;
-    uint32_t waiting; /* ended volumes */
-    uint32_t held;    /* how many of those do not count towards `waiting_most` */
+    uint32_t waiting;     /* ended volumes */
+    uint32_t held;        /* how many of those do not count towards `waiting_most` */
+    uint32_t stuck_limit; /* see journal_set_stuck() */
     _Atomic uint64_t holds_until_ns;
     size_t frame_at; /* of the frame that is being made */
     bool has_begun;  /* a volume, since it was opened */
@@ -89,7 +90,7 @@ struct journal {
     struct journal_volume *unwanted; /* nobody looks at them, and their memory is to go back */
     _Atomic size_t memory_bytes;
     _Atomic uint64_t keys;
-    _Atomic uint64_t deletions;
+    _Atomic uint64_t appended_bytes; /* since it was opened */
 };
 
 /* What was found in the folder. */
@@ -151,7 +152,12 @@ static inline struct journal_volume *journal_older(const struct journal_volume *
 
 /* Ends the newest volume, and waits until that and all older ones are gone, or journal_give_up(). */
 bool journal_drain(struct journal *journal);
-/* Ends it, and doesn't wait. */
+/* The number of the newest segment so far, and whether all segments up to a number are gone. */
+uint64_t journal_last_number(struct journal *journal);
+bool journal_has_flushed(struct journal *journal, uint64_t number);
+/* While flushes lack space, a few more segments may be begun, because only deletions can end that. */
+void journal_set_stuck(struct journal *journal, bool is_stuck);
+/* Ends the newest volume, and doesn't wait. */
 void journal_end_volume(struct journal *journal);
 /* Ends the newest volume unless a writer has the mutex, which a hung disk can make it keep. Returns whether it did. */
 bool journal_try_end_volume(struct journal *journal);

@@ -4,11 +4,14 @@
 #include "rocksdb/boot.h"
 #include "rocksdb/cursor.h"
 #include "rocksdb/damage.h"
+#include "rocksdb/file_calls.h"
 #include "rocksdb/flush.h"
 #include "rocksdb/internal.h"
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/repair.h"
 #include "rocksdb/room.h"
+#include "rocksdb/space/compaction.h"
+#include "rocksdb/space/leftovers.h"
 #include "store/metadata.h"
 
 #include <stdio.h>
@@ -21,9 +24,6 @@ enum {
     RESTART_INTERVAL = 4,          /* hashed keys share no long prefixes, and a read searches this many linearly */
     VOLUMES_WAITING_MOST = 4,
     OPEN_ATTEMPTS_MAX = 8,
-    /* Young tables that wait for each other, so that they are merged with the rest half as often as by RocksDB's own
-     * choice. Reading passes by those that lack a key, by their filters. */
-    YOUNG_TABLES_MERGED = 8,
 };
 
 /* A family without records: it is there from the opening to a clean end, as long as the journal may hold any. A version
@@ -57,8 +57,10 @@ static void tell(char ret_text[ROCKSDB_LEAF_TEXT_BYTES], const char *text) {
  *
  * max_bgerror_resume_count: RocksDB would heal itself from a failed flush or log write and go on; after a failed fsync
  * that means acknowledging again over pages that the kernel may have dropped. Here the first error is the last.
+ * periodic_compaction_seconds: with a compaction filter, RocksDB would rewrite all tables every month.
  * stats_*: nobody reads them, and they are written to the log file. */
 static const char *const option_text = "max_bgerror_resume_count=0;"
+                                       "periodic_compaction_seconds=0;"
                                        "stats_dump_period_sec=0;"
                                        "stats_persist_period_sec=0";
 
@@ -90,7 +92,10 @@ static bool configure_database(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_
     rocksdb_options_t *plain = rocksdb_options_create();
     leaf->database_options = rocksdb_options_create();
     char *error = NULL;
-    rocksdb_get_options_from_string(plain, option_text, leaf->database_options, &error);
+    char text[ROCKSDB_LEAF_TEXT_BYTES];
+    /* RocksDB would allocate megabytes ahead of what it writes. */
+    (void)snprintf(text, sizeof(text), "%s;allow_fallocate=%d", option_text, !room_is_scarce(leaf->path));
+    rocksdb_get_options_from_string(plain, text, leaf->database_options, &error);
     rocksdb_options_destroy(plain);
     if (error != NULL) {
         tell(ret_text, error);
@@ -138,14 +143,10 @@ static void set_table_format(rocksdb_options_t *options, double bloom_bits_per_k
 
 /* A large value rests in a file of its own kind, and its key among the others. In one block with small neighbours it
  * would be read with each of them: a scan of a few hundred records then costs what sixteen megabytes cost. Files of
- * values are not compacted. Once half of what lies in the older half of them is gone, the rest is moved on and they are
- * deleted. */
+ * values are not compacted; rocksdb/space/collection.h removes their garbage. */
 static void keep_large_values_apart(rocksdb_options_t *options) {
     rocksdb_options_set_enable_blob_files(options, 1);
     rocksdb_options_set_min_blob_size(options, LARGE_VALUE_BYTES);
-    rocksdb_options_set_enable_blob_gc(options, 1);
-    rocksdb_options_set_blob_gc_age_cutoff(options, 0.5);
-    rocksdb_options_set_blob_gc_force_threshold(options, 0.5);
 }
 
 static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family) {
@@ -154,11 +155,7 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
     write_buffer = family == LEAF_OBJECTS ? write_buffer : family == LEAF_HINTS ? write_buffer / 4 : (size_t)1 * MIB;
     rocksdb_options_set_write_buffer_size(options, write_buffer);
     rocksdb_options_set_max_write_buffer_number(options, 3);
-    rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
-    rocksdb_options_set_level0_file_num_compaction_trigger(options, YOUNG_TABLES_MERGED);
-    /* With RocksDB's fixed sizes, a few small flushes would rewrite up to 256 MiB of older tables. */
-    rocksdb_options_set_max_bytes_for_level_base(options, YOUNG_TABLES_MERGED * leaf->options.write_buffer_bytes / 2);
-    rocksdb_options_set_target_file_size_base(options, leaf->options.write_buffer_bytes);
+    compaction_configure(leaf, family, options);
     /* A new key is looked for before it is written; this spares the search of the memtable. Every start
      * clears the filter, so it is small: 16 bits for a record of 100 bytes. */
     rocksdb_options_set_memtable_prefix_bloom_size_ratio(options, 0.02);
@@ -189,7 +186,7 @@ static int count_families(const struct rocksdb_leaf *leaf) {
 
 /* A deletion can need a mark, so a mark may use the reserve of a full disk. */
 static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
-    enum { MARK_BYTES_MAX = 1024 * 1024 };
+    enum { MARK_BYTES_MAX = 4 * ROOM_MARGIN_BYTES };
     return !rocksdb_leaf_is_full(leaf) || room_is_available(leaf->path, MARK_BYTES_MAX);
 }
 
@@ -236,6 +233,7 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
         rocksdb_options_set_disable_auto_compactions(family, mode == OPEN_FOR_REPAIR || is_deferred);
         options[i] = family;
     }
+    leaf->compactions_are_off[LEAF_OBJECTS] = atomic_load(&leaf->defers_compactions);
     rocksdb_options_set_paranoid_checks(leaf->database_options, mode == OPEN_NORMALLY);
     char *error = NULL;
     memset((void *)leaf->families, 0, sizeof(leaf->families));
@@ -243,25 +241,13 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
         leaf->database = rocksdb_open_for_read_only_column_families(
             leaf->database_options, leaf->path, MARK_FAMILY, rocksdb_family_names, options, leaf->families, 0, &error);
     } else {
+        file_calls_discard_info_log(room_is_scarce(leaf->path));
         int count = count_families(leaf);
         leaf->database = rocksdb_open_column_families(leaf->database_options, leaf->path, count, rocksdb_family_names,
                                                       options, leaf->families, &error);
+        file_calls_discard_info_log(false);
     }
     return error;
-}
-
-/* RocksDB writes a file when an option changes, so this waits while the disk is full. After an error, the next
- * call tries again. */
-void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf) {
-    static const char *const names[] = {"disable_auto_compactions"};
-    static const char *const values[] = {"false"};
-    char *error = NULL;
-    if (!rocksdb_leaf_is_full(leaf) && !atomic_load(&leaf->failed) &&
-        atomic_exchange(&leaf->defers_compactions, false)) {
-        rocksdb_set_options_cf(leaf->database, leaf->families[LEAF_OBJECTS], 1, names, values, &error);
-        atomic_store(&leaf->defers_compactions, error != NULL);
-        rocksdb_free(error);
-    }
 }
 
 void rocksdb_leaf_close_database(struct rocksdb_leaf *leaf) {
@@ -428,7 +414,8 @@ static void configure_access(struct rocksdb_leaf *leaf) {
     leaf->table_options = configure_tables();
 }
 
-static void start_thread(pthread_t *thread, void *(*body)(void *leaf), struct rocksdb_leaf *leaf, const char *name) {
+void rocksdb_leaf_start_thread(pthread_t *thread, void *(*body)(void *leaf), struct rocksdb_leaf *leaf,
+                               const char *name) {
     int started = pthread_create(thread, NULL, body, leaf);
     ENSURE(started == 0);
     pthread_setname_np(*thread, name);
@@ -462,6 +449,8 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     pthread_mutex_destroy(&leaf->sync_mutex);
     pthread_mutex_destroy(&leaf->trees_mutex);
     pthread_mutex_destroy(&leaf->space_mutex);
+    pthread_mutex_destroy(&leaf->compactions_mutex);
+    garbage_release(&leaf->garbage);
     pthread_mutex_destroy(&leaf->flush_mutex);
     pthread_mutex_destroy(&leaf->memtable_mutex);
     pthread_mutex_destroy(&leaf->failure_mutex);
@@ -475,20 +464,21 @@ static void init_locks(struct rocksdb_leaf *leaf) {
     pthread_mutex_init(&leaf->sync_mutex, NULL);
     pthread_mutex_init(&leaf->trees_mutex, NULL);
     pthread_mutex_init(&leaf->space_mutex, NULL);
+    pthread_mutex_init(&leaf->compactions_mutex, NULL);
     pthread_mutex_init(&leaf->flush_mutex, NULL);
     pthread_mutex_init(&leaf->memtable_mutex, NULL);
     pthread_mutex_init(&leaf->failure_mutex, NULL);
 }
 
 static void start_threads(struct rocksdb_leaf *leaf) {
-    start_thread(&leaf->writer, rocksdb_writer_main, leaf, "gramme-store");
+    rocksdb_leaf_start_thread(&leaf->writer, rocksdb_writer_main, leaf, "gramme-store");
     if (!leaf->options.is_read_only) {
-        start_thread(&leaf->flusher, flush_main, leaf, "gramme-flush");
-        start_thread(&leaf->syncer, rocksdb_syncer_main, leaf, "gramme-sync");
-        start_thread(&leaf->bulk_thread, rocksdb_bulk_main, leaf, "gramme-bulk");
+        rocksdb_leaf_start_thread(&leaf->flusher, flush_main, leaf, "gramme-flush");
+        rocksdb_leaf_start_thread(&leaf->syncer, rocksdb_syncer_main, leaf, "gramme-sync");
+        rocksdb_leaf_start_thread(&leaf->bulk_thread, rocksdb_bulk_main, leaf, "gramme-bulk");
     }
     for (; leaf->reader_count < leaf->options.reader_threads; leaf->reader_count++) {
-        start_thread(&leaf->readers[leaf->reader_count], rocksdb_reader_main, leaf, "gramme-read");
+        rocksdb_leaf_start_thread(&leaf->readers[leaf->reader_count], rocksdb_reader_main, leaf, "gramme-read");
     }
 }
 
@@ -496,6 +486,8 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
                                      char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct rocksdb_leaf *leaf = heap_take_zeroed(sizeof(*leaf));
     leaf->options = *options;
+    room_fit_options(path, &leaf->options);
+    garbage_init(&leaf->garbage);
     atomic_store(&leaf->defers_compactions, options->defers_compactions);
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
@@ -520,19 +512,28 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
                                        char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
     ENSURE(options->reader_threads >= 1 && options->reader_threads <= READERS_MOST);
     bool may_retry = true;
+    bool has_lacked_room = false;
     for (int attempt = 0; may_retry && attempt < OPEN_ATTEMPTS_MAX; attempt++) {
+        if (!options->is_read_only && (has_lacked_room || room_is_scarce(path))) {
+            leftovers_delete(path, has_lacked_room);
+        }
         struct rocksdb_leaf *leaf = new_leaf(path, options, ret_text);
         if (leaf == NULL) {
             return NULL;
         }
         if (open_database(leaf, ret_text)) {
+            if (!options->is_read_only) {
+                rocksdb_leaf_look_for_room(leaf, false);
+            }
             if (rocksdb_leaf_file_bytes(leaf) < leaf->options.write_buffer_bytes) {
                 rocksdb_leaf_resume_compactions(leaf); /* there is too little data to matter */
             }
             start_threads(leaf);
             return leaf;
         }
-        may_retry = rocksdb_leaf_is_damaged(leaf) || rocksdb_leaf_is_halted(leaf);
+        const bool lacks_room = room_is_lacking(path, ret_text);
+        may_retry = rocksdb_leaf_is_damaged(leaf) || rocksdb_leaf_is_halted(leaf) || (lacks_room && !has_lacked_room);
+        has_lacked_room = lacks_room;
         free_leaf(leaf);
     }
     return NULL;

@@ -106,8 +106,8 @@ void rocksdb_leaf_look_for_room(struct rocksdb_leaf *leaf, bool memory_is_short)
 struct disk_space rocksdb_leaf_space(struct rocksdb_leaf *leaf);
 /* Merging tables may have failed, which no write notices: then the leaf has failed. Likewise. */
 void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf);
-/* Starts a flush or a compaction if many records were deleted. The thread that will close the leaf calls this every few
- * seconds. */
+/* Has the garbage estimated, and collected if that pays. The thread that will close the leaf calls this every second.
+ */
 void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf);
 /* Does nothing unless compactions are deferred. From any thread that may wait for a disk. */
 void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf);

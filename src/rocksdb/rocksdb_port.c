@@ -2,7 +2,7 @@
 
 #include "base/heap.h"
 #include "base/list.h"
-#include "rocksdb/page_cache.h"
+#include "rocksdb/file_calls.h"
 
 enum { SPARE_BATCH_BYTES_MOST = 1024 * 1024, COMPLETED_BYTES_MAX = 2 * 1024 * 1024 };
 
@@ -98,9 +98,9 @@ enum leaf_status rocksdb_leaf_get(struct rocksdb_leaf *leaf, enum leaf_family fa
 
 /* PENDING after any error: a reader thread tries again, and reports the error if it is a real one. */
 static enum leaf_status get_without_waiting(struct rocksdb_port *port, enum leaf_family family, struct view key) {
-    page_cache_only(true);
+    file_calls_avoid_disk(true);
     char *error = get_from_tables(port->leaf, family, key, &port->pinned);
-    page_cache_only(false);
+    file_calls_avoid_disk(false);
     if (error != NULL) {
         rocksdb_free(error);
         return LEAF_PENDING;

@@ -1,10 +1,8 @@
-/* Whether the disk has room. A store that runs into its end can't even delete: so writes of values are refused above
- * (see node_leaf_state()) while there is still enough for what lies in memory and has to go into tables, and for some
- * work.
+/* How much space the disk has, and how much of it the engine needs (base/disk_space.h).
  *
- *      room ----- less than that is left: tables are written, which frees the logs -----> FULL
- *        ^                                                                                  |
- *        +------------------------------- some more than that --------------------------- +
+ * The engine's reserve covers a flush of the WAL, the largest compaction, and the large values that a collection
+ * rewrites. RocksDB's own compactions are paused while they might not fit. Collections (space/collection.h) go on,
+ * because they know how much of their input is garbage.
  *
  * Others fill disks too, and compactions need some: a write may find no space all the same. Then nothing of it was
  * acknowledged, and it is tried again until there is some. What fails is a write; when a *sync* finds no space nobody
@@ -21,6 +19,22 @@
 #define GRAMME_ROCKSDB_ROOM_H
 
 #include "rocksdb/internal.h"
+
+/* Tables leave this much free for the MANIFEST and for the WAL. */
+enum { ROOM_MARGIN_BYTES = 32 * 1024 };
+
+/* Makes the store's files small enough for the disk that `folder` is on, or will be created on. */
+void room_fit_options(const char *folder, struct rocksdb_leaf_options *options);
+/* Whether so little is free that opening the database could fail. */
+bool room_is_scarce(const char *folder);
+/* The bytes that new tables and blob files can take now. */
+uint64_t room_for_tables(const struct rocksdb_leaf *leaf);
+/* The part of the reserve that is meant for rewriting large values. */
+uint64_t room_for_rewrites(const struct rocksdb_leaf *leaf);
+/* Whether RocksDB's own compactions of objects are paused for lack of space. */
+bool room_pauses_compactions(const struct rocksdb_leaf *leaf);
+/* Frees the error of a write, which may be NULL. The store fails unless the cause is a lack of space. */
+void room_take_error(struct rocksdb_leaf *leaf, char *error);
 
 /* Whether the errno says that the disk or the quota is full. */
 bool room_is_exhausted(int number);

@@ -197,7 +197,7 @@ struct disk_space node_leaf_space(const struct node_leaf *leaf) {
 }
 
 void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
-    enum { LOOKS_PER_RECLAIM = 25 }; /* five seconds */
+    enum { LOOKS_PER_RECLAIM = 5 }; /* one second */
     if (leaf->rocksdb == NULL) {
         return;
     }

@@ -2,8 +2,10 @@
 
 #include "base/ensure.h"
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "members/roster.h"
 #include "members/users.h"
+#include "rocksdb/descriptors.h"
 #include "server/acceptor.h"
 #include "server/again.h"
 #include "server/cache_budget.h"
@@ -105,8 +107,7 @@ static void take_signals(struct stage *stage) {
     (void)pthread_sigmask(SIG_BLOCK, &blocked, NULL);
 }
 
-/* As many clients as asked for, or as there are descriptors for; 0: too few for a node. Takes all it may have: RocksDB
- * holds every table open, and one that it can't open is a failure for good. */
+/* As many clients as asked for, or as there are descriptors for; 0: too few for a node. */
 static uint32_t raise_descriptor_limit(uint32_t max_clients) {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0) {
@@ -115,6 +116,8 @@ static uint32_t raise_descriptor_limit(uint32_t max_clients) {
     limit.rlim_cur = limit.rlim_max;
     (void)setrlimit(RLIMIT_NOFILE, &limit);
     (void)getrlimit(RLIMIT_NOFILE, &limit);
+    /* The store's files get half of what clients leave. */
+    descriptors_set_limit(max_u64(limit.rlim_cur - min_u64(limit.rlim_cur, max_clients), DESCRIPTORS_LEAST / 2) / 2);
     if (limit.rlim_cur >= (rlim_t)max_clients + DESCRIPTORS_OF_ITS_OWN) {
         return max_clients;
     }

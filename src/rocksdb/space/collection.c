@@ -1,0 +1,214 @@
+#include "rocksdb/space/collection.h"
+
+#include "base/numbers.h"
+#include "rocksdb/room.h"
+#include "rocksdb/space/compaction.h"
+#include "rocksdb/space/rewrite.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct collection {
+    struct rocksdb_leaf *leaf;
+    struct store_files files; /* at the start, with the blob files sorted by their share of garbage */
+    struct collection_plan plan;
+    size_t emptied_blob_files; /* counted from the first one */
+    uint64_t errors_before;
+};
+
+static bool goes_on(const struct collection *collection) {
+    return !rocksdb_leaf_stops_reclaiming(collection->leaf) &&
+           rocksdb_leaf_error_count(collection->leaf) == collection->errors_before;
+}
+
+/* A compaction drops a record only if it sees the newer one. A flush that lacks space is not waited for, because it may
+ * need the space that this collection frees. */
+static void flush_log(struct rocksdb_leaf *leaf) {
+    const uint64_t last = journal_last_number(&leaf->journal);
+    if (!atomic_load(&leaf->flush_lacks_room)) {
+        journal_end_volume(&leaf->journal);
+    }
+    while (!journal_has_flushed(&leaf->journal, last) && !atomic_load(&leaf->flush_lacks_room) &&
+           !rocksdb_leaf_stops_reclaiming(leaf)) {
+        room_pause();
+    }
+}
+
+/* Rewriting a file that a backup shares takes space instead of freeing it, and must not cost clients theirs. */
+static bool is_affordable(const struct collection *collection) {
+    const struct disk_space space = rocksdb_leaf_space(collection->leaf);
+    uint64_t taken = 0;
+    uint64_t freed = 0;
+    for (size_t i = 0; i < collection->files.count; i++) {
+        const struct store_file *file = &collection->files.items[i];
+        if (collection_plan_touches(&collection->plan, file)) {
+            const bool is_shared = store_file_is_shared(collection->leaf, file->id);
+            taken += is_shared ? store_file_live_bytes(file) : 0;
+            freed += is_shared ? 0 : file->garbage_bytes;
+        }
+    }
+    return taken <= freed || taken - freed <= disk_space_until(&space, SPACE_LOW) / 2;
+}
+
+static int by_share_of_garbage(const void *a, const void *b) {
+    const struct store_file *first = a;
+    const struct store_file *second = b;
+    return compare_u64(second->garbage_bytes * first->bytes, first->garbage_bytes * second->bytes);
+}
+
+/* Rewritten values exist twice until the compactions end. So a collection takes only the best victims: as many as the
+ * reserve allows, or on an ample disk up to a tenth of the store. */
+static void empty_blob_files(struct collection *collection, uint64_t spare_bytes) {
+    enum { STORE_PARTS = 10 };
+    struct rocksdb_leaf *leaf = collection->leaf;
+    const struct store_files *files = &collection->files;
+    struct store_file *blobs = files->items + files->table_count;
+    const struct disk_space space = rocksdb_leaf_space(leaf);
+    const uint64_t ample = min_u64(space.data_bytes / STORE_PARTS, disk_space_until(&space, SPACE_LOW) / 2);
+    const uint64_t budget = max_u64(ample, room_for_rewrites(leaf));
+    struct rewrite rewrite = {.leaf = leaf, .family = files->family};
+    size_t count = 0;
+    qsort(blobs, files->count - files->table_count, sizeof(*blobs), by_share_of_garbage);
+    for (uint64_t bytes = 0; count < files->count - files->table_count && !rewrite.has_failed; count++) {
+        bytes += store_file_live_bytes(&blobs[count]);
+        if (!collection_plan_has_victim(&collection->plan, &blobs[count]) || bytes > spare_bytes ||
+            (bytes > budget && count > 0)) {
+            break;
+        }
+        rewrite_blob_file(&rewrite, blobs[count].id);
+        atomic_store(&leaf->rewritten_bytes, bytes);
+    }
+    collection->emptied_blob_files = rewrite_finish(&rewrite) ? count : 0;
+    for (size_t i = 0; i < collection->emptied_blob_files; i++) {
+        garbage_note_emptied(&leaf->garbage, files->family, blobs[i].id);
+    }
+}
+
+/* A table of deletions survives the merge if it overlaps no other. An empty blob file survives if a repair has removed
+ * a table that referred to it: RocksDB then deletes it only together with all older ones. */
+static void handle_survivors(struct collection *collection) {
+    const struct store_files *files = &collection->files;
+    struct store_files left;
+    store_files_init(&left, collection->leaf, files->family);
+    for (size_t i = 0; i < files->table_count + collection->emptied_blob_files && goes_on(collection); i++) {
+        const struct store_file *file = &files->items[i];
+        if (!collection_plan_has_victim(&collection->plan, file) || !store_files_contain(&left, file->id)) {
+            continue;
+        }
+        if (file->id.is_blob) {
+            garbage_note_survivor(&collection->leaf->garbage, files->family, file->id);
+        } else {
+            compaction_rewrite(collection->leaf, files->family, file);
+        }
+    }
+    store_files_release(&left);
+}
+
+/* Returns how much space would be left during the largest compaction, or 0 if that compaction does not fit. */
+static uint64_t spare_bytes(const struct collection *collection) {
+    struct store_files files;
+    store_files_init(&files, collection->leaf, collection->files.family);
+    (void)garbage_estimate(&collection->leaf->garbage, &files);
+    const uint64_t needed = compaction_needed_bytes(collection->leaf, &files);
+    const uint64_t room = room_for_tables(collection->leaf);
+    store_files_release(&files);
+    return room - min_u64(room, needed);
+}
+
+/* RocksDB deletes the table only if no older table can have its keys. It would not notice that the table's references
+ * to blob files are gone, and would keep those files. */
+static bool move_to_level_0(struct collection *collection, const struct store_file *table) {
+    struct rewrite rewrite = {.leaf = collection->leaf, .family = collection->files.family};
+    char name[sizeof("/18446744073709551615.sst")];
+    if (table->refers_to_blobs || store_file_live_bytes(table) > room_for_tables(collection->leaf)) {
+        return false;
+    }
+    rewrite_table(&rewrite, table);
+    if (!rewrite_finish(&rewrite)) {
+        return false;
+    }
+    garbage_note_emptied(&collection->leaf->garbage, rewrite.family, table->id);
+    (void)snprintf(name, sizeof(name), "/%06" PRIu64 ".sst", table->id.number);
+    rocksdb_delete_file(collection->leaf->database, name);
+    return true;
+}
+
+static bool squeeze_last_level(struct collection *collection) {
+    const struct store_files *files = &collection->files;
+    bool has_squeezed = false;
+    for (size_t i = 0; i < files->table_count && goes_on(collection); i++) {
+        const struct store_file *table = &files->items[i];
+        if (table->level > 0 && table->level == files->items[files->table_count - 1].level &&
+            collection_plan_has_victim(&collection->plan, table) &&
+            store_file_live_bytes(table) < room_for_tables(collection->leaf) &&
+            (compaction_squeeze(collection->leaf, files->family, table) || move_to_level_0(collection, table))) {
+            has_squeezed = true;
+            if (spare_bytes(collection) > 0) {
+                break;
+            }
+        }
+    }
+    return has_squeezed;
+}
+
+/* The garbage of higher levels can be reached only by moving all older tables. That makes level 0 larger, so it helps
+ * only if all live records will then fit on the disk twice. */
+static void move_oldest_tables(struct collection *collection) {
+    const struct store_files *files = &collection->files;
+    uint64_t room = room_for_tables(collection->leaf);
+    uint64_t live = 0;
+    for (size_t i = 0; i < files->table_count; i++) {
+        live += store_file_live_bytes(&files->items[i]);
+    }
+    for (size_t i = files->table_count; i > 0 && !files->items[i - 1].refers_to_blobs; i--) {
+        room += files->items[i - 1].garbage_bytes;
+    }
+    bool is_useful = live < room;
+    for (size_t i = files->table_count; i > 0 && is_useful && goes_on(collection); i--) {
+        is_useful = move_to_level_0(collection, &files->items[i - 1]) && spare_bytes(collection) == 0;
+    }
+}
+
+static void collect(struct collection *collection) {
+    const uint64_t spare = spare_bytes(collection);
+    if (spare == 0) {
+        if (!squeeze_last_level(collection)) {
+            move_oldest_tables(collection);
+        }
+        return;
+    }
+    empty_blob_files(collection, spare);
+    if (compaction_merge(collection->leaf, collection->files.family, collection->plan.first_key,
+                         collection->plan.last_key)) {
+        handle_survivors(collection);
+    }
+    atomic_store(&collection->leaf->rewritten_bytes, 0);
+}
+
+static bool has_removed_victim(const struct collection *collection) {
+    struct store_files left;
+    bool has_removed = false;
+    store_files_init(&left, collection->leaf, collection->files.family);
+    for (size_t i = 0; i < collection->files.count && !has_removed; i++) {
+        const struct store_file *file = &collection->files.items[i];
+        has_removed = collection_plan_has_victim(&collection->plan, file) && !store_files_contain(&left, file->id);
+    }
+    store_files_release(&left);
+    return has_removed;
+}
+
+bool collection_run(struct rocksdb_leaf *leaf, enum leaf_family family, struct collection_terms terms) {
+    struct collection collection = {.leaf = leaf, .errors_before = rocksdb_leaf_error_count(leaf)};
+    bool has_succeeded = false;
+    store_files_init(&collection.files, leaf, family);
+    (void)garbage_estimate(&leaf->garbage, &collection.files);
+    if (collection_plan_make(&collection.files, terms, &collection.plan) && is_affordable(&collection)) {
+        rocksdb_leaf_resume_compactions(leaf);
+        flush_log(leaf);
+        collect(&collection);
+        has_succeeded = goes_on(&collection) && has_removed_victim(&collection);
+    }
+    store_files_release(&collection.files);
+    return has_succeeded;
+}
