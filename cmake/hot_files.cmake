@@ -21,7 +21,7 @@ function(optimise folder)
 endfunction()
 
 optimise(src/base arena blobs buffer codec hash hash_wide heap map pool rng timers view)
-optimise(src/rocksdb generation journal_frame)
+optimise(src/rocksdb crc32c generation journal_frame)
 optimise(src/store memory_table)
 
 # The simulator.

@@ -284,8 +284,8 @@ static char *flush_segments(struct rocksdb_leaf *leaf, const struct journal_volu
             error = flush_family(leaf, (enum leaf_family)family, &group, &pace);
         }
     }
-    pthread_mutex_unlock(&leaf->flush_mutex);
     error = error == NULL ? metadata_copy_refresh(leaf) : error;
+    pthread_mutex_unlock(&leaf->flush_mutex);
     for (; error == NULL && count > 0; count--) {
         error = retire_oldest(leaf, &pace);
     }

@@ -47,6 +47,7 @@ struct rocksdb_leaf {
     struct reclaim reclaim;
     atomic_bool is_squeezing;             /* see compaction_squeeze() */
     atomic_uint_fast64_t rewritten_bytes; /* large values that exist twice until the current collection ends */
+    struct scrub *scrub;                  /* NULL if there is none */
     struct snapshots snapshots;
     struct staged_checkpoint staged;
     struct work_queue writes;
@@ -177,7 +178,8 @@ void rocksdb_leaf_end_syncer(struct rocksdb_leaf *leaf);
  * is to see to it. */
 bool rocksdb_leaf_write_inline(struct rocksdb_leaf *leaf, const struct leaf_batch *batch, enum durability durability);
 
-/* The first failure wins; the leaf has failed from now on. Frees the text. */
+/* The first failure wins; the leaf has failed from now on. Frees the text. A damaged table stops only RocksDB,
+ * so that the node can still stop cleanly for the repair, and need not doubt its unsynced writes afterwards. */
 void rocksdb_leaf_fail(struct rocksdb_leaf *leaf, char *text);
 void rocksdb_leaf_fail_by(struct rocksdb_leaf *leaf, const char *what, int error);
 
@@ -188,6 +190,8 @@ bool rocksdb_leaf_drain(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TE
  * mends it. From threads that may block. */
 void rocksdb_leaf_note_damage(struct rocksdb_leaf *leaf, const char *error, enum leaf_family family, struct view key);
 void rocksdb_leaf_note_compaction(struct rocksdb_leaf *leaf, const char *error);
+struct damage;
+void rocksdb_leaf_note(struct rocksdb_leaf *leaf, const struct damage *damage);
 
 enum open_mode {
     OPEN_NORMALLY,

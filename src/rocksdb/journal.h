@@ -95,9 +95,10 @@ struct journal {
 
 /* What was found in the folder. */
 struct journal_recovery {
-    bool is_torn;         /* the last frames weren't whole, and so were never acknowledged as synced: dropped */
-    struct buffer report; /* a line for each file that lost something which had been synced */
-    int error;            /* not 0: it can't be opened; the report says why */
+    bool is_torn;            /* the last frames weren't whole, and so were never acknowledged as synced: dropped */
+    uint32_t corrected_bits; /* rocksdb/journal_correction.h */
+    struct buffer report;    /* a line for each file that lost something which had been synced */
+    int error;               /* not 0: it can't be opened; the report says why */
 };
 
 /* Reads what lies in the folder: volumes that are ended, to be found and to be flushed. */

@@ -56,6 +56,7 @@ bool journal_frame_read(struct view file, size_t at, uint64_t seed, struct journ
         .body = body,
         .synced = synced,
         .follows_synced = (flags & FOLLOWS_SYNCED) != 0,
+        .is_cut_short = body.size < body_bytes,
         .is_body_damaged = body.size < body_bytes || hash64(body, seed) != body_checksum,
     };
     return true;

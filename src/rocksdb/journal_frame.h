@@ -29,6 +29,7 @@ struct journal_frame {
     uint64_t synced;      /* bytes of this file that were synced when the frame was written */
     bool follows_synced;  /* all older files were synced by then */
     bool is_body_damaged; /* the header tells its length, and the bytes are not those that were written */
+    bool is_cut_short;    /* the file ends within the body */
 };
 
 /* Writes the header in front of a body that is there already, behind room for it. */

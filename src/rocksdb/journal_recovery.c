@@ -8,6 +8,7 @@
  * A power failure may also take the end of a volume without a trace, or all of it. So a volume counts after one if it,
  * or a newer one, says that all before it had been synced; the others were never synced themselves (journal_prove()).
  */
+#include "rocksdb/journal_correction.h"
 #include "rocksdb/journal_files.h"
 #include "rocksdb/journal_frame.h"
 
@@ -24,11 +25,14 @@
 
 enum { FILES_MOST = 1024, LINE_BYTES = 320 };
 
+#define CORRECTION_BUDGET_BYTES (UINT64_C(16) << 30)
+
 struct found_file {
     uint64_t number;
     uint64_t seed;
     struct journal_volume *volume;
     uint32_t records;
+    uint32_t corrected_bits;
     size_t synced;       /* bytes that later frames know to have been synced */
     bool follows_synced; /* so were all older files */
 };
@@ -109,6 +113,7 @@ static int load(const struct journal *journal, struct found_file *file) {
     uint8_t *image = generation_map(size + JOURNAL_FRAME_BYTES);
     int error = read_all(descriptor, image, size) ? 0 : errno;
     if (error == 0) {
+        file->corrected_bits = journal_correct_bits(image, size, file->seed, CORRECTION_BUDGET_BYTES);
         examine(file, view_of(image, size));
         file->volume = journal_volume_make(file->number, file->seed, 0, file->records);
         file->volume->generation.image = image;
@@ -234,6 +239,7 @@ static void take_files(struct journal *journal, struct found_file *files, size_t
         if (loss.gaps > 0) {
             report_loss(journal, &files[i], &loss, &recovery->report);
         }
+        recovery->corrected_bits += files[i].corrected_bits;
         take(journal, &files[i]);
     }
     recovery->is_torn = is_cut;

@@ -1,55 +1,13 @@
 #include "rocksdb/log_tail.h"
 
+#include "rocksdb/crc32c.h"
+
 #include <endian.h>
 
 enum { BLOCK_BYTES = 32 * 1024, HEADER_BYTES = 7, TYPE_WHOLE = 1, TYPE_FIRST = 2, TYPE_MIDDLE = 3, TYPE_LAST = 4 };
 
-/* Eight bytes a step ("slicing by 8", Kounavis and Berry): each start reads all logs, of up to 256 MiB. */
-struct crc32c {
-    uint32_t table[8][256];
-};
-
-static void crc32c_init(struct crc32c *crc) {
-    for (uint32_t byte = 0; byte < 256; byte++) {
-        uint32_t rest = byte;
-        for (int bit = 0; bit < 8; bit++) {
-            rest = (rest & 1) != 0 ? rest >> 1 ^ UINT32_C(0x82f63b78) : rest >> 1;
-        }
-        crc->table[0][byte] = rest;
-    }
-    for (uint32_t byte = 0; byte < 256; byte++) {
-        for (int after = 1; after < 8; after++) {
-            uint32_t before = crc->table[after - 1][byte];
-            crc->table[after][byte] = before >> 8 ^ crc->table[0][before & 0xff];
-        }
-    }
-}
-
-static uint32_t crc32c_of(const struct crc32c *crc, struct view bytes) {
-    uint32_t rest = UINT32_MAX;
-    size_t at = 0;
-    for (; at + 8 <= bytes.size; at += 8) {
-        uint64_t next;
-        memcpy(&next, bytes.data + at, sizeof(next));
-        next = le64toh(next) ^ rest;
-        rest = 0;
-        for (int byte = 0; byte < 8; byte++) {
-            rest ^= crc->table[7 - byte][next >> (8 * byte) & 0xff];
-        }
-    }
-    for (; at < bytes.size; at++) {
-        rest = rest >> 8 ^ crc->table[0][(rest ^ bytes.data[at]) & 0xff];
-    }
-    return ~rest;
-}
-
-/* As it is stored: rotated and shifted, so that a log within a log isn't mistaken for one. */
-static uint32_t masked(uint32_t crc) {
-    return (crc >> 15 | crc << 17) + UINT32_C(0xa282ead8);
-}
-
 /* The type of the fragment that begins at `at`, and where it ends; 0 when none does. */
-static uint8_t fragment_at(const struct crc32c *crc, struct view block, size_t at, size_t *ret_end) {
+static uint8_t fragment_at(struct view block, size_t at, size_t *ret_end) {
     if (block.data == NULL || block.size - at < HEADER_BYTES) {
         return 0;
     }
@@ -60,7 +18,7 @@ static uint8_t fragment_at(const struct crc32c *crc, struct view block, size_t a
     if (type < TYPE_WHOLE || type > TYPE_LAST || length > block.size - at - HEADER_BYTES) {
         return 0;
     }
-    if (masked(crc32c_of(crc, view_slice(block, at + 6, 1 + length))) != le32toh(stored)) {
+    if (crc32c_masked(crc32c_extend(0, view_slice(block, at + 6, 1 + length))) != le32toh(stored)) {
         return 0;
     }
     *ret_end = at + HEADER_BYTES + length;
@@ -77,9 +35,9 @@ static bool all_zeros(struct view bytes) {
 }
 
 /* Steps over fragments from `at` on; where the first wrong one begins, or the end of the block. */
-static size_t step_over(const struct crc32c *crc, struct view block, size_t at, bool *starts_batch) {
+static size_t step_over(struct view block, size_t at, bool *starts_batch) {
     while (block.size - at >= HEADER_BYTES) {
-        uint8_t type = fragment_at(crc, block, at, &at);
+        uint8_t type = fragment_at(block, at, &at);
         if (type == 0) {
             return at;
         }
@@ -89,10 +47,10 @@ static size_t step_over(const struct crc32c *crc, struct view block, size_t at, 
 }
 
 /* Behind a wrong length nobody knows where the next fragment begins, so every place of the block is tried. */
-static bool batch_starts_after(const struct crc32c *crc, struct view block, size_t after) {
+static bool batch_starts_after(struct view block, size_t after) {
     bool starts = false;
     while (after < block.size && !starts) {
-        size_t wrong = step_over(crc, block, after, &starts);
+        size_t wrong = step_over(block, after, &starts);
         after = wrong + 1;
     }
     return starts;
@@ -104,14 +62,12 @@ static struct view block_of(struct view log, size_t at) {
 }
 
 enum log_state log_examine(struct view log, size_t *ret_wrong) {
-    struct crc32c crc;
-    crc32c_init(&crc);
     bool starts = false;
     size_t block_at = 0;
     size_t wrong = 0;
     for (; block_at < log.size; block_at += BLOCK_BYTES) {
         struct view block = block_of(log, block_at);
-        wrong = step_over(&crc, block, 0, &starts);
+        wrong = step_over(block, 0, &starts);
         if (wrong < block.size) {
             break;
         }
@@ -120,28 +76,28 @@ enum log_state log_examine(struct view log, size_t *ret_wrong) {
     if (block_at >= log.size || all_zeros(view_slice(log, block_at + wrong, log.size - block_at - wrong))) {
         return LOG_WHOLE;
     }
-    starts = batch_starts_after(&crc, block_of(log, block_at), wrong + 1);
+    starts = batch_starts_after(block_of(log, block_at), wrong + 1);
     for (block_at += BLOCK_BYTES; block_at < log.size && !starts; block_at += BLOCK_BYTES) {
-        step_over(&crc, block_of(log, block_at), 0, &starts);
+        step_over(block_of(log, block_at), 0, &starts);
     }
     return starts ? LOG_DAMAGED : LOG_TORN_TAIL;
 }
 
 /* ---- writing ---- */
 
-static void encode_fragment(const struct crc32c *crc, uint8_t type, struct view bytes, struct buffer *to) {
+static void encode_fragment(uint8_t type, struct view bytes, struct buffer *to) {
     uint8_t *head = buffer_reserve(to, HEADER_BYTES + bytes.size);
     head[4] = (uint8_t)bytes.size;
     head[5] = (uint8_t)(bytes.size >> 8);
     head[6] = type;
     view_store(head + HEADER_BYTES, bytes);
-    uint32_t checksum = htole32(masked(crc32c_of(crc, view_of(head + 6, 1 + bytes.size))));
+    uint32_t checksum = htole32(crc32c_masked(crc32c_extend(0, view_of(head + 6, 1 + bytes.size))));
     memcpy(head, &checksum, sizeof(checksum));
     buffer_commit(to, HEADER_BYTES + bytes.size);
 }
 
 /* `offset` is the position in the log of the first byte of `to`. */
-static void encode_record(const struct crc32c *crc, size_t offset, struct view record, struct buffer *to) {
+static void encode_record(size_t offset, struct view record, struct buffer *to) {
     static const uint8_t zeros[HEADER_BYTES] = {0};
     bool is_first = true;
     bool is_last = false;
@@ -155,16 +111,14 @@ static void encode_record(const struct crc32c *crc, size_t offset, struct view r
         is_last = record.size <= room;
         size_t size = is_last ? record.size : room;
         uint8_t type = is_first ? (is_last ? TYPE_WHOLE : TYPE_FIRST) : (is_last ? TYPE_LAST : TYPE_MIDDLE);
-        encode_fragment(crc, type, view_slice(record, 0, size), to);
+        encode_fragment(type, view_slice(record, 0, size), to);
         record = view_slice(record, size, record.size - size);
         is_first = false;
     }
 }
 
 void log_append(struct buffer *log, struct view record) {
-    struct crc32c crc;
-    crc32c_init(&crc);
-    encode_record(&crc, 0, record, log);
+    encode_record(0, record, log);
 }
 
 /* ---- taking out what is damaged ---- */
@@ -172,7 +126,6 @@ void log_append(struct buffer *log, struct view record) {
 enum { BATCH_BYTES_LEAST = 12 /* sequence and count: RocksDB refuses a log with less */ };
 
 struct salvage {
-    const struct crc32c *crc;
     FILE *to;
     size_t written;
     bool failed;
@@ -184,7 +137,7 @@ struct salvage {
 
 static void put_batch(struct salvage *salvage, struct view batch) {
     struct buffer bytes = {0};
-    encode_record(salvage->crc, salvage->written, batch, &bytes);
+    encode_record(salvage->written, batch, &bytes);
     size_t size = buffer_size(&bytes);
     salvage->failed = salvage->failed || fwrite(buffer_view(&bytes).data, 1, size, salvage->to) != size;
     salvage->written += size;
@@ -223,19 +176,19 @@ static void take_fragment(struct salvage *salvage, uint8_t type, struct view byt
 /* Where the next fragment begins behind one that is wrong, or the end of the block. Its length may be right still. If
  * it isn't, each place is tried, and a fragment is one if another follows it or the block ends there: a value may have
  * the bytes of a log in it. */
-static size_t find_next(const struct crc32c *crc, struct view block, size_t wrong) {
+static size_t find_next(struct view block, size_t wrong) {
     size_t end = 0;
     size_t next = 0;
     size_t by_length = wrong + HEADER_BYTES;
     by_length +=
         block.size - wrong > HEADER_BYTES ? (size_t)block.data[wrong + 4] | (size_t)block.data[wrong + 5] << 8 : 0;
     bool is_last = by_length <= block.size && block.size - by_length < HEADER_BYTES;
-    if (is_last || (by_length < block.size && fragment_at(crc, block, by_length, &end) != 0)) {
+    if (is_last || (by_length < block.size && fragment_at(block, by_length, &end) != 0)) {
         return by_length;
     }
     for (size_t at = wrong + 1; at + HEADER_BYTES <= block.size; at++) {
-        if (fragment_at(crc, block, at, &end) != 0 &&
-            (block.size - end < HEADER_BYTES || fragment_at(crc, block, end, &next) != 0)) {
+        if (fragment_at(block, at, &end) != 0 &&
+            (block.size - end < HEADER_BYTES || fragment_at(block, end, &next) != 0)) {
             return at;
         }
     }
@@ -246,9 +199,9 @@ static void salvage_block(struct salvage *salvage, struct view block) {
     size_t at = 0;
     while (block.size - at >= HEADER_BYTES) {
         size_t end = 0;
-        uint8_t type = fragment_at(salvage->crc, block, at, &end);
+        uint8_t type = fragment_at(block, at, &end);
         if (type == 0) {
-            end = find_next(salvage->crc, block, at);
+            end = find_next(block, at);
             note_gap(salvage, end - at);
         } else {
             take_fragment(salvage, type, view_slice(block, at + HEADER_BYTES, end - at - HEADER_BYTES));
@@ -258,9 +211,7 @@ static void salvage_block(struct salvage *salvage, struct view block) {
 }
 
 bool log_salvage(struct view log, FILE *to, struct log_salvage *ret_salvage) {
-    struct crc32c crc;
-    crc32c_init(&crc);
-    struct salvage salvage = {.crc = &crc, .to = to};
+    struct salvage salvage = {.to = to};
     for (size_t at = 0; at < log.size; at += BLOCK_BYTES) {
         salvage_block(&salvage, block_of(log, at));
     }

@@ -6,8 +6,7 @@
 
 #include <errno.h>
 
-#define FILE_NAME "metadata.copy"
-#define HEADER    "gramme-metadata 1\n"
+#define HEADER "gramme-metadata 1\n"
 
 static char *collect_range(struct rocksdb_leaf *leaf, struct view from, struct view to, struct leaf_batch *batch) {
     struct cursor cursor;
@@ -34,16 +33,17 @@ char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries) {
 
 static bool is_saved(const char *folder, struct view contents) {
     struct buffer saved = {0};
-    bool is_equal = small_file_read(folder, FILE_NAME, &saved) == 0 && view_equal(buffer_view(&saved), contents);
+    bool is_equal =
+        small_file_read(folder, METADATA_COPY_FILE, &saved) == 0 && view_equal(buffer_view(&saved), contents);
     buffer_release(&saved);
     return is_equal;
 }
 
 static int save(const char *folder, struct view contents) {
-    if (is_saved(folder, contents) || small_file_replace(folder, FILE_NAME, contents) == 0) {
+    if (is_saved(folder, contents) || small_file_replace(folder, METADATA_COPY_FILE, contents) == 0) {
         return 0;
     }
-    return small_file_remove(folder, FILE_NAME);
+    return small_file_remove(folder, METADATA_COPY_FILE);
 }
 
 char *metadata_copy_refresh(struct rocksdb_leaf *leaf) {
@@ -52,13 +52,14 @@ char *metadata_copy_refresh(struct rocksdb_leaf *leaf) {
     char *error = metadata_copy_collect(leaf, &contents);
     if (error == NULL) {
         write_u64(&contents, hash64(buffer_view(&contents), 0));
-        error = rocksdb_leaf_error("cannot remove the outdated " FILE_NAME, save(leaf->path, buffer_view(&contents)));
+        error = rocksdb_leaf_error("cannot remove the outdated " METADATA_COPY_FILE,
+                                   save(leaf->path, buffer_view(&contents)));
     }
     buffer_release(&contents);
     return error;
 }
 
-static bool decode(struct view contents, struct view *ret_entries) {
+bool metadata_copy_decode(struct view contents, struct view *ret_entries) {
     const struct view header = VIEW(HEADER);
     if (contents.size < header.size + sizeof(uint64_t) || !view_starts_with(contents, header)) {
         return false;
@@ -72,8 +73,8 @@ static bool decode(struct view contents, struct view *ret_entries) {
 int metadata_copy_load(const char *folder, struct buffer *entries) {
     struct buffer contents = {0};
     struct view found = {0};
-    int error = small_file_read(folder, FILE_NAME, &contents);
-    if (error == 0 && !decode(buffer_view(&contents), &found)) {
+    int error = small_file_read(folder, METADATA_COPY_FILE, &contents);
+    if (error == 0 && !metadata_copy_decode(buffer_view(&contents), &found)) {
         error = ENOENT;
     }
     if (error == 0) {

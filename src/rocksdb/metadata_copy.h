@@ -10,13 +10,17 @@
 
 #include "rocksdb/internal.h"
 
+#define METADATA_COPY_FILE "metadata.copy"
+
 /* Appends the records that belong in the copy, read from the tables, as entries of a leaf batch. Returns NULL, or an
  * error to be freed. */
 char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries);
 /* Brings the copy up to date. If the copy cannot be written it is removed, because a stale one must never be used.
- * Returns NULL, or an error to be freed. */
+ * Once the leaf has threads, the caller must hold `flush_mutex`. Returns NULL, or an error to be freed. */
 char *metadata_copy_refresh(struct rocksdb_leaf *leaf);
 /* Appends the entries of the copy. Returns 0, ENOENT if there is no intact copy, or another errno. */
 int metadata_copy_load(const char *folder, struct buffer *entries);
+/* Returns false if the contents of the file are damaged. */
+bool metadata_copy_decode(struct view contents, struct view *ret_entries);
 
 #endif

@@ -10,6 +10,7 @@
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/repair.h"
 #include "rocksdb/room.h"
+#include "rocksdb/scrub/scrub.h"
 #include "rocksdb/space/compaction.h"
 #include "rocksdb/space/leftovers.h"
 #include "store/metadata.h"
@@ -192,6 +193,7 @@ static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
 
 bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format) {
     const int last = TREES_FAMILY + (int)format - DATA_FORMAT_WITH_TREES;
+    ENSURE(last < FAMILIES);
     char *error = NULL;
     bool is_marked = true;
     pthread_mutex_lock(&leaf->trees_mutex);
@@ -274,9 +276,26 @@ static bool succeeded(struct rocksdb_leaf *leaf, char *error, char ret_text[ROCK
     return false;
 }
 
+/* Checking every table against its spare takes a while, so a start does that only after a sign of damage. */
+static char *open_with_spares(struct rocksdb_leaf *leaf) {
+    if (leaf->options.is_read_only) {
+        return rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    }
+    bool is_repaired = manifest_restore(leaf->path);
+    char *error = rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    if ((error == NULL ? damage_is_noted(leaf->path) : damage_is_corruption(error)) && spares_restore_all(leaf->path)) {
+        is_repaired = true;
+        rocksdb_free(error);
+        rocksdb_leaf_close_database(leaf);
+        error = rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    }
+    leaf->recovery = is_repaired ? ROCKSDB_LEAF_REPAIRED : leaf->recovery;
+    return error;
+}
+
 /* The repair comes before the journal is flushed, because RocksDB reads existing tables when it takes in a new one. */
 static bool open_tables(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
-    char *error = rocksdb_leaf_open_database(leaf, OPEN_NORMALLY);
+    char *error = open_with_spares(leaf);
     bool needs_repair = error == NULL ? damage_is_noted(leaf->path) : damage_is_corruption(error);
     if (needs_repair && !leaf->options.is_read_only) {
         enum repair_scope scope = error == NULL ? REPAIR_NOTED : REPAIR_UNOPENABLE;
@@ -335,7 +354,7 @@ static bool report_losses(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_
     leaf->recovery = ROCKSDB_LEAF_MENDED;
     if (!flush_waiting(leaf)) {
         (void)snprintf(ret_text, ROCKSDB_LEAF_TEXT_BYTES, "cannot flush the write-ahead log to tables: %.400s",
-                       atomic_load(&leaf->failed) ? leaf->failure : "the disk is full");
+                       leaf->failure[0] != '\0' ? leaf->failure : "the disk is full");
         return false;
     }
     return succeeded(leaf, raise_doubt(leaf, &loss), ret_text);
@@ -362,7 +381,11 @@ static bool open_journal(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_T
     struct view report = buffer_view(&recovery.report);
     (void)snprintf(ret_text, ROCKSDB_LEAF_TEXT_BYTES, "cannot open the write-ahead log: %.*s%s", (int)report.size,
                    report.size > 0 ? text_of(report) : "", report.size > 0 ? "" : strerrordesc_np(recovery.error));
-    leaf->recovery = recovery.is_torn ? ROCKSDB_LEAF_TORN_TAIL : leaf->recovery;
+    if (recovery.corrected_bits > 0) {
+        leaf->recovery = ROCKSDB_LEAF_REPAIRED;
+    } else if (recovery.is_torn && leaf->recovery == ROCKSDB_LEAF_WHOLE) {
+        leaf->recovery = ROCKSDB_LEAF_TORN_TAIL;
+    }
     if (is_open && report.size > 0 && !leaf->options.is_read_only) {
         buffer_append_view(&leaf->report, report);
         is_open = damage_note_log(leaf->path, "journal");
@@ -529,6 +552,7 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
                 rocksdb_leaf_resume_compactions(leaf); /* there is too little data to matter */
             }
             start_threads(leaf);
+            scrub_start(leaf);
             return leaf;
         }
         const bool lacks_room = room_is_lacking(path, ret_text);
@@ -566,6 +590,7 @@ bool rocksdb_leaf_close(struct rocksdb_leaf *leaf) {
         pthread_join(leaf->bulk_thread, NULL);
         empty_journal(leaf);
     }
+    scrub_stop(leaf);
     bool whole = !atomic_load(&leaf->failed);
     free_leaf(leaf);
     return whole;
@@ -594,12 +619,15 @@ bool rocksdb_leaf_pass_damage(struct rocksdb_leaf *leaf, enum leaf_family family
 }
 
 /* Once a run: all that is found until the database is opened again is found by that, too. */
-static void note(struct rocksdb_leaf *leaf, const char *error, struct damage damage) {
-    if (leaf->options.is_read_only || !damage_parse(error, &damage.block) || atomic_exchange(&leaf->is_damaged, true)) {
-        return;
-    }
-    if (!damage_note(leaf->path, &damage)) {
+void rocksdb_leaf_note(struct rocksdb_leaf *leaf, const struct damage *damage) {
+    if (!leaf->options.is_read_only && !atomic_exchange(&leaf->is_damaged, true) && !damage_note(leaf->path, damage)) {
         atomic_store(&leaf->is_damaged, false); /* the disk is full, say: it is met again */
+    }
+}
+
+static void note(struct rocksdb_leaf *leaf, const char *error, struct damage damage) {
+    if (damage_parse(error, &damage.block)) {
+        rocksdb_leaf_note(leaf, &damage);
     }
 }
 
@@ -623,7 +651,8 @@ void rocksdb_leaf_fail(struct rocksdb_leaf *leaf, char *text) {
         tell(leaf->failure, text);
     }
     pthread_mutex_unlock(&leaf->failure_mutex);
-    atomic_store(&leaf->failed, true);
+    const bool awaits_repair = damage_is_corruption(text) && rocksdb_leaf_is_damaged(leaf);
+    atomic_store(awaits_repair ? &leaf->must_reopen : &leaf->failed, true);
     rocksdb_free(text);
     journal_give_up(&leaf->journal);
 }

@@ -35,6 +35,8 @@ struct rocksdb_leaf_options {
     /* For a copy that must stay as it is: nothing is written or mended, no lock is taken, submit() must not be called.
      * What is damaged of its logs is passed over. */
     bool is_read_only;
+    uint64_t scrub_period_ms;  /* 0: no file scrub, and no spares (rocksdb/scrub/scrub.h) */
+    const char *constant_file; /* NULL, or a small file for the scrub to protect too, relative to the folder */
 };
 
 /* 64 MiB, 16, 2, 1000 ms, no. */

@@ -10,6 +10,7 @@
 #include "wire/troubles.h"
 #include "server/buffer_printf.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "rocksdb/scrub/scrub.h"
 #include "base/numbers.h"
 
 #include <stdio.h>
@@ -124,6 +125,8 @@ static void list_storage(const struct node *node, const struct figure_list *list
         figure_level(list, VIEW("gramme_storage_sync_us"), node_leaf_sync_delay_ns(node->leaf) / NS_PER_US);
         figure_count(list, VIEW("gramme_storage_memory_reads"), usage.memory_reads);
         figure_count(list, VIEW("gramme_storage_disk_reads"), usage.disk_reads);
+        figure_count(list, VIEW("gramme_storage_scrubbed_files"),
+                     rocksdb_leaf_scrubbed_files(node_leaf_engine(node->leaf)));
         figure_level(list, VIEW("gramme_storage_stalled"), usage.is_stalled ? 1 : 0);
     }
 }

@@ -3,12 +3,15 @@
 #include "base/ensure.h"
 #include "base/heap.h"
 #include "rocksdb/rocksdb_leaf.h"
+#include "rocksdb/scrub/scrub.h"
+#include "server/config/discovery.h"
 #include "server/folder.h"
 #include "server/log.h"
 #include "store/memory_engine.h"
 #include "server/clock.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +35,7 @@ struct node_leaf {
     struct memory_engine *memory[LIMIT_SHARDS];
     struct rocksdb_leaf_options options;
     uint32_t looks; /* calls of node_leaf_look() */
+    atomic_bool has_scrub_finding;
     int64_t opened_ms;
     enum node_leaf_state state_told;
 };
@@ -122,6 +126,8 @@ struct node_leaf *node_leaf_open(const struct config *config, uint32_t shard_cou
     ENSURE(leaf != NULL && shard_count <= LIMIT_SHARDS);
     leaf->shard_count = shard_count;
     leaf->options = options_within(config->memory_limit_bytes);
+    leaf->options.scrub_period_ms = (uint64_t)config->scrub_period_s * 1000;
+    leaf->options.constant_file = "../" DISCOVERY_GENERATION_FILE;
     leaf->opened_ms = clock_now_ms();
     for (uint32_t shard = 0; shard < shard_count; shard++) {
         leaf->wakers[shard] = (struct waker){wake, self, shard};
@@ -196,6 +202,26 @@ struct disk_space node_leaf_space(const struct node_leaf *leaf) {
     return leaf->rocksdb == NULL ? (struct disk_space){0} : rocksdb_leaf_space(leaf->rocksdb);
 }
 
+static void log_scrub_findings(struct node_leaf *leaf) {
+    struct scrub_finding finding;
+    while (rocksdb_leaf_take_finding(leaf->rocksdb, &finding)) {
+        atomic_store(&leaf->has_scrub_finding, true);
+        if (finding.is_repaired) {
+            log_event(CONFIG_LOG_WARNING, "data-repaired",
+                      "file=\"%s\" why=\"a damaged file was repaired; no record was lost\"", finding.file);
+        } else {
+            log_repeated(CONFIG_LOG_ERROR, "file-damaged", (struct log_subject){.kind = "file-damaged"},
+                         "file=\"%s\" why=\"%s\" meaning=\"the node cannot repair this file, and may lose data or fail "
+                         "at its next start\" do=\"replace the disk while the other replicas are healthy\"",
+                         finding.file, finding.error != 0 ? strerrordesc_np(finding.error) : "its contents are wrong");
+        }
+    }
+}
+
+bool node_leaf_has_found_damage(const struct node_leaf *leaf) {
+    return node_leaf_was_repaired(leaf) || atomic_load(&leaf->has_scrub_finding);
+}
+
 void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
     enum { LOOKS_PER_RECLAIM = 5 }; /* one second */
     if (leaf->rocksdb == NULL) {
@@ -203,6 +229,7 @@ void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
     }
     rocksdb_leaf_look_for_room(leaf->rocksdb, memory_is_short);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
+    log_scrub_findings(leaf);
     if (clock_now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
         rocksdb_leaf_resume_compactions(leaf->rocksdb);
     }
@@ -227,7 +254,7 @@ const char *node_leaf_wants_start(const struct node_leaf *leaf) {
     if (leaf->rocksdb == NULL) {
         return NULL;
     }
-    if (rocksdb_leaf_is_halted(leaf->rocksdb)) {
+    if (rocksdb_leaf_is_halted(leaf->rocksdb) && !node_leaf_is_damaged(leaf)) {
         return "the disk has space again, but RocksDB must be reopened before it writes";
     }
     bool is_early = node_leaf_was_repaired(leaf) && clock_now_ms() - leaf->opened_ms < START_AGAIN_MS;

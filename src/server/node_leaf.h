@@ -35,6 +35,8 @@ void node_leaf_give_up(struct node_leaf *leaf);
 
 /* Opening it has repaired a damaged file, with or without a loss. */
 bool node_leaf_was_repaired(const struct node_leaf *leaf);
+/* Also counts what the file scrub has found since. From any thread. */
+bool node_leaf_has_found_damage(const struct node_leaf *leaf);
 
 struct leaf_port *node_leaf_port(struct node_leaf *leaf, uint32_t shard);
 

@@ -28,6 +28,14 @@ foreach(source ${sources})
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
     endif()
+    if(name STREQUAL file_check)
+        set(engine ${CMAKE_SOURCE_DIR}/src/rocksdb)
+        target_sources(${target} PRIVATE ${engine}/crc32c.c ${engine}/scrub/file_check.c ${engine}/scrub/spare_format.c
+                                         ${engine}/space/file_keys.c)
+        target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
+        target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
+        target_link_libraries(${target} PRIVATE PkgConfig::lz4 PkgConfig::zstd Threads::Threads)
+    endif()
     if(name STREQUAL tls_names)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/tls/names.c)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
@@ -44,6 +52,7 @@ foreach(source ${sources})
     endif()
     if(name STREQUAL journal)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/rocksdb/generation.c
+                                         ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_correction.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/journal_frame.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/pace.c
                                          ${CMAKE_SOURCE_DIR}/src/rocksdb/patch_chain.c

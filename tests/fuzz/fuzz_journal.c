@@ -4,6 +4,7 @@
  * Random bytes never get past a checksum, so the first byte chooses: 0 reads the rest as it is; otherwise the rest is
  * cut into bodies, which are sealed as frames, and one byte of it all is changed. */
 #include "rocksdb/generation.h"
+#include "rocksdb/journal_correction.h"
 #include "rocksdb/journal_frame.h"
 #include "rocksdb/patch_chain.h"
 #include "store/patch.h"
@@ -13,7 +14,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-enum { SEED = 7, BODY_BYTES = 64 };
+enum { SEED = 7, BODY_BYTES = 64, CORRECTION_BYTES = 100000 };
 
 static void read_all(struct view file) {
     struct generation generation;
@@ -23,6 +24,7 @@ static void read_all(struct view file) {
     if (file.size > 0) {
         memcpy(generation.image, file.data, file.size);
     }
+    (void)journal_correct_bits(generation.image, file.size, SEED, CORRECTION_BYTES);
     struct view image = view_of(generation.image, file.size);
     while (journal_frame_find(image, at, SEED, &frame)) {
         size_t body_at = frame.at + JOURNAL_FRAME_BYTES;
@@ -75,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         return 0;
     }
     struct buffer file = {0};
+    buffer_append(&file, (uint8_t[JOURNAL_HEAD_BYTES]){0}, JOURNAL_HEAD_BYTES);
     for (size_t at = 0; at < rest.size; at += BODY_BYTES) {
         struct view body = view_slice(rest, at, rest.size - at < BODY_BYTES ? rest.size - at : BODY_BYTES);
         uint8_t *frame = buffer_reserve(&file, JOURNAL_FRAME_BYTES + body.size);

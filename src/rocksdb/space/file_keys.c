@@ -86,7 +86,7 @@ static bool read_blob_file(struct pass *pass) {
     return offset == pass->record_bytes;
 }
 
-static bool decompress(uint8_t method, struct view stored, struct buffer *block) {
+bool table_block_decompress(uint8_t method, struct view stored, struct buffer *block) {
     enum { METHOD_NONE = 0, METHOD_LZ4 = 4, METHOD_ZSTD = 7 };
     if (method == METHOD_NONE) {
         buffer_set(block, stored);
@@ -114,7 +114,7 @@ static bool read_block(struct pass *pass, struct extent extent, struct buffer *b
         return false;
     }
     const struct view raw = buffer_view(&pass->raw);
-    if (!decompress(raw.data[extent.bytes], view_truncated(raw, extent.bytes), block) ||
+    if (!table_block_decompress(raw.data[extent.bytes], view_truncated(raw, extent.bytes), block) ||
         buffer_size(block) < sizeof(uint32_t)) {
         return false;
     }

@@ -14,4 +14,7 @@ enum { FILE_KEYS_ALL = 0 };
  * several times. Returns false if the file cannot be read to its end, or is a table of another format than 5. */
 bool file_keys_read(int descriptor, bool is_blob, uint32_t samples, struct buffer *keys);
 
+/* Replaces the contents of `block`. Returns false if the method is unknown or the bytes are malformed. */
+bool table_block_decompress(uint8_t method, struct view stored, struct buffer *block);
+
 #endif

@@ -44,6 +44,7 @@ static void parse_line(struct store_files *files, const char *line, uint32_t *le
     } else if (view_starts_with(rest, VIEW(" "))) {
         file->id.number = number_after(line, " ");
         file->bytes = number_after(line, ":");
+        file->last_sequence = number_after(line, " .. ");
         file->level = *level;
         file->refers_to_blobs = strstr(line, "blob_file:") != NULL;
         take_key(&rest, &file->first_key);

@@ -12,6 +12,7 @@ struct store_file {
     uint64_t bytes;
     uint64_t garbage_bytes; /* 0 until garbage_estimate() */
     /* The rest describes only tables. */
+    uint64_t last_sequence;
     uint32_t level;
     bool refers_to_blobs;
     struct buffer first_key;

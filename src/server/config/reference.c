@@ -147,7 +147,8 @@ static const struct description storage[] = {
                                   "last saw from it, such as a restored disk snapshot. Keys that were deleted in the "
                                   "meantime can come back. Use it for one start, then remove the line."},
     {"exchange-period-ms", .text = "How often replicas compare their Merkle trees for anti-entropy."},
-    {"scrub-period-s", .text = "The node rereads all its data once in this period, to find damage on disk."},
+    {"scrub-period-s",
+     .text = "The node rereads all its records and files once in this period, to find damage on disk."},
     {0},
 };
 

@@ -133,7 +133,7 @@ static void check_resources(const struct loop *loop, const struct trend_sample *
     health_report_add_if(report, FINDING_CLIENTS_NEARLY_FULL,
                          is_nearly_full(atomic_load(&node->clients), node->max_clients));
     health_report_add_if(report, FINDING_DISK_DAMAGED,
-                         node_leaf_was_repaired(node->leaf) || sample->vitals[VITAL_DAMAGED_RECORDS] > 0);
+                         node_leaf_has_found_damage(node->leaf) || sample->vitals[VITAL_DAMAGED_RECORDS] > 0);
 }
 
 static void log_changes(struct self_check *check, const struct health_report *report) {

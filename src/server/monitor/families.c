@@ -83,6 +83,7 @@ static const struct {
     {"gramme_collection_nodes_read", NULL, "Tree nodes of large collections that were read"},
     {"gramme_collection_nodes_awaited", NULL, "Tree nodes of large collections that had to come from the disk"},
     {"gramme_collection_nodes_written", NULL, "Tree nodes of large collections that were written or deleted"},
+    {"gramme_storage_scrubbed_files", NULL, "Files that the scrub has read from the disk"},
     {"gramme_records_damaged", NULL, "Damaged records that this node has to restore from other replicas"},
     /* The node as a whole. */
     {"gramme_health_ready", "gramme_ready", "1 if the node has contacted the other members and serves clients"},

@@ -134,6 +134,8 @@ def test_a_node_starts_with_a_table_that_cannot_be_opened():
         node.stop()
         for table in files(node, ".sst"):  # those of the metadata too
             flip(table, os.path.getsize(table) - 1)
+        for spare in files(node, ".spare"):
+            os.remove(spare)
         node.start()
         wait_until(lambda: lost(node), "the node reports the loss")
         assert "cannot be opened" in lost(node)[0], lost(node)
@@ -169,12 +171,48 @@ def test_a_wrong_length_in_the_journal_takes_one_record():
         node.kill()
         journal = files(node, ".journal")[-1]
         written = frames(journal)
-        flip(journal, written[len(written) * 2 // 3] + 9, 0x80)
+        flip(journal, written[len(written) * 2 // 3] + 9, 0xc0)  # one flipped bit would be corrected
         node.start()
         wait_until(node.is_ready, "it is ready")
         left = replies(node, [encode("GET", f"key{number}") for number in range(100)])
         assert left.count(None) <= 2, f"{left.count(None)} of 100 fsynced records are gone"
         assert os.path.basename(journal) in lost(node)[0], lost(node)
+
+
+def test_a_damaged_block_stops_only_its_partitions():
+    with Cluster(3, settings={"partitions": 64, **SETTINGS}) as cluster:
+        node, other, absent = cluster.nodes
+        write(node, 3000)
+        wait_until(lambda: all(map(is_whole, cluster.nodes)), "all are in sync")
+        absent.kill()
+        damage_a_table(node)
+        node.start()
+        wait_until(lambda: lost(node), "the node has repaired its table")
+
+        def served():
+            return replies(other, [encode("GET", f"absent{number}") for number in range(1000)]).count(None)
+
+        wait_until(lambda: served() > 900, "the intact partitions are served")
+        assert served() < 1000, "a missing key of a damaged partition may be a lost one"
+
+
+def test_the_scrub_repairs_an_index_and_the_manifest_without_a_restart():
+    with Cluster(1, settings={"scrub-period-s": 1, **ALONE}) as cluster:
+        node = cluster.nodes[0]
+        write(node, 1000)
+        node.stop()
+        node.start()
+        cluster.wait_ready()
+        table = files(node, ".sst")[-1]
+        flip(table, os.path.getsize(table) - 1300)
+        flip(next(path for path in files(node, "") if "MANIFEST" in path), 20)
+        wait_until(lambda: node.log_text().count("event=data-repaired") == 2, "the scrub has repaired both")
+        node.kill()
+        for spare in files(node, ".spare"):
+            os.remove(spare)
+        node.start()
+        wait_until(lambda: read_all(node, 1000), "the node serves")
+        assert None not in read_all(node, 1000) and "event=starting-again" not in node.log_text()
 
 
 def test_a_stop_while_it_starts_again_is_a_stop():

@@ -115,7 +115,7 @@ static void overwrite(const char *path, size_t at, size_t bytes, int with) {
     for (size_t i = 0; i < bytes; i++) {
         uint8_t byte = 0;
         assert_int_equal(pread(file, &byte, 1, (off_t)(at + i)), 1);
-        byte = with < 0 ? byte ^ 0x10 : (uint8_t)with;
+        byte = with < 0 ? byte ^ 0x30 : (uint8_t)with; /* one flipped bit would be corrected */
         assert_int_equal(pwrite(file, &byte, 1, (off_t)(at + i)), 1);
     }
     close(file);

@@ -135,7 +135,7 @@ static void assert_doubt_covers_losses(struct rocksdb_leaf *leaf) {
     }
 }
 
-/* Every table is read and written anew; the status of a write afterwards: a compaction that failed has stopped them. */
+/* Rewrites every table. Even a compaction that meets damage must leave the WAL working. */
 static enum leaf_status compact(struct rocksdb_leaf *leaf) {
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
     rocksdb_compactoptions_set_bottommost_level_compaction(options, FORCED);
@@ -143,10 +143,10 @@ static enum leaf_status compact(struct rocksdb_leaf *leaf) {
     rocksdb_compactoptions_destroy(options);
     rocksdb_leaf_look_for_errors(leaf);
     struct leaf_port *port = rocksdb_leaf_open_port(leaf, NULL, NULL);
-    leaf_put(port, VIEW("any"), VIEW("value"), DURABILITY_SYNC, 1);
-    enum leaf_status status = leaf_await(port).status;
+    leaf_put(port, VIEW("\xff\x01"), VIEW("value"), DURABILITY_SYNC, 1);
+    assert_int_equal(leaf_await(port).status, LEAF_DONE);
     rocksdb_leaf_close_port(port);
-    return status;
+    return rocksdb_leaf_is_damaged(leaf) ? LEAF_FAILED : LEAF_DONE;
 }
 
 /* Reading meets the damage; closed and opened again it is mended. */
@@ -213,7 +213,7 @@ static void a_large_value_goes_alone(void **state) {
     is_mended(&folder, 1);
 }
 
-/* Found by a compaction, not by a reader: the store fails, and the next start knows why. */
+/* Found by a compaction, not by a reader: the store still closes cleanly, and the next start repairs it. */
 static void a_compaction_that_fails_is_mended(void **state) {
     (void)state;
     struct folder folder;
@@ -226,7 +226,8 @@ static void a_compaction_that_fails_is_mended(void **state) {
     struct rocksdb_leaf *leaf = leaf_open(&folder);
     assert_int_equal(compact(leaf), LEAF_FAILED);
     assert_true(rocksdb_leaf_is_damaged(leaf));
-    assert_false(rocksdb_leaf_close(leaf));
+    rocksdb_leaf_give_up(leaf);
+    assert_true(rocksdb_leaf_close(leaf));
     leaf = leaf_open(&folder);
     assert_int_equal(rocksdb_leaf_recovery(leaf), ROCKSDB_LEAF_MENDED);
     assert_int_equal(count_all(leaf, &count), LEAF_DONE);
@@ -386,7 +387,8 @@ static void a_write_to_a_damaged_block_survives_in_the_journal(void **state) {
         number++;
     }
     write_record(leaf, number);
-    assert_false(rocksdb_leaf_close(leaf));
+    rocksdb_leaf_give_up(leaf);
+    assert_true(rocksdb_leaf_close(leaf));
     assert_in_range(repair_and_count(&folder), RECORDS - 100, RECORDS - 1);
     leaf = leaf_open(&folder);
     assert_int_equal(read_one(leaf, LEAF_OBJECTS, key_of(number, key)), LEAF_DONE);
