@@ -22,15 +22,16 @@ static void wait_for(const char *path) {
     }
 }
 
+/* The node defines open() itself, in terms of openat() (rocksdb/file_calls.h). */
 #define OPEN(name)                                                                                                     \
-    int name(const char *path, int flags, ...) {                                                                       \
+    int name(int folder, const char *path, int flags, ...) {                                                           \
         va_list arguments;                                                                                             \
         va_start(arguments, flags);                                                                                    \
         mode_t mode = (flags & (O_CREAT | O_TMPFILE)) != 0 ? va_arg(arguments, mode_t) : 0;                            \
         va_end(arguments);                                                                                             \
         wait_for(path);                                                                                                \
-        return ((__typeof__(&name))dlsym(RTLD_NEXT, #name))(path, flags, mode);                                        \
+        return ((__typeof__(&name))dlsym(RTLD_NEXT, #name))(folder, path, flags, mode);                                \
     }
 
-OPEN(open)
-OPEN(open64)
+OPEN(openat)
+OPEN(openat64)
