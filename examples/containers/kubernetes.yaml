@@ -16,7 +16,9 @@ spec:
     spec:
       serviceAccountName: gramme
       enableServiceLinks: false # they would add variables that start with GRAMME_
-      terminationGracePeriodSeconds: 7200 # only a pod that hands off its data takes more than seconds
+      # A stop takes seconds, unless the stop hook hands off the pod's data, or holds a rollout back because another
+      # replica is sick. Kubernetes stops the pod regardless after this time, which is 30 days.
+      terminationGracePeriodSeconds: 2592000
       securityContext:
         runAsNonRoot: true
         runAsUser: 7001
@@ -73,6 +75,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60 # for a node that hangs
           readinessProbe:
             httpGet: {path: /health/serving, port: http}
             periodSeconds: 2

@@ -5,7 +5,7 @@
 #       - job_name: gramme
 #         static_configs: [{targets: ["10.0.0.1:8001", "10.0.0.2:8001", "10.0.0.3:8001"]}]
 #
-# Severity `page` means that clients are affected. `ticket` means that they are not yet: look during working hours.
+# Severity `page` means that clients are affected, or will be within hours. A `ticket` can wait for working hours.
 #
 # The nodes judge the cluster's health themselves. gramme_finding lists the same findings as 'gramme cluster check' and
 # the status page, so most of these rules need no thresholds of their own.
@@ -75,6 +75,18 @@ groups:
         annotations:
           summary: "{{ or $labels.member $labels.job }}: {{ $labels.name }}"
           description: "'gramme cluster check' explains the problem and what to do."
+
+      # The second condition ignores a single drop, such as a restore. It compares minimums, because compactions make the
+      # room rise and fall.
+      - alert: GrammeDiskFilling
+        expr: >
+          predict_linear(gramme_disk_room_bytes[1h], 6 * 3600) < 0
+          and min_over_time(gramme_disk_room_bytes[15m]) < 0.99 * min_over_time(gramme_disk_room_bytes[15m] offset 15m)
+        for: 20m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} will refuse writes within six hours, because its disk is filling"
+          description: "Its status page shows what uses the space. Bring back absent members, delete data, or grow the disk."
 
       # A new leader inherits the transaction and counts from zero, so the rule looks at all nodes and bridges the gap.
       - alert: GrammeTransactionsStuck

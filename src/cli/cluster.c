@@ -50,7 +50,8 @@ struct subcommand {
     int (*run)(const struct cluster_call *call);
     int (*check)(const struct cluster_call *call); /* of the words, before connecting; may be NULL */
     enum cluster_among among;                      /* where the first word names a node; 0: it names none */
-    bool waits;                                    /* takes --timeout and --local */
+    bool waits;                                    /* takes --timeout */
+    bool may_be_local;                             /* takes --local */
     bool may_be_of_dead;                           /* takes --dead */
     bool needs_confirmation;                       /* takes --confirm */
     bool may_be_of_lost;                           /* takes --lost, and then --confirm */
@@ -88,7 +89,8 @@ static const struct subcommand subcommands[] = {
     {.name = "abort", .run = cluster_abort},
     {.name = "drain", .run = cluster_drain},
     {.name = "watch", .run = cluster_watch},
-    {.name = "wait-healthy", .run = run_wait_healthy, .waits = true},
+    {.name = "wait-healthy", .run = run_wait_healthy, .waits = true, .may_be_local = true},
+    {.name = "safe-to-stop", .run = cluster_safe_to_stop, .waits = true},
 };
 
 enum { SUBCOMMAND_COUNT = sizeof(subcommands) / sizeof(subcommands[0]) };
@@ -173,9 +175,10 @@ static int run_cluster(const struct command *command, int argc, char **argv) {
         return code;
     }
     if (options[0].value != NULL && !subcommand->waits) {
-        return command_usage_error(command, "--timeout can only be used with 'wait-healthy', not with '%s'", words[0]);
+        return command_usage_error(
+            command, "--timeout can only be used with 'wait-healthy' and 'safe-to-stop', not with '%s'", words[0]);
     }
-    if (call.is_local && !subcommand->waits) {
+    if (call.is_local && !subcommand->may_be_local) {
         return command_usage_error(command, "--local can only be used with 'wait-healthy', not with '%s'", words[0]);
     }
     if (call.is_lost && !subcommand->may_be_of_lost) {
@@ -211,6 +214,7 @@ __extension__ const struct command command_cluster = {
                  "       gramme cluster remove-lost [--confirm DIGEST] [--json] [HOST:PORT]\n"
                  "       gramme cluster drain | acknowledge-loss [--json] [HOST:PORT]\n"
                  "       gramme cluster finish-upgrade [--json] [HOST:PORT]\n"
+                 "       gramme cluster safe-to-stop [--timeout S] [--json] [HOST:PORT]\n"
                  "       gramme cluster wait-healthy [--timeout S] [--local] [--json] [HOST:PORT]",
     .summary = "show the cluster's health, and add or remove members",
     .help = "HOST:PORT is the client address of any member. The default is the node that the\n"
@@ -227,7 +231,11 @@ __extension__ const struct command command_cluster = {
             "                    settings, and whether it agrees on the membership\n"
             "  ring              draw how the partitions are spread over the members; with\n"
             "                    --json, list the replicas of each partition\n"
-            "  wait-healthy      wait until it is safe to stop a node: all members are ready\n"
+            "  safe-to-stop      wait until the node at HOST:PORT can be stopped without\n"
+            "                    costing a partition its quorum. Replicas that are down,\n"
+            "                    full, failed, impaired or catching up do not count.\n"
+            "                    After --timeout seconds (default 60), fail and show why.\n"
+            "  wait-healthy      wait until the cluster is in sync: all members are ready\n"
             "                    and reach each other, no hints are waiting, and each has\n"
             "                    compared its data with the other replicas since it started.\n"
             "                    After --timeout seconds (default 60), fail and show why.\n"

@@ -30,6 +30,8 @@ int cluster_acknowledge_loss(const struct cluster_call *call);
 int cluster_finish_upgrade(const struct cluster_call *call);
 /* cluster_drain.c */
 int cluster_drain(const struct cluster_call *call);
+/* cluster_safe_to_stop.c */
+int cluster_safe_to_stop(const struct cluster_call *call);
 /* cluster_plan.c */
 int cluster_plan(const struct cluster_call *call);
 /* cluster_change.c */

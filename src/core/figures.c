@@ -1,6 +1,7 @@
 /* A shard's metrics, and its description of the members. */
 #include "core/api.h"
 
+#include "admin/ailments.h"
 #include "consensus/leader.h"
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"
@@ -73,6 +74,7 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);
     }
+    ailments_figures(shard, list);
     figure_most(list, VIEW("gramme_keyspaces_switching"), count_switching(shard->options.keyspaces));
     figure_most(list, VIEW("gramme_shards"), shard->options.shard_count);
     figure_least(list, VIEW("gramme_started_clean"), shard->options.was_clean ? 1 : 0);

@@ -761,6 +761,7 @@ void rocksdb_leaf_statistics(struct rocksdb_leaf *leaf, struct rocksdb_leaf_stat
         .batches = atomic_load_explicit(&leaf->batches, memory_order_relaxed),
         .groups = atomic_load_explicit(&leaf->groups, memory_order_relaxed),
         .syncs = atomic_load_explicit(&leaf->syncs, memory_order_relaxed),
+        .open_snapshots = atomic_load(&leaf->snapshots.open_count),
         .memory_reads = atomic_load_explicit(&leaf->memory_reads, memory_order_relaxed),
         .disk_reads = atomic_load_explicit(&leaf->disk_reads, memory_order_relaxed),
         .memtable_bytes =

@@ -80,6 +80,7 @@ struct rocksdb_leaf_statistics {
     uint64_t batches; /* that shards submitted */
     uint64_t groups;  /* that they were written in */
     uint64_t syncs;
+    uint64_t open_snapshots;
     uint64_t memory_reads; /* answered on the shard's thread */
     uint64_t disk_reads;   /* handed to a reader */
     uint64_t memtable_bytes;

@@ -114,12 +114,13 @@ static void list_storage(const struct node *node, const struct figure_list *list
     figure_level(list, VIEW("gramme_storage_buffer_bytes"), store.buffer_bytes);
     figure_level(list, VIEW("gramme_storage_buffer_records"), store.buffer_records);
     figure_level(list, VIEW("gramme_storage_dirty_records"), store.dirty_records);
-    self_check_list(node->self_check, list);
     if (node_leaf_engine(node->leaf) != NULL) {
         struct rocksdb_leaf_statistics usage;
         rocksdb_leaf_statistics(node_leaf_engine(node->leaf), &usage);
+        self_check_list(node->self_check, usage.open_snapshots > 0, list);
         figure_level(list, VIEW("gramme_storage_memory_bytes"), usage.memtable_bytes + usage.table_reader_bytes);
         figure_level(list, VIEW("gramme_storage_file_bytes"), usage.file_bytes);
+        figure_level(list, VIEW("gramme_storage_snapshots"), usage.open_snapshots);
         figure_count(list, VIEW("gramme_storage_groups"), usage.groups);
         figure_count(list, VIEW("gramme_storage_syncs"), usage.syncs);
         figure_level(list, VIEW("gramme_storage_sync_us"), node_leaf_sync_delay_ns(node->leaf) / NS_PER_US);

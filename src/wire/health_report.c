@@ -11,7 +11,7 @@ void health_report_add(struct health_report *report, struct health_entry entry) 
     size_t peer_size = node_id_equal(entry.peer, (struct node_id){{0}}) ? 0 : sizeof(entry.peer.bytes);
     size_t detail_size = entry.detail.size < HEALTH_DETAIL_BYTES_MAX ? entry.detail.size : HEALTH_DETAIL_BYTES_MAX;
     size_t size = ENTRY_OVERHEAD_BYTES + peer_size + detail_size;
-    if (report->entries_size + size > sizeof(report->entries)) {
+    if (report->entries_size + size > HEALTH_ENTRIES_ADDED_BYTES_MAX) {
         return;
     }
     uint8_t *at = report->entries + report->entries_size;

@@ -8,6 +8,8 @@
 #include "wire/finding.h"
 
 enum { HEALTH_ENTRIES_BYTES_MAX = 352, HEALTH_DETAIL_BYTES_MAX = 63 };
+/* This release adds less than it accepts, so that the largest record still fits into gossip with its tagged fields. */
+enum { HEALTH_ENTRIES_ADDED_BYTES_MAX = 336 };
 
 struct health_report {
     /* Hashes of what should be equal on all nodes; 0 if there is nothing to compare. */

@@ -40,6 +40,7 @@ enum record_tag {
     RECORD_MAJORITY_LOSS = 1,
     RECORD_IS_CATCHING_UP = 2,
     RECORD_COPIED_MIB = 3,
+    RECORD_IS_BEHIND = 4,
     RECORD_TABLES_SPARED_MS = 7,
 };
 
@@ -56,7 +57,8 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     write_u64(buffer, record->condition.secret);
     write_u64(buffer, record->condition.secret_before);
     bool has_majorities = record->condition.majority_loss.found_ms != 0 || record->condition.is_catching_up;
-    bool has_health = has_majorities || report->copied_mib != 0 || !health_report_is_empty(&record->health);
+    bool has_health = has_majorities || report->copied_mib != 0 || record->condition.is_behind ||
+                      !health_report_is_empty(&record->health);
     if (has_health || record->condition.hints != 0 || record->condition.loss.found_ms != 0) {
         write_varint(buffer, record->condition.hints);
         loss_report_encode(buffer, record->condition.loss);
@@ -76,6 +78,9 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
     }
     if (report->copied_mib != 0) {
         tagged_write_number(buffer, RECORD_COPIED_MIB, report->copied_mib);
+    }
+    if (record->condition.is_behind) {
+        tagged_write_number(buffer, RECORD_IS_BEHIND, 1);
     }
 }
 
@@ -99,6 +104,7 @@ static void read_condition(struct reader *reader, struct member_record *record) 
             condition->tables_spared_ms = spared_ms <= condition->majority_loss.found_ms ? spared_ms : 0;
             condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
             record->report.copied_mib = (uint32_t)tagged_number(fields, RECORD_COPIED_MIB);
+            condition->is_behind = tagged_number(fields, RECORD_IS_BEHIND) != 0;
         }
     }
 }

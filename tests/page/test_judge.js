@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import {duration, judge, memberState} from '../../src/server/monitor/page/judge.js';
 import {History, percentile} from '../../src/server/monitor/page/history.js';
 import {copiesOf, marksOf} from '../../src/server/monitor/page/ring.js';
+import {spaceObstacles} from '../../src/server/monitor/page/space.js';
 
 /**
  * @param {string} name
@@ -38,6 +39,12 @@ function clusterOf(count, missing = []) {
 const tests = {
     'all is well'() {
         assert.deepEqual(judge(clusterOf(3), 0), {tone: 'well', sentence: 'Clients are served.', advice: []});
+    },
+    'each obstacle to freeing space is named'() {
+        assert.deepEqual(spaceObstacles(clusterOf(3)), []);
+        const figures = {gramme_purge_blocked_by_change: 1, gramme_expired_kept_reason: 6, gramme_storage_snapshots: 1};
+        assert.match(spaceObstacles({...clusterOf(3, [2]), figures}).join(' '),
+            /10.0.0.3:7001 is back .* membership change .* another region .* snapshot/);
     },
     'degraded is not down'() {
         const state = clusterOf(3, [2]);

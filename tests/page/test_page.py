@@ -120,6 +120,7 @@ def test_a_phone_shows_the_disk_and_an_outage():
             return page.run(f"return document.querySelector('#rate-chart .{name}').getAttribute('d') ?? ''").count("M")
         wait_until(lambda: shapes("line") > 0, "the chart has begun")
         assert "Free disk space" in page.text("#facts") and "% full" in page.text("#members .disk")
+        assert "Room for writes" in page.text("#space") and "NaN" not in page.text("#space")
         node.kill()
         wait_until(lambda: shapes("outage") > 0, "the outage is shown while it lasts")
         node.start()

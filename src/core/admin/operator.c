@@ -14,6 +14,7 @@
 #include "members/region_reports.h"
 #include "members/roster.h"
 #include "admin/stage.h"
+#include "admin/stop_check.h"
 #include "members/troubles.h"
 #include "members/users.h"
 #include "shared/shard_state.h"
@@ -250,6 +251,15 @@ static void add_staged(const struct shard *shard, struct json *json) {
     json_end(json, ']');
 }
 
+static void add_stop_verdict(const struct shard *shard, struct json *json) {
+    const struct stop_verdict verdict = stop_check(shard);
+    struct buffer reason = {0};
+    stop_check_explain(shard, verdict, &reason);
+    json_bool(json, VIEW("safe-to-stop"), verdict.partitions == 0);
+    json_text(json, VIEW("stop-reason"), buffer_view(&reason));
+    buffer_release(&reason);
+}
+
 void members_describe(const struct shard *shard, struct buffer *text) {
     struct member_index waited;
     struct digest ring = ring_digest(shard->ring);
@@ -269,6 +279,7 @@ void members_describe(const struct shard *shard, struct buffer *text) {
         add_id(json, "waits-for", ring_member(shard->ring, waited)->id);
     }
     add_id(json, "self", ring_member(shard->ring, shard->self)->id);
+    add_stop_verdict(shard, json);
     add_staged(shard, json);
     if (ring_has_regions(shard->ring)) {
         add_region_of(shard, json, shard->self);

@@ -69,6 +69,10 @@ void troubles_tell_hints(struct shard *shard, uint64_t hints) {
     shard->records->of[shard->self.value].condition.hints = hints < UINT32_MAX ? hints : UINT32_MAX;
 }
 
+void troubles_set_behind(struct shard *shard, bool is_behind) {
+    shard->records->of[shard->self.value].condition.is_behind = is_behind;
+}
+
 uint64_t troubles_of(const struct shard *shard, struct member_index member) {
     if (!member_index_equal(member, shard->self) && !peer_is_alive(shard, member)) {
         return 0; /* what it told last may be long over */

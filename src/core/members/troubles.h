@@ -17,6 +17,8 @@ uint64_t troubles_secret_mark(const struct cluster_id *cluster, const struct sec
 void troubles_tell(struct shard *shard, uint64_t found);
 /* First shard: how many hints all shards of the node hold. */
 void troubles_tell_hints(struct shard *shard, uint64_t hints);
+/* First shard: whether any shard of the node is catching up. */
+void troubles_set_behind(struct shard *shard, bool is_behind);
 /* First shard: all of a member, this one included; 0 of one that does not tell. */
 uint64_t troubles_of(const struct shard *shard, struct member_index member);
 /* First shard: the troubles in the member's latest record, even if this node cannot reach the member. */

@@ -30,6 +30,15 @@ static void close_snapshot(struct store_snapshot **place) {
     *place = NULL;
 }
 
+static void unlock(struct snapshots *snapshots) {
+    uint32_t count = 0;
+    for (size_t i = 0; i < SNAPSHOTS_MAX; i++) {
+        count += snapshots->open[i] != NULL ? 1 : 0;
+    }
+    atomic_store(&snapshots->open_count, count);
+    pthread_mutex_unlock(&snapshots->mutex);
+}
+
 void snapshots_init(struct snapshots *snapshots) {
     *snapshots = (struct snapshots){.mutex = PTHREAD_MUTEX_INITIALIZER};
 }
@@ -51,7 +60,7 @@ void snapshots_close_idle(struct snapshots *snapshots) {
             close_snapshot(&snapshots->open[i]);
         }
     }
-    pthread_mutex_unlock(&snapshots->mutex);
+    unlock(snapshots);
 }
 
 /* The place of the snapshot with that id, or else an empty place, or else that of the least recently used one. */
@@ -131,6 +140,6 @@ bool snapshots_serve(struct rocksdb_leaf *leaf, const struct snapshot_request *r
     pthread_mutex_lock(&leaf->snapshots.mutex);
     const char *error = serve(leaf, request, reply);
     (void)snprintf(ret_error, ROCKSDB_LEAF_TEXT_BYTES, "%s", error != NULL ? error : "");
-    pthread_mutex_unlock(&leaf->snapshots.mutex);
+    unlock(&leaf->snapshots);
     return error == NULL;
 }

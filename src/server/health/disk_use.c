@@ -40,9 +40,13 @@ uint32_t disk_use_percent(struct disk_use use) {
     return use.total_bytes == 0 ? 0 : 100 - (uint32_t)(100.0 * (double)use.free_bytes / (double)use.total_bytes);
 }
 
-/* The percentage alone would warn about a small database on a large shared disk that has ample room for it. */
-bool disk_use_is_nearly_full(struct disk_use use) {
+/* The percentage alone would warn about a small database on a large shared disk that has ample room for it. It would
+ * also come too late for a small disk, where the reserves can begin before that percentage. */
+bool disk_use_is_nearly_full(struct disk_use use, enum space_level level) {
     const uint64_t ample_bytes = UINT64_C(2) << 30;
+    if (level >= SPACE_LOW) {
+        return true;
+    }
     return disk_use_percent(use) > NEARLY_FULL_PERCENT &&
            (use.free_bytes < ample_bytes || use.free_bytes < use.data_bytes / 2);
 }

@@ -2,6 +2,8 @@
 #ifndef GRAMME_SERVER_HEALTH_DISK_USE_H
 #define GRAMME_SERVER_HEALTH_DISK_USE_H
 
+#include "base/disk_space.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -15,6 +17,6 @@ struct disk_use {
 struct disk_use disk_use_measure(const char *data_folder);
 /* Rounded up, as in df. */
 uint32_t disk_use_percent(struct disk_use use);
-bool disk_use_is_nearly_full(struct disk_use use);
+bool disk_use_is_nearly_full(struct disk_use use, enum space_level level);
 
 #endif

@@ -1,9 +1,13 @@
 #include "server/health/self_check.h"
 
+#include "admin/ailments.h"
+#include "admin/stop_check.h"
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "links/link_health.h"
 #include "members/advance.h"
 #include "members/member_records.h"
+#include "members/troubles.h"
 #include "server/certificates.h"
 #include "server/clock.h"
 #include "server/health/config_watch.h"
@@ -35,6 +39,7 @@ struct self_check {
     struct config_watch *config;
     int64_t polled_ms;
     struct shard_progress shards[LIMIT_SHARDS];
+    _Atomic uint8_t stop_obstacle;
 
     /* Only the first loop uses these. */
     struct trends trends;
@@ -51,6 +56,7 @@ _Static_assert(FINDING_KIND_COUNT <= 64, "logged_kinds has a bit for each kind")
 struct self_check *self_check_new(struct node *node, struct view users) {
     struct self_check *check = heap_take_zeroed(sizeof(*check));
     check->node = node;
+    check->stop_obstacle = AILMENT_UNREACHABLE;
     check->config = config_watch_new(node->config, users, node->started_at);
     check->users_hash = hash64(users, 0) | 1;
     pthread_mutex_init(&check->mutex, NULL);
@@ -76,7 +82,8 @@ void self_check_poll(struct self_check *check) {
     bool has_disk = node->config->storage != CONFIG_STORAGE_MEMORY;
     struct disk_use disk = has_disk ? disk_use_measure(node->config->data) : (struct disk_use){0};
     struct health_report report = {.disk_percent = disk_use_percent(disk)};
-    if (disk_use_is_nearly_full(disk) && node_leaf_state(node->leaf) != NODE_LEAF_FULL) {
+    if (disk_use_is_nearly_full(disk, node_leaf_space(node->leaf).level) &&
+        node_leaf_state(node->leaf) != NODE_LEAF_FULL) {
         char percent[16];
         (void)snprintf(percent, sizeof(percent), "%u", report.disk_percent);
         health_report_add(&report,
@@ -91,7 +98,7 @@ void self_check_poll(struct self_check *check) {
     pthread_mutex_unlock(&check->mutex);
 }
 
-void self_check_list(struct self_check *check, const struct figure_list *list) {
+void self_check_list(struct self_check *check, bool has_snapshots, const struct figure_list *list) {
     pthread_mutex_lock(&check->mutex);
     struct disk_use disk = check->disk;
     pthread_mutex_unlock(&check->mutex);
@@ -100,6 +107,20 @@ void self_check_list(struct self_check *check, const struct figure_list *list) {
         figure_level(list, VIEW("gramme_disk_free_bytes"), disk.free_bytes);
         figure_level(list, VIEW("gramme_disk_data_bytes"), disk.data_bytes);
     }
+    const struct disk_space space = node_leaf_space(check->node->leaf);
+    if (space.total_bytes > 0) {
+        const uint64_t live_bytes = space.data_bytes - min_u64(space.garbage_bytes, space.data_bytes);
+        /* The engine does not count the old files that only a snapshot keeps. */
+        const uint64_t all_bytes = max_u64(space.data_bytes, has_snapshots ? disk.data_bytes : 0);
+        figure_level(list, VIEW("gramme_disk_live_bytes"), live_bytes);
+        figure_level(list, VIEW("gramme_disk_garbage_bytes"), all_bytes - live_bytes);
+        figure_level(list, VIEW("gramme_disk_room_bytes"), disk_space_until(&space, SPACE_FULL));
+        figure_level(list, VIEW("gramme_disk_level"), space.level);
+    }
+}
+
+uint8_t self_check_stop_obstacle(const struct self_check *check) {
+    return atomic_load(&check->stop_obstacle);
 }
 
 static struct trend_sample take_sample(struct self_check *check, const struct loop *loop, uint64_t now_ms) {
@@ -171,6 +192,7 @@ static void make_report(struct self_check *check, struct loop *loop, uint64_t no
     config_watch_check(check->config, &cluster, &report);
     link_health_check(loop->shard, &report);
     log_changes(check, &report);
+    troubles_set_behind(loop->shard, sample.is_catching_up);
     records_set_health(loop->shard, &report);
     advance_report_soon(loop->shard);
 }
@@ -187,5 +209,8 @@ void self_check_tick(struct self_check *check, struct loop *loop) {
     uint64_t now_ms = (uint64_t)clock_now_ms();
     if (loop->index == 0 && now_ms >= check->trends.previous.at_ms + CHECK_MS) {
         make_report(check, loop, now_ms);
+    }
+    if (loop->index == 0) {
+        atomic_store(&check->stop_obstacle, stop_check(loop->shard).ailments);
     }
 }

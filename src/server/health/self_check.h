@@ -17,7 +17,9 @@ void self_check_free(struct self_check *check); /* accepts NULL */
 void self_check_poll(struct self_check *check);
 /* Call on every loop's thread, each HOUSEKEEPING_MS. */
 void self_check_tick(struct self_check *check, struct loop *loop);
+/* The ailments (admin/ailments.h) of a replica that make it unsafe to stop this node, or 0. Any thread may call it. */
+uint8_t self_check_stop_obstacle(const struct self_check *check);
 /* Lists the use of the disk. Any thread may call it. */
-void self_check_list(struct self_check *check, const struct figure_list *list);
+void self_check_list(struct self_check *check, bool has_snapshots, const struct figure_list *list);
 
 #endif

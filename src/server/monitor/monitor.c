@@ -2,12 +2,14 @@
 #include "server/host_names.h"
 #include "server/monitor/monitor.h"
 
+#include "admin/ailments.h"
 #include "http/exposition.h"
 #include "http/fields.h"
 #include "server/acceptor.h"
 #include "http/json.h"
 #include "server/clock.h"
 #include "server/discovery/founding.h"
+#include "server/health/self_check.h"
 #include "server/monitor/metrics.h"
 #include "server/monitor/pages.h"
 #include "server/monitor/state.h"
@@ -176,6 +178,21 @@ static void hear_admission(struct monitor *monitor, struct visitor *visitor) {
 
 /* ---- requests ---- */
 
+/* The route needs no login, so the answer names no member. */
+static void answer_safe_to_stop(const struct node *node, struct visitor *visitor) {
+    if (!serves(node)) {
+        say(visitor, 503, "The node is starting or stopping, and has no verdict.\n");
+        return;
+    }
+    const uint8_t ailments = self_check_stop_obstacle(node->self_check);
+    char text[256] = "ok\n";
+    if (ailments != 0) {
+        (void)snprintf(text, sizeof(text), "It is not safe to stop the node, because another replica %s.\n",
+                       ailments_text(ailments));
+    }
+    say(visitor, ailments != 0 ? 503 : 200, text);
+}
+
 /* False: it is about something else. */
 static bool answer_health(struct monitor *monitor, struct visitor *visitor) {
     const bool needs_quorums = view_equal(visitor->request.path, VIEW("/health/serving"));
@@ -217,6 +234,8 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
     }
     if (request->method == HTTP_OTHER_METHOD) {
         say(visitor, 405, "This port is read-only. Use GET or HEAD.\n");
+    } else if (view_equal(request->path, VIEW("/health/safe-to-stop"))) {
+        answer_safe_to_stop(node, visitor);
     } else if (answer_health(monitor, visitor)) {
         return;
     } else if (must_speak_tls(node, visitor)) {
@@ -225,7 +244,8 @@ static void take_request(struct monitor *monitor, struct visitor *visitor) {
         say(visitor, 421,
             "This node does not answer to that host name. Use its address, or set the name with 'listen-http'.\n");
     } else if (!is_document && page == NULL) {
-        say(visitor, 404, "Not found. Try /, /metrics, /health/live, /health/ready or /health/serving.\n");
+        say(visitor, 404,
+            "Not found. Try /, /metrics, /health/live, /health/ready, /health/serving or /health/safe-to-stop.\n");
     } else if (page != NULL && (!is_document || !serves(node))) {
         answer_page(visitor, page); /* nothing in it is secret: what it shows, it asks for */
     } else if (!serves(node)) {

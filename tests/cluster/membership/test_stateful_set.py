@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from harness import BINARY, ReplyError, eventually, run_tests
 from support.stateful_set import DOMAIN, SECONDS, StatefulSet, run_in_namespaces
@@ -86,6 +87,20 @@ def test_no_acknowledged_write_is_lost_in_the_life_of_a_stateful_set():
         lost = [number for number, value in zip(writer.acknowledged, values, strict=True) if value != b"%d" % number]
         assert not lost, f"{len(lost)} of {len(values)} keys are lost"
         print(f"{len(values)} acknowledged writes")
+
+
+def test_a_rollout_waits_for_a_missing_pod():
+    with ThreadPoolExecutor() as kubelet, StatefulSet(**SMALL) as pods:
+        pods.scale(3)
+        pods.delete(0)
+        reads = pods.scale_reads
+        stop = kubelet.submit(pods.pods[2].stop)
+        eventually(lambda: stop.done() or pods.scale_reads > reads + 1, SECONDS, "the stop hook asks again")
+        assert not stop.done()
+        authority = pods.pods[1].output("cat", "/var/lib/gramme/tls/ca.crt")
+        assert ask(pods.pods[1], authority, "SET", "key", "needs the held pod") == "OK"
+        pods.create(0)
+        stop.result(SECONDS)
 
 
 def test_a_drained_node_stays_out_until_it_is_restarted_with_a_new_id():

@@ -58,11 +58,11 @@ def test_an_outage_pages():
     check(cases)
 
 
-def alert_case(alert: str, metric: str, nodes: list[str], fires: bool) -> dict[str, object]:
+def alert_case(alert: str, metric: str, nodes: list[str], fires: bool, minute: int = 15) -> dict[str, object]:
     """`nodes` has the metric's values at each node, one for each minute."""
     series = [{"series": f'{metric}{{job="gramme",instance="{index}"}}', "values": values}
               for index, values in enumerate(nodes)]
-    query = {"expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})', "eval_time": "15m",
+    query = {"expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})', "eval_time": f"{minute}m",
              "exp_samples": [{"labels": "{}", "value": 1}] if fires else []}
     return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
 
@@ -86,6 +86,19 @@ def test_an_index_backlog_alerts_only_if_it_stays() -> None:
     check([alert_case(*backlog, ["0x2 600x12", "0x2 600x12"], fires=True),
            alert_case(*backlog, ["20x15"] * 3, fires=False),
            alert_case(*backlog, ["0x10 90000x4"], fires=False)])
+
+
+def test_a_filling_disk_alerts_hours_ahead() -> None:
+    def room(at_minute) -> tuple[str, str, list[str]]:
+        return "GrammeDiskFilling", "gramme_disk_room_bytes", [" ".join(str(at_minute(each)) for each in range(91))]
+
+    steady = room(lambda minute: 400 - minute)
+    compacting = room(lambda minute: 400 - minute - 3 * (minute % 7))
+    level = room(lambda minute: 100 - 10 * (minute % 7))
+    one_drop = room(lambda minute: (600 if minute < 40 else 200) - minute / 1000)
+    check([alert_case(*steady, fires=False, minute=50), alert_case(*steady, fires=True, minute=65),
+           alert_case(*compacting, fires=True, minute=90), alert_case(*level, fires=False, minute=90),
+           *(alert_case(*one_drop, fires=False, minute=minute) for minute in (65, 75))])
 
 
 def rules_of(file: Path) -> dict[str, dict[str, Any]]:

@@ -141,6 +141,7 @@ class ScaleHandler(http.server.BaseHTTPRequestHandler):
         resource = rule["resources"][0].replace("/", f"/{rule['resourceNames'][0]}/")
         allowed = f"/apis/{rule['apiGroups'][0]}/v1/namespaces/{NAMESPACE}/{resource}"
         owner = self.server.owner
+        owner.scale_reads += 1
         body = json.dumps({"kind": "Scale", "spec": {"replicas": owner.replicas} if owner.replicas else {},
                            "status": {"replicas": len(owner.pods)}}, indent=2).encode()
         self.send_response(200 if (self.path, self.headers["Authorization"]) == (allowed, f"Bearer {TOKEN}") else 403)
@@ -158,6 +159,7 @@ class StatefulSet:
         assert MANIFEST["Service", SPEC["serviceName"]]["spec"]["publishNotReadyAddresses"]
         self.folder = Path(tempfile.mkdtemp(prefix="gramme-pods-"))
         self.replicas = SPEC["replicas"]
+        self.scale_reads = 0
         self.pods = {}
         self.ready = set()
         files = {"secrets/cluster-secret": os.urandom(16).hex() + "\n", "secrets/password": PASSWORD, "hosts": "",

@@ -81,6 +81,7 @@ def test_a_finished_upgrade_keeps_the_old_release_out():
         first.ask("SET", "kept", "value")
         for node in cluster.nodes:
             assert "older release" in refusal("finish-upgrade", address(first))[1]
+            gramme_cluster("safe-to-stop", address(node))
             restart(node, BINARY)
             gramme_cluster("wait-healthy", address(node))
         assert "cluster version: 12 (a rollback is possible" in gramme_cluster("status", address(first))

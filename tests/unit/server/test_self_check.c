@@ -80,14 +80,27 @@ static void background_work_is_reported_when_it_stands_still(void **state) {
     assert_int_equal(pass(&timeline, 1, VITAL_EPOCH_FINISHED), overdue);
 }
 
+static void the_warning_comes_before_clients_are_refused(void **state) {
+    (void)state;
+    for (uint64_t total = UINT64_C(64) << 20; total < UINT64_C(1) << 45; total *= 4) {
+        struct disk_space space = {.total_bytes = total, .free_bytes = total, .engine_bytes = total / 5};
+        while (!disk_use_is_nearly_full((struct disk_use){total, space.free_bytes, space.data_bytes}, space.level)) {
+            space.data_bytes += total / 1000;
+            space.free_bytes = total - space.data_bytes;
+            space.level = disk_space_level(&space);
+        }
+        assert_true(disk_space_until(&space, SPACE_FULL) > total / 50);
+    }
+}
+
 static void a_disk_is_nearly_full_only_if_the_room_matters(void **state) {
     (void)state;
     const uint64_t gb = UINT64_C(1) << 30;
-    assert_true(disk_use_is_nearly_full((struct disk_use){10 * gb, gb, 0}));
-    assert_true(disk_use_is_nearly_full((struct disk_use){1000 * gb, 100 * gb, 900 * gb}));
-    assert_false(disk_use_is_nearly_full((struct disk_use){1000 * gb, 10 * gb, gb}));
-    assert_false(disk_use_is_nearly_full((struct disk_use){gb, gb / 2, gb / 2}));
-    assert_false(disk_use_is_nearly_full((struct disk_use){0}));
+    assert_true(disk_use_is_nearly_full((struct disk_use){10 * gb, gb, 0}, SPACE_AMPLE));
+    assert_true(disk_use_is_nearly_full((struct disk_use){1000 * gb, 100 * gb, 900 * gb}, SPACE_AMPLE));
+    assert_false(disk_use_is_nearly_full((struct disk_use){1000 * gb, 10 * gb, gb}, SPACE_AMPLE));
+    assert_false(disk_use_is_nearly_full((struct disk_use){gb, gb / 2, gb / 2}, SPACE_AMPLE));
+    assert_false(disk_use_is_nearly_full((struct disk_use){0}, SPACE_AMPLE));
 }
 
 int main(void) {
@@ -95,6 +108,7 @@ int main(void) {
         cmocka_unit_test(only_lasting_symptoms_are_reported),
         cmocka_unit_test(a_write_in_doubt_is_noted_for_ten_minutes),
         cmocka_unit_test(background_work_is_reported_when_it_stands_still),
+        cmocka_unit_test(the_warning_comes_before_clients_are_refused),
         cmocka_unit_test(a_disk_is_nearly_full_only_if_the_room_matters),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

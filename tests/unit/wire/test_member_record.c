@@ -74,10 +74,13 @@ static void the_largest_fits_into_gossip(void **state) {
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {
         .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
-        .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, {most, most}, true}};
+        .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, most, true}};
     struct member_record read;
     struct buffer bytes = {0};
-    record.health.entries_size = HEALTH_ENTRIES_BYTES_MAX;
+    record.report.copied_mib = UINT32_MAX;
+    for (size_t i = 0; i < HEALTH_ENTRIES_BYTES_MAX; i++) {
+        health_report_add_if(&record.health, FINDING_NODE_SLOW, true);
+    }
     memset(record.addresses.client, 'a', MEMBER_ADDRESS_SIZE - 1);
     memcpy(record.addresses.client + MEMBER_ADDRESS_SIZE - 7, ":65535", 6);
     memcpy(record.addresses.peer, record.addresses.client, MEMBER_ADDRESS_SIZE);

@@ -109,15 +109,15 @@ static void flush_timestamps_leave_the_body_of_a_result_unchanged(void **state) 
 
 static void a_member_record_skips_unknown_fields(void **state) {
     (void)state;
-    const struct member_record sent = {.addresses = {"a:1", "a:2"},
-                                       .condition = {.majority_loss = {9, 8}, .is_catching_up = true}};
+    const struct member_record sent = {
+        .addresses = {"a:1", "a:2"}, .condition = {.majority_loss = {9, 8}, .is_catching_up = true, .is_behind = true}};
     struct member_record record;
     struct buffer bytes = {0};
     member_record_encode(&bytes, &sent);
     tagged_write(&bytes, 1000, VIEW("from a later release"));
     assert_true(member_record_decode(buffer_view(&bytes), &record));
     assert_memory_equal(&record.condition.majority_loss, &sent.condition.majority_loss, sizeof(struct loss_report));
-    assert_true(record.condition.is_catching_up);
+    assert_true(record.condition.is_catching_up && record.condition.is_behind);
     buffer_release(&bytes);
 }
 

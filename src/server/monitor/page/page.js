@@ -4,6 +4,7 @@
 import {copiesOf, drawRing, marksOf} from './ring.js';
 import {counted, duration, judge, list, memberState, missingMembers, outageOf} from './judge.js';
 import {HISTORY_MS, History} from './history.js';
+import {spaceObstacles} from './space.js';
 import {TableList, describeActivity} from './tables.js';
 
 /**
@@ -336,6 +337,22 @@ function showFigures(state) {
 }
 
 /** @param {State} state */
+function showSpace(state) {
+    const {gramme_disk_live_bytes: live, gramme_disk_garbage_bytes: garbage, gramme_disk_room_bytes: room,
+        gramme_disk_free_bytes: free, gramme_disk_size_bytes: total} = state.figures;
+    at('space').hidden = room === undefined;
+    if (at('space').hidden) {
+        return;
+    }
+    const parts = Object.entries({'Live data': live, 'Garbage': garbage,
+        'Other files': Math.max(0, total - free - live - garbage), 'Room for writes': room,
+        'Reserve': Math.max(0, free - room)});
+    fill(at('space-bar'), 'div', parts, (part, [, bytes]) => part.style.setProperty('flex-grow', String(bytes)));
+    fillFacts('space-facts', parts.map(([name, bytes]) => [name, size(bytes)]));
+    fill(at('space-obstacles'), 'p', spaceObstacles(state), setText);
+}
+
+/** @param {State} state */
 function showLeaders({keyspaces, figures}) {
     const stuck = figures.gramme_stuck_transactions;
     at('leaders').hidden = !keyspaces.some(({consistency, switching}) => consistency === 'linearizable' || switching);
@@ -442,6 +459,7 @@ function show() {
         showRing(state);
         showMove(state);
         showFigures(state);
+        showSpace(state);
         showRegions(state);
         showLeaders(state);
         showMembers(state);
