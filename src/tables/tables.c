@@ -8,7 +8,7 @@
 
 enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_STEPS_PER_TURN = 4, NAME_BYTES_MAX = 255 };
 /* One bucket at a time does bulk work, and one more for so much expiry credit (tables/programs.h). */
-enum { CREDIT_PER_BULK_UPKEEP = 4096, BULK_UPKEEPS_MAX = 8 };
+enum { CREDIT_PER_BULK_UPKEEP = 512, BULK_UPKEEPS_MAX = 32 };
 /* A client's write does not wait for a slower delivery. It notices that at the next tick. */
 enum { DELIVERY_WAIT_MS = 50 };
 /* By then a sweep has removed the delivered entries. */
