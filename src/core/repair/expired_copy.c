@@ -8,6 +8,7 @@
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/hint_count.h"
+#include "replica/informed.h"
 #include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "version/freed.h"
@@ -142,6 +143,16 @@ static enum expired_vote vote_as_acceptor(const struct shard *shard, const struc
     return has_intent(acceptor_of(shard, expired->partition), expired->key) ? EXPIRED_OBJECTS : EXPIRED_VOUCHES;
 }
 
+/* Whether the copy has every write that this node has acknowledged. A new replica may still have some in hints. */
+static bool is_complete(const struct shard *shard, const struct expired_key *expired, bool has_lost_hints) {
+    const bool is_in_sync = replica_is_informed(shard, keyspace_of(shard, expired), expired->partition);
+    if (replica_role(shard, expired->partition) == ROLE_HOLDER) {
+        return is_in_sync && !hint_count_may_hold(shard, expired->partition);
+    }
+    return !has_lost_hints && !partition_set_has(&shard->informed->damaged_at_start, expired->partition) &&
+           (is_in_sync || replica_uninformed_count(shard) == 0);
+}
+
 enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_key *expired, uint64_t term_hash,
                                     bool has_lost_hints) {
     const struct keyspace *keyspace = keyspace_of(shard, expired);
@@ -161,13 +172,7 @@ enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_ke
         shard->up.is_proposing(shard, expired->key) || has_redo_record(shard, expired->key)) {
         return EXPIRED_OBJECTS;
     }
-    /* A new replica may still have hints of the partition, which it has not read here. */
-    const bool is_complete = replica_role(shard, expired->partition) == ROLE_HOLDER
-                                 ? replica_is_informed(shard, keyspace, expired->partition) &&
-                                       !hint_count_may_hold(shard, expired->partition)
-                                 : !has_lost_hints && (replica_is_informed(shard, keyspace, expired->partition) ||
-                                                       replica_uninformed_count(shard) == 0);
-    if (!is_complete || status == STORAGE_ERROR || shard->is_rolled_back ||
+    if (!is_complete(shard, expired, has_lost_hints) || status == STORAGE_ERROR || shard->is_rolled_back ||
         losses != shard->replica->losses[expired->partition.value]) {
         return EXPIRED_BY_CLOCK;
     }
