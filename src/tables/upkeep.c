@@ -13,7 +13,7 @@
 #include "tables/shards.h"
 
 enum { STEP_ROWS = 256, STEP_BYTES = 1024 * 1024, EXPIRY_NAME_BYTES = 9 };
-enum { STEP_EXPIRIES_MIN = 32, STEP_EXPIRIES_MAX = 1024 };
+enum { STEP_EXPIRIES_MIN = 32, STEP_EXPIRIES_MAX = 1024, STEP_DELIVERIES = 2048 };
 /* As in DynamoDB, an older time is taken for a mistake, and the item stays. */
 enum { EXPIRY_AGE_MAX_S = 5 * 365 * 24 * 60 * 60 };
 
@@ -153,14 +153,9 @@ static void trim_stream(struct bucket *bucket) {
     }
 }
 
-/* How many items a step may delete. Beyond its credit, and while clients keep the outbox long, it gets a quarter of
- * what was delivered, so that expiry neither starves nor makes the outbox grow. */
-static uint32_t expiry_room(const struct bucket_state *state, uint64_t trimmed, uint64_t credit) {
-    enum { SHARE_DIVISOR = 4 };
-    const uint64_t entries = state->outbox_tail.sequence - state->outbox_head.sequence;
-    const uint64_t share = entries < STEP_ROWS ? STEP_ROWS : (trimmed + SHARE_DIVISOR - 1) / SHARE_DIVISOR;
-    const uint64_t credited = min_u64(credit, entries < STEP_ROWS ? STEP_EXPIRIES_MAX : min_u64(trimmed, STEP_ROWS));
-    return (uint32_t)max_u64(min_u64(share, STEP_EXPIRIES_MIN), credited);
+/* How many items a step may delete. It delivers more entries than it adds, so expiry alone cannot fill the outbox. */
+static uint32_t expiry_room(const struct bucket *bucket, uint64_t credit) {
+    return (uint32_t)max_u64(STEP_EXPIRIES_MIN, bucket_is_throttled(bucket) ? 0 : min_u64(credit, STEP_EXPIRIES_MAX));
 }
 
 static struct upkeep_reply work(struct bucket *bucket, uint32_t room, struct row_page expiries,
@@ -214,12 +209,9 @@ void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     const bool works = status == BUCKET_DONE && request.scope != UPKEEP_ADOPTS && request.scope < UPKEEP_BUILDS;
     bool writes = status == BUCKET_DONE;
     if (works) {
-        const uint64_t first = bucket.state.outbox_head.sequence;
         writes = take_delivered(&bucket, &request, &notes->marks);
-        const uint64_t trimmed = bucket.state.outbox_head.sequence - first;
-        reply =
-            work(&bucket, request.scope == UPKEEP_ALL ? expiry_room(&bucket.state, trimmed, notes->expiry_credit) : 0,
-                 pages[0], pages[1]);
+        reply = work(&bucket, request.scope == UPKEEP_ALL ? expiry_room(&bucket, notes->expiry_credit) : 0, pages[0],
+                     pages[1]);
         notes->expiry_credit -= min_u64(notes->expiry_credit, reply.expired);
         reply.has_more |= request.scope != UPKEEP_CONFIRMS && bucket.state.history.bytes > 0 && history_trim(&bucket);
     } else if (status == BUCKET_DONE && request.scope == UPKEEP_BUILDS) {
@@ -233,6 +225,6 @@ void upkeep_run(const struct program_call *call, struct program_notes *notes) {
     write_varint(call->reply, reply.expired);
     write_sized(call->reply, bucket_state_encode(&bucket.state, call->memory));
     if (works && returns_outbox) {
-        outbox_write_start(&bucket, STEP_ROWS);
+        outbox_write_start(&bucket, STEP_DELIVERIES);
     }
 }
