@@ -3,6 +3,8 @@
 #include "base/heap.h"
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/room.h"
+#include "rocksdb/space/compaction.h"
+#include "rocksdb/space/leftovers.h"
 #include "store/patch.h"
 #include "store/seal.h"
 
@@ -187,6 +189,28 @@ char *flush_ingest_file(struct rocksdb_leaf *leaf, enum leaf_family family, cons
     return error;
 }
 
+/* RocksDB ingests a table above the first level that has one of its keys. A flush of its memtable always goes to level
+ * 0, so one entry that takes that way keeps the table there. */
+static char *anchor_in_level_0(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
+    struct leaf_entry entry = generation_entry(list->generation, list->offsets[0]);
+    for (uint32_t i = 1; i < list->count && entry.value.size >= LARGE_VALUE_BYTES; i++) {
+        entry = generation_entry(list->generation, list->offsets[i]);
+    }
+    struct patch_scratch scratch = {0};
+    rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
+    if (entry.is_delete) {
+        rocksdb_writebatch_delete_cf(batch, leaf->families[family], text_of(entry.key), entry.key.size);
+    } else {
+        const struct view value = patch_chain_value(list->generation, &entry, &scratch);
+        rocksdb_writebatch_put_cf(batch, leaf->families[family], text_of(entry.key), entry.key.size, text_of(value),
+                                  value.size);
+    }
+    char *error = flush_write_batch(leaf, family, batch);
+    rocksdb_writebatch_destroy(batch);
+    patch_scratch_release(&scratch);
+    return error;
+}
+
 static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, const struct sorted_list *list) {
     char path[ROCKSDB_LEAF_PATH_BYTES + sizeof("/flushed.0")];
     bool has_any;
@@ -194,6 +218,10 @@ static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, con
     /* After a crash it may be another name of a table that is in use, which must not be written over. */
     (void)unlink(path);
     char *error = write_table(leaf, path, list, &has_any);
+    if (error == NULL && has_any && compaction_could_span_store(leaf, family) &&
+        room_for_tables(leaf) > LARGE_VALUE_BYTES) {
+        error = anchor_in_level_0(leaf, family, list);
+    }
     error = error == NULL && has_any ? flush_ingest_file(leaf, family, path) : error;
     (void)unlink(path);
     return error;
@@ -278,6 +306,9 @@ static char *flush_segments(struct rocksdb_leaf *leaf, const struct journal_volu
         return no_space();
     }
     struct pace pace = {.leisure_ns = journal_leisure_ms(&leaf->journal, newest) * NS_PER_MS};
+    if (rocksdb_leaf_is_full(leaf)) {
+        leftovers_reserve_manifest(leaf->path);
+    }
     pthread_mutex_lock(&leaf->flush_mutex);
     for (group.current = newest; group.current != NULL; group.current = journal_older(group.current), count++) {
         for (int family = 0; error == NULL && family < LEAF_FAMILY_COUNT; family++) {

@@ -89,6 +89,7 @@ struct rocksdb_leaf {
     bool compactions_are_off[LEAF_FAMILY_COUNT];  /* RocksDB's setting; guarded by that mutex */
     uint64_t compaction_bytes[LEAF_FAMILY_COUNT]; /* the space that compactions needed at `measured_version` */
     uint64_t measured_version;
+    struct instant compactions_retry_at; /* after one has found no space */
     atomic_bool gives_up;
     atomic_bool is_damaged; /* noted: the next opening mends it */
     atomic_bool is_halted;  /* RocksDB ran out of space, and writes again only after it is reopened */
@@ -220,6 +221,7 @@ uint64_t rocksdb_leaf_sum(const struct rocksdb_leaf *leaf, const char *property)
 uint64_t rocksdb_leaf_error_count(const struct rocksdb_leaf *leaf);
 /* The size of all tables and blob files. */
 uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf);
+uint64_t rocksdb_leaf_tables_in_level(const struct rocksdb_leaf *leaf, enum leaf_family family, uint32_t level);
 /* Tables of objects that were flushed and not merged yet. */
 uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf);
 

@@ -546,6 +546,7 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
         }
         if (open_database(leaf, ret_text)) {
             if (!options->is_read_only) {
+                leftovers_reserve_manifest(path);
                 rocksdb_leaf_look_for_room(leaf, false);
             }
             if (rocksdb_leaf_file_bytes(leaf) < leaf->options.write_buffer_bytes) {
@@ -742,12 +743,17 @@ uint64_t rocksdb_leaf_file_bytes(const struct rocksdb_leaf *leaf) {
            rocksdb_leaf_sum(leaf, "rocksdb.live-blob-file-size");
 }
 
-uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf) {
-    char *count =
-        rocksdb_property_value_cf(leaf->database, leaf->families[LEAF_OBJECTS], "rocksdb.num-files-at-level0");
+uint64_t rocksdb_leaf_tables_in_level(const struct rocksdb_leaf *leaf, enum leaf_family family, uint32_t level) {
+    char property[sizeof("rocksdb.num-files-at-level4294967295")];
+    (void)snprintf(property, sizeof(property), "rocksdb.num-files-at-level%u", level);
+    char *count = rocksdb_property_value_cf(leaf->database, leaf->families[family], property);
     uint64_t tables = count == NULL ? 0 : strtoull(count, NULL, 10);
     rocksdb_free(count);
     return tables;
+}
+
+uint64_t rocksdb_leaf_young_tables(const struct rocksdb_leaf *leaf) {
+    return rocksdb_leaf_tables_in_level(leaf, LEAF_OBJECTS, 0);
 }
 
 static uint64_t objects_about(const struct rocksdb_leaf *leaf) {
@@ -806,6 +812,8 @@ void rocksdb_leaf_look_for_errors(struct rocksdb_leaf *leaf) {
     } else if (error != NULL) {
         atomic_store(&leaf->must_reopen, true);
         rocksdb_free(error);
+    } else {
+        room_note_failed_compaction(leaf);
     }
 }
 

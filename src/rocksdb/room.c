@@ -100,7 +100,13 @@ bool room_pauses_compactions(const struct rocksdb_leaf *leaf) {
     return atomic_load(&leaf->compactions_lack_room[LEAF_OBJECTS]);
 }
 
-/* RocksDB writes to its MANIFEST when an option changes. After an error, the next call tries again. */
+void room_note_failed_compaction(struct rocksdb_leaf *leaf) {
+    enum { RETRY_MS = 15000 };
+    leaf->compactions_retry_at = instant_after_ms(instant_now(), RETRY_MS);
+}
+
+/* RocksDB applies an option even if it cannot save it. A pause must not wait for space, because the compaction that
+ * has failed may be holding all of it. */
 static void switch_compactions(struct rocksdb_leaf *leaf) {
     static const char *const name = "disable_auto_compactions";
     if (pthread_mutex_trylock(&leaf->compactions_mutex) != 0) {
@@ -112,9 +118,10 @@ static void switch_compactions(struct rocksdb_leaf *leaf) {
         const char *value = is_off ? "true" : "false";
         char *error = NULL;
         if (is_off != leaf->compactions_are_off[family] && !atomic_load(&leaf->failed) &&
-            !atomic_load(&leaf->must_reopen) && room_is_available(leaf->path, 8 * (uint64_t)ROOM_MARGIN_BYTES)) {
+            !atomic_load(&leaf->must_reopen) &&
+            (is_off || room_is_available(leaf->path, 8 * (uint64_t)ROOM_MARGIN_BYTES))) {
             rocksdb_set_options_cf(leaf->database, leaf->families[family], 1, &name, &value, &error);
-            leaf->compactions_are_off[family] = error == NULL ? is_off : !is_off;
+            leaf->compactions_are_off[family] = is_off;
             rocksdb_free(error);
         }
     }
@@ -170,7 +177,8 @@ static uint64_t reserve_for_compactions(struct rocksdb_leaf *leaf, const struct 
     }
     for (int family = 0; family < LEAF_FAMILY_COUNT; family++) {
         const uint64_t needed = is_far ? 0 : max_u64(leaf->compaction_bytes[family], unfinished) - unfinished;
-        atomic_store(&leaf->compactions_lack_room[family], needed > space->free_bytes);
+        atomic_store(&leaf->compactions_lack_room[family],
+                     needed > space->free_bytes || instant_now().ns < leaf->compactions_retry_at.ns);
         reserve = max_u64(reserve, needed);
     }
     return reserve;

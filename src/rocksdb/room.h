@@ -33,6 +33,8 @@ uint64_t room_for_tables(const struct rocksdb_leaf *leaf);
 uint64_t room_for_rewrites(const struct rocksdb_leaf *leaf);
 /* Whether RocksDB's own compactions of objects are paused for lack of space. */
 bool room_pauses_compactions(const struct rocksdb_leaf *leaf);
+/* Pauses them for a while. RocksDB would retry at once, and keep the disk full with what it cannot finish. */
+void room_note_failed_compaction(struct rocksdb_leaf *leaf);
 /* Frees the error of a write, which may be NULL. The store fails unless the cause is a lack of space. */
 void room_take_error(struct rocksdb_leaf *leaf, char *error);
 

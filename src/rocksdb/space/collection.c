@@ -134,15 +134,30 @@ static bool move_to_level_0(struct collection *collection, const struct store_fi
     return true;
 }
 
+static bool is_in_last_level(const struct store_files *files, const struct store_file *table) {
+    return table->level > 0 && table->level == files->items[files->table_count - 1].level;
+}
+
+/* This needs no space at all. */
+static bool delete_empty_table(struct collection *collection) {
+    const struct store_files *files = &collection->files;
+    bool has_deleted = false;
+    for (size_t i = 0; i < files->table_count && !has_deleted && goes_on(collection); i++) {
+        const struct store_file *table = &files->items[i];
+        has_deleted = (is_in_last_level(files, table) || i + 1 == files->table_count) &&
+                      store_file_live_bytes(table) == 0 && move_to_level_0(collection, table);
+    }
+    return has_deleted;
+}
+
 static bool squeeze_last_level(struct collection *collection) {
     const struct store_files *files = &collection->files;
     bool has_squeezed = false;
     for (size_t i = 0; i < files->table_count && goes_on(collection); i++) {
         const struct store_file *table = &files->items[i];
-        if (table->level > 0 && table->level == files->items[files->table_count - 1].level &&
-            collection_plan_has_victim(&collection->plan, table) &&
+        if (is_in_last_level(files, table) && collection_plan_has_victim(&collection->plan, table) &&
             store_file_live_bytes(table) < room_for_tables(collection->leaf) &&
-            (compaction_squeeze(collection->leaf, files->family, table) || move_to_level_0(collection, table))) {
+            compaction_squeeze(collection->leaf, files->family, table)) {
             has_squeezed = true;
             if (spare_bytes(collection) > 0) {
                 break;
@@ -172,6 +187,9 @@ static void move_oldest_tables(struct collection *collection) {
 
 static void collect(struct collection *collection) {
     const uint64_t spare = spare_bytes(collection);
+    if ((spare == 0 || atomic_load(&collection->leaf->flush_lacks_room)) && delete_empty_table(collection)) {
+        return;
+    }
     if (spare == 0) {
         if (!squeeze_last_level(collection)) {
             move_oldest_tables(collection);
@@ -207,7 +225,8 @@ bool collection_run(struct rocksdb_leaf *leaf, enum leaf_family family, struct c
         rocksdb_leaf_resume_compactions(leaf);
         flush_log(leaf);
         collect(&collection);
-        has_succeeded = goes_on(&collection) && has_removed_victim(&collection);
+        has_succeeded =
+            goes_on(&collection) && !atomic_load(&leaf->flush_lacks_room) && has_removed_victim(&collection);
     }
     store_files_release(&collection.files);
     return has_succeeded;

@@ -102,6 +102,15 @@ uint64_t compaction_needed_bytes(const struct rocksdb_leaf *leaf, const struct s
     return max_u64(first_step, min_u64(all, max_u64(compaction_usual_bytes(leaf), 3 * largest)));
 }
 
+bool compaction_could_span_store(const struct rocksdb_leaf *leaf, enum leaf_family family) {
+    uint64_t bytes = 0;
+    uint64_t base_level = 0;
+    rocksdb_property_int_cf(leaf->database, leaf->families[family], "rocksdb.live-sst-files-size", &bytes);
+    rocksdb_property_int_cf(leaf->database, leaf->families[family], "rocksdb.base-level", &base_level);
+    return bytes > STEP_TABLES * table_bytes(leaf) && rocksdb_leaf_tables_in_level(leaf, family, 0) == 0 &&
+           rocksdb_leaf_tables_in_level(leaf, family, (uint32_t)base_level) == 0;
+}
+
 static void compact(struct rocksdb_leaf *leaf, enum leaf_family family, struct view first, struct view last,
                     enum last_level last_level) {
     if (rocksdb_leaf_stops_reclaiming(leaf)) {
@@ -133,7 +142,7 @@ static uint64_t overlap_with_next_level(const struct store_files *files, const s
     return bytes;
 }
 
-/* A flushed table sinks through empty levels, and can then overlap the whole store. Merging it down would be a single
+/* A table of an older release can overlap the whole store. Merging it down would be a single
  * step of that size. RocksDB splits a table according to the level below when it merges something into that table, so
  * each such table gets one record from above. */
 static bool mark_wide_tables(struct rocksdb_leaf *leaf, enum leaf_family family, struct view first, struct view last) {

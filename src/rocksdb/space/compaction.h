@@ -13,6 +13,9 @@ void compaction_configure(struct rocksdb_leaf *leaf, enum leaf_family family, ro
 uint64_t compaction_usual_bytes(const struct rocksdb_leaf *leaf);
 /* The free space that compacting these files needs, in view of their garbage. */
 uint64_t compaction_needed_bytes(const struct rocksdb_leaf *leaf, const struct store_files *files);
+/* Whether a flushed table would now sink through empty levels. It would then overlap all of a large level, and RocksDB
+ * would merge the two in one step. */
+bool compaction_could_span_store(const struct rocksdb_leaf *leaf, enum leaf_family family);
 
 /* Moves the records in [first, last] down to the last level, in steps of bounded size. Returns false if that could
  * not begin. */

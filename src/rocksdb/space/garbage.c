@@ -154,13 +154,15 @@ struct change {
     enum leaf_family family;
     const struct generation *memtable;
     bool is_unflushed; /* otherwise a sample may be one of the new records, and only a lookup can tell */
+    bool is_deletions_only;
     struct view from;
     struct view to;
 };
 
 static bool replaces(const struct change *change, struct view key) {
     struct leaf_entry entry;
-    return change->memtable != NULL ? generation_find(change->memtable, change->family, key, &entry)
+    return change->memtable != NULL ? generation_find(change->memtable, change->family, key, &entry) &&
+                                          (entry.is_delete || !change->is_deletions_only)
                                     : view_compare(change->from, key) <= 0 && view_compare(key, change->to) < 0;
 }
 
@@ -189,8 +191,9 @@ void garbage_note_flushed(struct garbage *garbage, const struct generation *memt
     note_memtable(garbage, (struct change){.memtable = memtable});
 }
 
-void garbage_note_unflushed(struct garbage *garbage, const struct generation *memtable) {
-    note_memtable(garbage, (struct change){.memtable = memtable, .is_unflushed = true});
+void garbage_note_unflushed(struct garbage *garbage, const struct generation *memtable, bool may_have_begun) {
+    note_memtable(garbage,
+                  (struct change){.memtable = memtable, .is_unflushed = true, .is_deletions_only = may_have_begun});
 }
 
 void garbage_note_dropped(struct garbage *garbage, struct view from, struct view to) {

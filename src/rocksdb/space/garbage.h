@@ -38,9 +38,9 @@ void garbage_note_flushed(struct garbage *garbage, const struct generation *memt
 void garbage_note_dropped(struct garbage *garbage, struct view from, struct view to); /* objects in [from, to) */
 void garbage_note_emptied(struct garbage *garbage, enum leaf_family family, struct file_id id);
 
-/* Counts the records that a flush of the memtable will replace. That flush must not have begun before the last survey.
- */
-void garbage_note_unflushed(struct garbage *garbage, const struct generation *memtable);
+/* Counts the records that a flush of the memtable will replace. If that flush may have begun, only deletions count,
+ * because a sample could be one of the memtable's own records. */
+void garbage_note_unflushed(struct garbage *garbage, const struct generation *memtable, bool may_have_begun);
 /* The file should have been deleted by a compaction. After a few such notes, its garbage no longer counts. */
 void garbage_note_survivor(struct garbage *garbage, enum leaf_family family, struct file_id id);
 

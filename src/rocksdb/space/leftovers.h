@@ -9,4 +9,9 @@
  * Does nothing if another process has the database open. */
 void leftovers_delete(const char *folder, bool includes_summaries);
 
+/* Makes room for deletions in the WAL of an open database. */
+void leftovers_delete_summaries(const char *folder);
+/* Sets a little space aside for the MANIFEST of an open database. Deleting a table needs an entry there. */
+void leftovers_reserve_manifest(const char *folder);
+
 #endif

@@ -2,8 +2,10 @@
 
 #include "base/numbers.h"
 #include "rocksdb/flush.h"
+#include "rocksdb/room.h"
 #include "rocksdb/space/collection.h"
 #include "rocksdb/space/compaction.h"
+#include "rocksdb/space/leftovers.h"
 
 /* The bytes that a collection may write for each byte that it frees. */
 enum { PRICE_WHILE_GROWING = 4, PRICE_WHEN_STEADY = 16, PRICE_WHEN_FULL = 64 };
@@ -109,9 +111,13 @@ static void survey_log(struct rocksdb_leaf *leaf, bool has_news) {
     journal_reader_join(&leaf->journal, &reader);
     journal_look(&leaf->journal, &reader);
     const struct journal_volume *segment = journal_newest(&leaf->journal);
-    if (segment != NULL && !atomic_load(&segment->is_ended) && !atomic_load(&leaf->flush_lacks_room)) {
+    if (atomic_load(&leaf->flush_lacks_room)) {
+        for (; segment != NULL; segment = journal_older(segment)) {
+            garbage_note_unflushed(&leaf->garbage, &segment->generation, true);
+        }
+    } else if (segment != NULL && !atomic_load(&segment->is_ended)) {
         if (has_news) {
-            garbage_note_unflushed(&leaf->garbage, &segment->generation);
+            garbage_note_unflushed(&leaf->garbage, &segment->generation, false);
         }
         if (is_worth_flushing(leaf, segment)) {
             journal_end_volume(&leaf->journal);
@@ -125,11 +131,15 @@ static void survey(struct rocksdb_leaf *leaf, uint64_t ticks) {
     if (atomic_exchange(&reclaim->collector_has_ended, false)) {
         pthread_join(reclaim->collector, NULL);
         reclaim->has_collector = false;
+        reclaim->steady_surveys = 0;
     }
     const uint64_t appended = atomic_load(&leaf->journal.appended_bytes) - reclaim->log_position;
     reclaim->recent_bytes += appended - reclaim->recent_bytes / RECENT_SURVEYS;
     reclaim->log_position += appended;
     reclaim->surveys++;
+    if (atomic_load(&leaf->lacks_room) && room_for_tables(leaf) == 0) {
+        leftovers_delete_summaries(leaf->path);
+    }
     const bool has_news = survey_files(leaf, instant_after_ms(instant_now(), ticks * SAMPLING_MS_PER_TICK));
     survey_log(leaf, has_news || appended > 0);
     uint64_t garbage = 0;

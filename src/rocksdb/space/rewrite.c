@@ -67,6 +67,23 @@ void rewrite_key(struct rewrite *rewrite, struct view key) {
     }
 }
 
+/* While the WAL cannot be flushed, its deletions must be able to free space from where they are. */
+static bool is_deleted_in_stuck_log(struct rewrite *rewrite, struct view key) {
+    struct journal *journal = &rewrite->leaf->journal;
+    struct journal_reader reader = {.epoch = 0};
+    struct patch_scratch scratch = {0};
+    struct leaf_entry entry;
+    if (!atomic_load(&rewrite->leaf->flush_lacks_room)) {
+        return false;
+    }
+    journal_reader_join(journal, &reader);
+    journal_look(journal, &reader);
+    const bool is_deleted = journal_find(journal, rewrite->family, key, &scratch, &entry) && entry.is_delete;
+    journal_reader_leave(journal, &reader);
+    patch_scratch_release(&scratch);
+    return is_deleted;
+}
+
 /* Checking many dead records takes long, and flushes must not wait for that. */
 static void rewrite_if_held(struct rewrite *rewrite, struct file_id id, struct view key) {
     enum { SKIPS_PER_BATCH_MAX = 200000 };
@@ -87,7 +104,8 @@ void rewrite_blob_file(struct rewrite *rewrite, struct file_id id) {
     buffer_release(&keys);
 }
 
-/* The caller will delete the table, so its keys come from a cursor, which verifies checksums. */
+/* The caller will delete the table, so its keys come from a cursor, which verifies checksums, and
+ * whatever replaces the skipped records must be durable. */
 void rewrite_table(struct rewrite *rewrite, const struct store_file *table) {
     struct rocksdb_leaf *leaf = rewrite->leaf;
     struct buffer end = {0};
@@ -97,9 +115,11 @@ void rewrite_table(struct rewrite *rewrite, const struct store_file *table) {
     cursor_init(&cursor, leaf->database, leaf->families[rewrite->family], buffer_view(&table->first_key),
                 buffer_view(&end));
     for (; cursor.has_record && goes_on(rewrite); cursor_next(&cursor)) {
-        rewrite_if_held(rewrite, table->id, cursor.key);
+        if (!is_deleted_in_stuck_log(rewrite, cursor.key)) {
+            rewrite_if_held(rewrite, table->id, cursor.key);
+        }
     }
-    rewrite->has_failed = rewrite->has_failed || cursor.error != NULL;
+    rewrite->has_failed = rewrite->has_failed || cursor.error != NULL || !rocksdb_leaf_sync(leaf);
     cursor_release(&cursor);
     buffer_release(&end);
     /* A record may have been skipped for a change that is still in RocksDB's memtable. A batch waits for its flush. */

@@ -1,133 +1,192 @@
-/* The space of deleted records comes back without further writes (rocksdb/reclaim.c). */
-#include "folder.h"
-#include "rocksdb/room.h"
+/* Garbage is measured in bytes, and its space comes back (rocksdb/space/). */
+#include "filled_store.h"
+#include "rocksdb/space/collection.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
 
 #include <cmocka.h>
 
-enum { DATA_BYTES = 6 * 1024 * 1024, KEY_BYTES = 16, POLLS_MAX = 600 };
+enum { DATA_BYTES = 8 * MIB, LARGE = 2 * LARGE_VALUE_BYTES, MEDIUM = 16 * KIB, TOMBSTONE = 40 };
 
-struct filled_store {
-    struct folder folder;
-    struct rocksdb_leaf *leaf;
-    struct leaf_port *port;
-    uint32_t count;
-};
+static struct filled_store store;
 
-static struct view key_of(uint32_t number, char text[KEY_BYTES]) {
-    (void)snprintf(text, KEY_BYTES, "key:%010u", number);
-    return view_of_string(text);
+static void begin(enum leaf_family family, size_t segment_bytes) {
+    store = (struct filled_store){.family = family, .segment_bytes = segment_bytes};
+    folder_make_in_memory(&store.folder);
+    filled_store_open(&store);
 }
 
-static void submit(struct filled_store *store, struct leaf_batch *batch) {
-    assert_int_equal(store->port->operations->submit(store->port, batch, DURABILITY_SYNC, 1), LEAF_PENDING);
-    assert_int_equal(leaf_await(store->port).status, LEAF_DONE);
-    leaf_batch_release(batch);
+static void end(void) {
+    filled_store_check(&store);
+    filled_store_close(&store);
+    folder_remove(&store.folder);
 }
 
-/* The values do not compress, and are all in files. */
-static void fill(struct filled_store *store, enum leaf_family family, uint32_t value_bytes) {
-    static uint64_t value[LARGE_VALUE_BYTES / sizeof(uint64_t)];
-    struct leaf_batch batch = {0};
-    struct rng rng;
-    char key[KEY_BYTES];
-    rng_init(&rng, 1);
-    folder_make(&store->folder);
-    store->leaf = leaf_open(&store->folder);
-    store->port = rocksdb_leaf_open_port(store->leaf, NULL, NULL);
-    store->count = DATA_BYTES / value_bytes;
-    for (uint32_t number = 0; number < store->count; number++) {
-        for (size_t i = 0; i < value_bytes / sizeof(*value); i++) {
-            value[i] = rng_next(&rng);
+static void list_with_garbage(struct store_files *files) {
+    store_files_init(files, store.leaf, store.family);
+    garbage_set_files(&store.leaf->garbage, files);
+    (void)garbage_survey(store.leaf, store.family, (struct instant){UINT64_MAX});
+    (void)garbage_estimate(&store.leaf->garbage, files);
+}
+
+static uint64_t garbage_percent(void) {
+    struct store_files files;
+    list_with_garbage(&files);
+    const uint64_t garbage = garbage_estimate(&store.leaf->garbage, &files);
+    store_files_release(&files);
+    return garbage * 100 / (rocksdb_leaf_file_bytes(store.leaf) + 1);
+}
+
+static void the_estimate_follows_flushes_in_compressed_tables_and_blob_files(void **state) {
+    (void)state;
+    for (uint32_t size = KIB; size <= LARGE_VALUE_BYTES; size *= 64) {
+        begin(LEAF_OBJECTS, MIB);
+        store.is_compressible = true;
+        filled_store_write(&store, (struct key_series){0, DATA_BYTES / size, 1}, size);
+        filled_store_compact(&store);
+        assert_int_equal(garbage_percent(), 0);
+        filled_store_write(&store, (struct key_series){0, DATA_BYTES / size, 2}, TOMBSTONE);
+        filled_store_flush(&store);
+        assert_in_range(garbage_percent(), 20, 80);
+        end();
+    }
+}
+
+static void a_few_large_records_among_many_small_ones_free_their_space(void **state) {
+    static const struct {
+        enum leaf_family family;
+        uint32_t before;
+        uint32_t after;
+        bool restarts;
+    } forms[] = {
+        {LEAF_OBJECTS, LARGE, FILLED_DELETED, false}, {LEAF_OBJECTS, LARGE, TOMBSTONE, true},
+        {LEAF_OBJECTS, MEDIUM, TOMBSTONE, false},     {LEAF_OBJECTS, MEDIUM, FILLED_DELETED, true},
+        {LEAF_HINTS, MEDIUM, FILLED_DELETED, false},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof(forms) / sizeof(*forms); i++) {
+        const struct key_series large = {0, DATA_BYTES / forms[i].before, 1};
+        begin(forms[i].family, MIB);
+        filled_store_write(&store, (struct key_series){large.end, FILLED_KEYS_MAX, 1}, 8);
+        filled_store_write(&store, large, forms[i].before);
+        filled_store_compact(&store);
+        filled_store_write(&store, large, forms[i].after);
+        if (forms[i].restarts) {
+            filled_store_close(&store);
+            filled_store_open(&store);
         }
-        leaf_batch_put(&batch, family, key_of(number, key), view_of(value, value_bytes));
+        filled_store_await_size(&store, MIB);
+        end();
     }
-    submit(store, &batch);
-    assert_true(journal_drain(&store->leaf->journal));
-    assert_true(rocksdb_leaf_file_bytes(store->leaf) >= DATA_BYTES);
 }
 
-static void delete_range(struct filled_store *store, enum leaf_family family, uint32_t first, uint32_t end) {
-    struct leaf_batch batch = {0};
-    char key[KEY_BYTES];
-    for (uint32_t number = first; number < end; number++) {
-        leaf_batch_delete(&batch, family, key_of(number, key));
-    }
-    submit(store, &batch);
-}
-
-static void close_store(struct filled_store *store) {
-    rocksdb_leaf_close_port(store->port);
-    assert_true(rocksdb_leaf_close(store->leaf));
-    folder_remove(&store->folder);
-}
-
-static void space_comes_back(enum leaf_family family, uint32_t value_bytes, uint32_t kept) {
-    struct filled_store store;
-    struct view value;
-    char key[KEY_BYTES];
-    fill(&store, family, value_bytes);
-    delete_range(&store, family, kept, store.count);
-    for (int polls = 0; rocksdb_leaf_file_bytes(store.leaf) > DATA_BYTES / 4; polls++) {
-        assert_true(polls < POLLS_MAX);
-        rocksdb_leaf_reclaim_space(store.leaf);
-        room_pause();
-    }
-    for (uint32_t number = 0; number < store.count; number++) {
-        assert_int_equal(leaf_read(store.port, family, key_of(number, key), &value),
-                         number < kept ? LEAF_DONE : LEAF_ABSENT);
-    }
-    close_store(&store);
-}
-
-static void deleted_objects_hints_and_large_values_free_their_files(void **state) {
+static void garbage_that_never_left_the_wal_frees_its_space(void **state) {
     (void)state;
-    space_comes_back(LEAF_OBJECTS, 4096, 100);
-    space_comes_back(LEAF_HINTS, 4096, 100);
-    space_comes_back(LEAF_OBJECTS, LARGE_VALUE_BYTES, 0);
+    const struct key_series keys = {0, 5 * MIB / MEDIUM, 1};
+    begin(LEAF_OBJECTS, 2 * DATA_BYTES);
+    filled_store_write(&store, keys, MEDIUM);
+    filled_store_write(&store, keys, FILLED_DELETED);
+    filled_store_await_size(&store, 4 * MIB);
+    end();
 }
 
-static void few_deletions_or_continuing_ones_cause_no_flush(void **state) {
-    enum { STEP = 64 };
-    struct filled_store store;
+static void a_dropped_range_frees_its_space(void **state) {
     (void)state;
-    fill(&store, LEAF_OBJECTS, 4096);
-    delete_range(&store, LEAF_OBJECTS, 0, STEP);
-    const uint64_t segment = journal_newest(&store.leaf->journal)->number;
-    rocksdb_leaf_reclaim_space(store.leaf);
-    for (uint32_t first = STEP; first < store.count / 2; first += STEP) {
-        rocksdb_leaf_reclaim_space(store.leaf);
-        delete_range(&store, LEAF_OBJECTS, first, first + STEP);
-    }
-    assert_int_equal(journal_newest(&store.leaf->journal)->number, segment);
-    close_store(&store);
-}
-
-static void a_dropped_range_frees_its_files(void **state) {
-    (void)state;
-    struct filled_store store;
-    struct leaf_bulk drop = {.kind = LEAF_BULK_DROP, .ranges = {{"key:", "key;"}}, .range_count = 1};
-    for (uint32_t value_bytes = 4096; value_bytes <= LARGE_VALUE_BYTES; value_bytes *= 16) {
-        fill(&store, LEAF_OBJECTS, value_bytes);
+    struct leaf_bulk drop = {.kind = LEAF_BULK_DROP, .ranges = {{{0, 1}, {0, 2}}}, .range_count = 1};
+    for (uint32_t size = MEDIUM; size <= LARGE; size *= LARGE / MEDIUM) {
+        begin(LEAF_OBJECTS, MIB);
+        filled_store_write(&store, (struct key_series){0, DATA_BYTES / size, 1}, size);
+        filled_store_compact(&store);
+        assert_int_equal(garbage_percent(), 0);
         store.port->operations->submit_bulk(store.port, &drop, 1);
         assert_int_equal(leaf_await(store.port).status, LEAF_DONE);
-        for (int polls = 0; rocksdb_leaf_file_bytes(store.leaf) > DATA_BYTES / 4; polls++) {
-            assert_true(polls < POLLS_MAX);
-            rocksdb_leaf_reclaim_space(store.leaf);
-            room_pause();
-        }
-        close_store(&store);
+        memset(store.sizes, 0, sizeof(store.sizes));
+        filled_store_await_size(&store, MIB);
+        end();
     }
+}
+
+static void only_blob_files_with_garbage_are_rewritten(void **state) {
+    enum { COUNT = DATA_BYTES / LARGE };
+    struct store_files cold;
+    struct store_files after;
+    (void)state;
+    begin(LEAF_OBJECTS, MIB);
+    filled_store_write(&store, (struct key_series){0, COUNT, 1}, LARGE);
+    filled_store_flush(&store);
+    store_files_init(&cold, store.leaf, LEAF_OBJECTS);
+    filled_store_write(&store, (struct key_series){COUNT, 3 * COUNT, 1}, LARGE);
+    filled_store_write(&store, (struct key_series){COUNT, 3 * COUNT, 2}, FILLED_DELETED);
+    filled_store_await_size(&store, 2 * DATA_BYTES + 6 * MIB);
+    store_files_init(&after, store.leaf, LEAF_OBJECTS);
+    assert_true(cold.count > cold.table_count);
+    for (size_t i = cold.table_count; i < cold.count; i++) {
+        assert_true(store_files_contain(&after, cold.items[i].id));
+    }
+    store_files_release(&cold);
+    store_files_release(&after);
+    end();
+}
+
+static void a_collection_runs_only_at_its_price(void **state) {
+    (void)state;
+    struct store_file items[] = {
+        {.id = {1, false}, .bytes = 100},
+        {.id = {2, true}, .bytes = 1000},
+        {.id = {3, true}, .bytes = 100, .garbage_bytes = 30},
+    };
+    const struct store_files files = {.items = items, .count = 3, .table_count = 1};
+    struct collection_plan plan;
+    assert_false(collection_plan_make(&files, (struct collection_terms){.price = 16}, &plan));
+    assert_true(collection_plan_make(&files, (struct collection_terms){.price = 64}, &plan));
+    items[2].garbage_bytes = 60;
+    assert_true(collection_plan_make(&files, (struct collection_terms){.price = 4}, &plan));
+    assert_false(collection_plan_touches(&plan, &items[1]));
+    assert_false(collection_plan_make(&files, (struct collection_terms){.price = 4, .gain_min_bytes = 60}, &plan));
+    items[0].bytes = 1000;
+    assert_false(collection_plan_make(&files, (struct collection_terms){.price = 4}, &plan));
+}
+
+static void *collect_repeatedly(void *collections) {
+    while (atomic_load((atomic_int *)collections) > 0) {
+        (void)garbage_percent();
+        if (collection_run(store.leaf, LEAF_OBJECTS, (struct collection_terms){.price = 64})) {
+            atomic_fetch_sub((atomic_int *)collections, 1);
+        }
+    }
+    return NULL;
+}
+
+static void a_rewrite_never_replaces_a_newer_value(void **state) {
+    enum { COUNT = 24 };
+    static const uint32_t sizes[] = {LARGE_VALUE_BYTES, LARGE_VALUE_BYTES, TOMBSTONE, FILLED_DELETED};
+    atomic_int collections = 10;
+    pthread_t collector;
+    struct rng rng;
+    (void)state;
+    rng_init(&rng, 1);
+    begin(LEAF_OBJECTS, MIB);
+    assert_int_equal(pthread_create(&collector, NULL, collect_repeatedly, &collections), 0);
+    while (atomic_load(&collections) > 0) {
+        const struct key_series keys = {(uint32_t)rng_below(&rng, 7), COUNT, (uint32_t)rng_between(&rng, 3, 7)};
+        filled_store_write(&store, keys, sizes[rng_below(&rng, 4)]);
+        filled_store_flush(&store);
+        filled_store_check(&store);
+    }
+    pthread_join(collector, NULL);
+    end();
 }
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deleted_objects_hints_and_large_values_free_their_files),
-        cmocka_unit_test(few_deletions_or_continuing_ones_cause_no_flush),
-        cmocka_unit_test(a_dropped_range_frees_its_files),
+        cmocka_unit_test(the_estimate_follows_flushes_in_compressed_tables_and_blob_files),
+        cmocka_unit_test(a_few_large_records_among_many_small_ones_free_their_space),
+        cmocka_unit_test(garbage_that_never_left_the_wal_frees_its_space),
+        cmocka_unit_test(a_dropped_range_frees_its_space),
+        cmocka_unit_test(only_blob_files_with_garbage_are_rewritten),
+        cmocka_unit_test(a_collection_runs_only_at_its_price),
+        cmocka_unit_test(a_rewrite_never_replaces_a_newer_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,200 @@
+/* Deleting data frees space on a real file system that has almost none left. */
+#include "filled_store.h"
+#include "rocksdb/room.h"
+
+#include <sched.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/mount.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+enum { VALUE_BYTES = 8 * KIB, KEYS_PER_MIB = MIB / VALUE_BYTES };
+
+static struct filled_store store;
+static bool has_namespace;
+
+static bool write_setting(const char *path, const char *text) {
+    FILE *file = fopen(path, "we");
+    return file != NULL && fputs(text, file) >= 0 && fclose(file) == 0;
+}
+
+static bool enter_mount_namespace(void) {
+    char user[32];
+    char group[32];
+    (void)snprintf(user, sizeof(user), "0 %u 1", getuid());
+    (void)snprintf(group, sizeof(group), "0 %u 1", getgid());
+    const bool is_inside =
+        unshare(CLONE_NEWNS) == 0 ||
+        (unshare(CLONE_NEWUSER | CLONE_NEWNS) == 0 && write_setting("/proc/self/uid_map", user) &&
+         write_setting("/proc/self/setgroups", "deny") && write_setting("/proc/self/gid_map", group));
+    return is_inside && mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0;
+}
+
+static void begin(size_t segment_bytes) {
+    if (!has_namespace) {
+        skip();
+    }
+    store = (struct filled_store){.segment_bytes = segment_bytes};
+    folder_make(&store.folder);
+    assert_int_equal(mount("none", store.folder.path, "tmpfs", 0, "size=4g"), 0);
+    filled_store_open(&store);
+}
+
+static void end(void) {
+    filled_store_check(&store);
+    filled_store_close(&store);
+    assert_int_equal(umount(store.folder.path), 0);
+    folder_remove(&store.folder);
+}
+
+static uint64_t used_bytes(void) {
+    struct statvfs disk;
+    assert_int_equal(statvfs(store.folder.path, &disk), 0);
+    return (disk.f_blocks - disk.f_bfree) * disk.f_frsize;
+}
+
+static void leave_free(uint64_t bytes) {
+    char options[32];
+    (void)snprintf(options, sizeof(options), "size=%llu", (unsigned long long)used_bytes() + bytes);
+    assert_int_equal(mount("none", store.folder.path, "tmpfs", MS_REMOUNT, options), 0);
+}
+
+static void restart_with_free(uint64_t bytes) {
+    filled_store_close(&store);
+    leave_free(bytes);
+    filled_store_open(&store);
+}
+
+static struct key_series keys_of(uint32_t first_mib, uint32_t end_mib, uint32_t step) {
+    return (struct key_series){first_mib * KEYS_PER_MIB, end_mib * KEYS_PER_MIB, step};
+}
+
+/* Release 0.5.0 leaves a full disk in this state: level 0 is larger than the free space. */
+static void fill_two_levels(uint32_t last_level_mib, uint32_t level_0_mib) {
+    filled_store_write(&store, keys_of(0, last_level_mib, 1), VALUE_BYTES);
+    filled_store_compact(&store);
+    atomic_store(&store.leaf->compactions_lack_room[LEAF_OBJECTS], true);
+    filled_store_write(&store, keys_of(last_level_mib, last_level_mib + level_0_mib, 1), VALUE_BYTES);
+    filled_store_flush(&store);
+}
+
+static void a_start_needs_no_free_byte_and_flushes_do_not_wait_for_compactions(void **state) {
+    (void)state;
+    begin(MIB / 4);
+    fill_two_levels(1, 8);
+    assert_true(rocksdb_leaf_young_tables(store.leaf) > 24);
+    restart_with_free(0);
+    filled_store_write(&store, keys_of(0, 9, 1), FILLED_DELETED);
+    filled_store_await_size(&store, MIB);
+    end();
+}
+
+static void the_last_level_is_squeezed_until_level_0_fits(void **state) {
+    (void)state;
+    begin(MIB);
+    fill_two_levels(32, 4);
+    restart_with_free(2 * MIB);
+    filled_store_write(&store, keys_of(0, 36, 3), FILLED_DELETED);
+    filled_store_await_size(&store, 26 * MIB);
+    end();
+}
+
+static void garbage_in_level_0_is_freed_one_table_at_a_time(void **state) {
+    (void)state;
+    begin(MIB);
+    fill_two_levels(1, 15);
+    restart_with_free(2 * MIB);
+    filled_store_write(&store, keys_of(0, 16, 2), FILLED_DELETED);
+    filled_store_write(&store, keys_of(0, 16, 3), FILLED_DELETED);
+    filled_store_await_size(&store, 6 * MIB);
+    end();
+}
+
+static void a_segment_that_does_not_fit_is_flushed_with_later_deletions(void **state) {
+    (void)state;
+    begin(8 * MIB);
+    filled_store_write(&store, keys_of(0, 3, 1), VALUE_BYTES);
+    leave_free(MIB / 2);
+    for (uint32_t segment = 0; segment < 4; segment++) {
+        journal_end_volume(&store.leaf->journal);
+        filled_store_write(&store, (struct key_series){segment, segment + 1, 1}, 1);
+    }
+    assert_true(rocksdb_leaf_is_full(store.leaf));
+    filled_store_write(&store, (struct key_series){10, 3 * KEYS_PER_MIB, 1}, FILLED_DELETED);
+    filled_store_await_size(&store, MIB);
+    restart_with_free(MIB);
+    end();
+}
+
+static void compactions_go_on_after_one_has_found_no_space(void **state) {
+    (void)state;
+    begin(MIB);
+    fill_two_levels(4, 4);
+    leave_free(MIB);
+    filled_store_compact(&store);
+    assert_true(rocksdb_leaf_error_count(store.leaf) > 0);
+    filled_store_write(&store, keys_of(0, 8, 1), FILLED_DELETED);
+    filled_store_await_size(&store, MIB);
+    end();
+}
+
+/* Returns how many compactions have failed. Older releases let the table of deletions sink to the level above the last,
+ * where it overlaps the whole store. */
+static uint64_t collect_within_reserve(bool lets_table_sink) {
+    begin(MIB / 4);
+    filled_store_write(&store, keys_of(0, 16, 1), VALUE_BYTES);
+    filled_store_compact(&store);
+    filled_store_write(&store, keys_of(0, 16, 4), FILLED_DELETED);
+    atomic_store(&store.leaf->compactions_lack_room[LEAF_OBJECTS], true);
+    store.leaf->options.write_buffer_bytes = lets_table_sink ? 64 * MIB : MIB / 2;
+    filled_store_flush(&store);
+    store.leaf->options.write_buffer_bytes = MIB / 2;
+    assert_int_equal(rocksdb_leaf_young_tables(store.leaf) == 0, lets_table_sink);
+    leave_free(6 * MIB);
+    rocksdb_leaf_look_for_room(store.leaf, false);
+    assert_in_range(rocksdb_leaf_space(store.leaf).engine_bytes, 4 * MIB, 6 * MIB);
+    filled_store_await_size(&store, 13 * MIB);
+    const uint64_t errors = rocksdb_leaf_error_count(store.leaf);
+    end();
+    return errors;
+}
+
+static void a_collection_fits_in_the_reported_reserve(void **state) {
+    (void)state;
+    assert_int_equal(collect_within_reserve(false), 0);
+    assert_in_range(collect_within_reserve(true), 0, 3);
+}
+
+static void a_deleted_blob_file_does_not_stay_open(void **state) {
+    (void)state;
+    const struct key_series keys = {0, 4 * MIB / LARGE_VALUE_BYTES, 1};
+    begin(MIB);
+    filled_store_write(&store, keys, LARGE_VALUE_BYTES);
+    restart_with_free(MIB);
+    filled_store_check(&store);
+    filled_store_write(&store, keys, FILLED_DELETED);
+    filled_store_await_size(&store, MIB / 2);
+    for (int polls = 0; used_bytes() > MIB; polls++) {
+        assert_true(polls < 300);
+        room_pause();
+    }
+    end();
+}
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_start_needs_no_free_byte_and_flushes_do_not_wait_for_compactions),
+        cmocka_unit_test(the_last_level_is_squeezed_until_level_0_fits),
+        cmocka_unit_test(garbage_in_level_0_is_freed_one_table_at_a_time),
+        cmocka_unit_test(a_segment_that_does_not_fit_is_flushed_with_later_deletions),
+        cmocka_unit_test(compactions_go_on_after_one_has_found_no_space),
+        cmocka_unit_test(a_collection_fits_in_the_reported_reserve),
+        cmocka_unit_test(a_deleted_blob_file_does_not_stay_open),
+    };
+    has_namespace = enter_mount_namespace();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
