@@ -1,6 +1,7 @@
 #include "rocksdb/flush.h"
 
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "rocksdb/metadata_copy.h"
 #include "rocksdb/room.h"
 #include "rocksdb/space/compaction.h"
@@ -359,9 +360,13 @@ static void tidy_memory(void) {
     (void)mallctl(purge, NULL, NULL, NULL, 0);
 }
 
+/* The next start writes a new MANIFEST, which lists all files. */
 void flush_halt_if_there_is_room(struct rocksdb_leaf *leaf) {
+    enum { START_BYTES = 128 * 1024, FILE_BYTES_PER_MANIFEST_BYTE = 4096 };
     if (atomic_load(&leaf->must_reopen) && !atomic_load(&leaf->failed) &&
-        room_is_available(leaf->path, ROOM_MARGIN_BYTES)) {
+        room_is_available(leaf->path,
+                          START_BYTES + min_u64(rocksdb_leaf_file_bytes(leaf) / FILE_BYTES_PER_MANIFEST_BYTE,
+                                                leaf->options.write_buffer_bytes))) {
         atomic_store(&leaf->is_halted, true);
         journal_give_up(&leaf->journal); /* a backup that waits for a flush would hold up the restart */
     }

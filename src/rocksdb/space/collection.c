@@ -51,6 +51,19 @@ static bool is_affordable(const struct collection *collection) {
     return taken <= freed || taken - freed <= disk_space_until(&space, SPACE_LOW) / 2;
 }
 
+/* statvfs() does not show a quota, and meeting one inside RocksDB costs a restart. Until a collection has succeeded,
+ * the space is therefore tested first, or the node could restart again and again. */
+static bool fits_in_quota(const struct collection *collection) {
+    struct rocksdb_leaf *leaf = collection->leaf;
+    uint64_t bytes = ROOM_MARGIN_BYTES;
+    for (size_t i = 0; i < collection->files.count; i++) {
+        const struct store_file *file = &collection->files.items[i];
+        bytes += collection_plan_touches(&collection->plan, file) ? store_file_live_bytes(file) : 0;
+    }
+    bytes = min_u64(bytes, compaction_usual_bytes(leaf));
+    return leaf->reclaim.has_succeeded || bytes > room_for_tables(leaf) / 2 || room_is_available(leaf->path, bytes);
+}
+
 static int by_share_of_garbage(const void *a, const void *b) {
     const struct store_file *first = a;
     const struct store_file *second = b;
@@ -221,7 +234,8 @@ bool collection_run(struct rocksdb_leaf *leaf, enum leaf_family family, struct c
     bool has_succeeded = false;
     store_files_init(&collection.files, leaf, family);
     (void)garbage_estimate(&leaf->garbage, &collection.files);
-    if (collection_plan_make(&collection.files, terms, &collection.plan) && is_affordable(&collection)) {
+    if (collection_plan_make(&collection.files, terms, &collection.plan) && is_affordable(&collection) &&
+        fits_in_quota(&collection)) {
         rocksdb_leaf_resume_compactions(leaf);
         flush_log(leaf);
         collect(&collection);

@@ -31,7 +31,9 @@ static void *collector_main(void *self) {
     struct rocksdb_leaf *leaf = self;
     struct reclaim *reclaim = &leaf->reclaim;
     const struct instant began = instant_now();
-    if (!collection_run(leaf, reclaim->family, reclaim->terms)) {
+    if (collection_run(leaf, reclaim->family, reclaim->terms)) {
+        reclaim->has_succeeded = true;
+    } else {
         const struct instant now = instant_now();
         reclaim->retry_at[reclaim->family] =
             instant_after_ms(now, RETRY_MS + PAUSE_FACTOR * (now.ns - began.ns) / NS_PER_MS);

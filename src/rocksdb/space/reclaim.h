@@ -19,7 +19,7 @@ struct reclaim {
     atomic_bool stops;
     atomic_uint_fast64_t garbage_bytes;
 
-    /* Only the surveyor uses the rest, except that the collector has the last three fields while it runs. */
+    /* Only the surveyor uses the rest, except that the collector has the last four fields while it runs. */
     struct store_files files[LEAF_FAMILY_COUNT];
     uint64_t surveyed_version; /* of RocksDB's lists of files */
     uint64_t log_position;     /* at the last survey */
@@ -33,6 +33,7 @@ struct reclaim {
     pthread_t collector;
     enum leaf_family family;
     struct collection_terms terms;
+    bool has_succeeded; /* any collection, since the store was opened */
     struct instant retry_at[LEAF_FAMILY_COUNT];
 };
 
