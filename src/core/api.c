@@ -7,6 +7,7 @@
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
 #include "links/addresses.h"
+#include "links/copy_room.h"
 #include "links/detection.h"
 #include "links/detector.h"
 #include "links/lane.h"
@@ -124,6 +125,10 @@ struct member_view core_member(const struct shard *shard, struct member_index me
         .is_entry_candidate = shard->entry_election->is_candidate[member.value],
         .protocol = shard->peers[member.value].version,
     };
+}
+
+uint64_t core_copy_room(const struct shard *shard, struct member_index member) {
+    return copy_room_of(shard, member);
 }
 
 /* The first shard may have chosen a new member that this shard has not heard of yet. */

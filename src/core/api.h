@@ -324,6 +324,9 @@ struct key_counts {
 
 struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
+/* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
+ * disk, is unreachable or runs release 0.5.0. */
+uint64_t core_copy_room(const struct shard *shard, struct member_index member);
 struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */
 bool core_find_coordinator(const struct shard *shard, struct partition partition, struct member_index *ret_member);

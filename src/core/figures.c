@@ -11,6 +11,7 @@
 #include "transactions/participant.h"
 #include "wire/text.h"
 #include "links/addresses.h"
+#include "links/copy_room.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
@@ -117,6 +118,19 @@ static void describe_remote_members(const struct shard *shard, struct buffer *te
 /* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=...,version=...
  * heard_ms is -1 for never; protocol is that of the member's links; requests are those that it has under way, or 0 if
  * it does not report them; version is its release. */
+/* `share_ppm` is the part of all keys of which the member has a replica. */
+static void describe_room(const struct shard *shard, struct member_index member, struct buffer *text) {
+    const uint64_t room = copy_room_of(shard, member);
+    if (room == UINT64_MAX) {
+        return;
+    }
+    const struct ring *ring = shard->ring;
+    buffer_append_view(text, VIEW(",copy_room="));
+    text_append_number(text, room);
+    buffer_append_view(text, VIEW(",share_ppm="));
+    text_append_number(text, UINT64_C(1000000) * ring_replica_owned_count(ring, member) / ring_partition_count(ring));
+}
+
 static void describe_members(struct shard *shard, struct buffer *text) {
     static const char *const states[] = {"alive", "suspect", "dead"};
     uint64_t now = shard_now(shard).ns;
@@ -156,6 +170,7 @@ static void describe_members(struct shard *shard, struct buffer *text) {
         buffer_append_view(text, VIEW(",version="));
         buffer_append_view(text, view_of_string(release_name(&release)));
         describe_region(shard->ring, member, text);
+        describe_room(shard, member, text);
         buffer_append_view(text, VIEW("\r\n"));
     }
 }

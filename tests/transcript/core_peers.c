@@ -10,6 +10,7 @@
 #include "shared/shard_state.h"
 #include "transactions/drafts.h"
 #include "version/object_codec.h"
+#include "wire/copy_room_message.h"
 #include "wire/entry_message.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
@@ -170,6 +171,7 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_REGION_REPORT:
     case MESSAGE_ENTRY_VOTE:
     case MESSAGE_MISSED:
+    case MESSAGE_COPY_ROOM:
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:

@@ -144,6 +144,8 @@ struct link {
     struct instant last_heard;
     struct instant last_sent;
     struct instant used_at; /* for more than pings, in either direction (keepalive.h) */
+    uint64_t room_sent;     /* these two are the latest reports of copy_room.h */
+    uint64_t room_received;
     struct frame_reader reader;
     struct buffer output;
     size_t output_begin; /* at the last heartbeat: it moves when bytes of what is left there have gone */
