@@ -83,6 +83,8 @@ struct node {
     uint64_t disk_delay_ns;
     uint32_t bytes_per_ms;
     struct instant repaired;
+    bool has_forced_room; /* these two are set by node_force_room() */
+    uint64_t forced_room_bytes;
     bool refuses_clients; /* open connections stay */
     struct memory_budget memory_budget;
     struct instant started;   /* last */

@@ -8,6 +8,9 @@
 #define DISK_HANGS UINT64_MAX
 
 void node_set_disk_full(struct node *node, bool is_full);
+/* The disk takes that many bytes until SPACE_LOW, whatever is written; UINT64_MAX ends that. Clients must not notice
+ * it, so it does not count as a fault of the machine. */
+void node_force_room(struct node *node, uint64_t bytes);
 /* Every disk operation takes at least that long from now on, or DISK_HANGS. */
 void node_set_disk_delay(struct node *node, uint64_t delay_ns);
 /* Limits what the node sends, and what it receives; 0 removes the limit. */

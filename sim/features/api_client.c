@@ -1,5 +1,7 @@
 #include "sim/features/api_client.h"
 
+#include "tables/table.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -78,10 +80,13 @@ static void on_reply(void *self, int status, struct view text) {
         const size_t start = view_find(type->text, '#') + 1;
         answer.error = view_slice(type->text, start, type->text.size - start);
     }
-    answer.outcome = status == 200                                                            ? CALL_ACCEPTED
-                     : status == 500                                                          ? CALL_IN_DOUBT
-                     : status == 503 || view_equal(answer.error, VIEW("ThrottlingException")) ? CALL_REFUSED
-                                                                                              : CALL_REJECTED;
+    const bool is_refused = status == 503 || view_equal(answer.error, VIEW("ThrottlingException")) ||
+                            (view_equal(answer.error, VIEW("LimitExceededException")) &&
+                             view_starts_with(json_at(answer.json, "message")->text, VIEW(NO_SPACE_MESSAGE)));
+    answer.outcome = status == 200   ? CALL_ACCEPTED
+                     : status == 500 ? CALL_IN_DOUBT
+                     : is_refused    ? CALL_REFUSED
+                                     : CALL_REJECTED;
     end_call(client, &answer);
 }
 

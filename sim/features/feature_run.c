@@ -312,7 +312,12 @@ static void inject_faults(struct feature_run *run) {
     if (run->options->has_regions) {
         link_faults_start(&run->link_faults);
     }
+    if ((run->options->has_tables || run->options->has_recovery) && !run->options->is_quiet_network &&
+        low_disks_start(&run->low_disks, &run->cluster, run->options->seed)) {
+        feature_run_describe(run, " low-disks");
+    }
     world_run(&run->world, instant_after_ns(run->world.now, run->options->time_ns));
+    low_disks_stop(&run->low_disks);
     if (run->options->has_regions) {
         link_faults_heal(&run->link_faults);
     }

@@ -4,6 +4,7 @@
 #ifndef GRAMME_SIM_FEATURES_FEATURE_RUN_H
 #define GRAMME_SIM_FEATURES_FEATURE_RUN_H
 
+#include "sim/features/low_disks.h"
 #include "sim/plan.h"
 #include "sim/regions/link_faults.h"
 #include "sim/upgrades.h"
@@ -56,6 +57,7 @@ struct feature_run {
     struct cluster cluster;
     struct nemesis nemesis;
     struct link_faults link_faults;
+    struct low_disks low_disks;
     struct upgrades upgrades;
     const struct feature *features[FEATURES_MAX];
     void *states[FEATURES_MAX];

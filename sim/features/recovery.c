@@ -50,6 +50,7 @@ struct keeper {
     uint32_t copy;
     uint64_t time_ms;   /* 0: the present */
     char arn[ARN_SIZE]; /* empty: it restores from the history */
+    bool is_restore_acknowledged;
     int steps_min[TELLERS];
     int steps_max[TELLERS];
     int64_t items[ITEMS];
@@ -284,6 +285,7 @@ static enum keeper_task plan_copy(struct keeper *keeper, const struct json_value
     const uint32_t kind = latest_ms != 0 ? draw(ledger, 5) : 0;
     keeper->copy = ledger->copies++;
     keeper->arn[0] = '\0';
+    keeper->is_restore_acknowledged = false;
     keeper->time_ms =
         kind > 1 ? rng_between(&ledger->run->rng, time_at(period, "EarliestRestorableDateTime"), latest_ms) : 0;
     for (uint32_t i = 0; i < TELLERS; i++) {
@@ -301,6 +303,7 @@ static enum keeper_task take_success(struct keeper *keeper, const struct json_va
     for (uint32_t i = 0; i < TELLERS && keeper->task <= RESTORE && keeper->arn[0] == '\0'; i++) {
         keeper->steps_max[i] = ledger->tellers[i].begun;
     }
+    keeper->is_restore_acknowledged |= keeper->task == RESTORE;
     if (keeper->task == BACK_UP) {
         const struct view arn = json_at(reply, "BackupDetails.BackupArn")->text;
         (void)snprintf(keeper->arn, ARN_SIZE, "%.*s", (int)arn.size, (const char *)arn.data);
@@ -329,7 +332,7 @@ static const struct expected_error {
     const char *error;
     enum keeper_task task;
     enum keeper_task next;
-    bool is_discarded; /* only a full disk, or a clock that jumps past the recovery period, may cause that */
+    bool is_discarded; /* only may_be_discarded() allows that */
 } rejections[] = {
     {"ValidationException", TAG, TAG, false},
     {"ContinuousBackupsUnavailableException", SWITCH, SWITCH, false},
@@ -346,13 +349,20 @@ static const struct expected_error {
     {"BackupNotFoundException", DELETE_BACKUP, SWITCH, false},
 };
 
+/* A lack of space cancels a backup, but only pauses an acknowledged restore. A clock can jump past the recovery period.
+ */
+static bool may_be_discarded(const struct keeper *keeper) {
+    const struct feature_run *run = keeper->ledger->run;
+    const bool has_lacked_space = run->nemesis.fired[FAULT_FULL_DISK] > 0 || run->low_disks.has_struck;
+    return (has_lacked_space && !keeper->is_restore_acknowledged) ||
+           (run->nemesis.fired[FAULT_FAR_CLOCK] > 0 && keeper->time_ms != 0);
+}
+
 static enum keeper_task take_rejection(struct keeper *keeper, const struct api_answer *answer) {
-    const uint64_t *fired = keeper->ledger->run->nemesis.fired;
-    const bool may_discard = fired[FAULT_FULL_DISK] > 0 || (fired[FAULT_FAR_CLOCK] > 0 && keeper->time_ms != 0);
     for (size_t i = 0; i < sizeof(rejections) / sizeof(rejections[0]); i++) {
         const struct expected_error *known = &rejections[i];
         if (known->task == keeper->task && view_equal(answer->error, view_of_string(known->error)) &&
-            (may_discard || !known->is_discarded)) {
+            (may_be_discarded(keeper) || !known->is_discarded)) {
             return known->next;
         }
     }

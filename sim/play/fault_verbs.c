@@ -112,6 +112,8 @@ static void set_disk(struct player *player, struct view *line) {
     struct node *node = play_take_node(player, line);
     if (play_take_if(line, "full")) {
         node_set_disk_full(node, true);
+    } else if (play_take_if(line, "room")) {
+        node_force_room(node, play_take_if(line, "ample") ? UINT64_MAX : play_take_number(player, line));
     } else {
         node_set_disk_delay(node,
                             play_take_if(line, "hangs") ? DISK_HANGS : play_take_duration_ms(player, line) * NS_PER_MS);

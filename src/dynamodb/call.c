@@ -1,6 +1,7 @@
 #include "dynamodb/call.h"
 
 #include "items/text.h"
+#include "tables/space.h"
 #include "tables/growth.h"
 
 #define OF_DYNAMODB "com.amazonaws.dynamodb.v20120810#"
@@ -314,6 +315,11 @@ bool call_check_swap(struct api_call *call, const struct result *result) {
         return api_fail(call, API_THROTTLED, VIEW("Other requests keep changing the table; nothing was done"));
     }
     return result->outcome != OUTCOME_UNCHANGED && api_check_result(call, result);
+}
+
+bool call_admit_copy(struct api_call *call, const struct table *table, const struct table *source) {
+    const struct view problem = space_admit(call->tables, &call->task, table, source);
+    return problem.size == 0 || api_fail(call, API_LIMIT_EXCEEDED, problem);
 }
 
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table,

@@ -137,6 +137,8 @@ struct result call_take_rows(struct api_call *call, const struct table *table, u
 
 /* Whether a swap of definitions has succeeded. If not, the caller starts again while the call is valid. */
 bool call_check_swap(struct api_call *call, const struct result *result);
+/* Fails the call unless the disks have room for the copies of the new definition (tables/space.h). */
+bool call_admit_copy(struct api_call *call, const struct table *table, const struct table *source);
 /* Takes the outcome of catalogue_swap(), and logs it unless nothing has changed. */
 void call_log_change(const struct api_call *call, enum table_change_kind kind, struct view table, enum outcome outcome);
 

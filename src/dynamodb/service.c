@@ -248,11 +248,19 @@ void service_abandon(struct api_call *call) {
 
 /* ---- the service ---- */
 
-static void log_discard(struct tables *tables, struct view name, const char *reason) {
+static void log_job(struct tables *tables, enum table_change_kind kind, struct view name, const char *reason) {
     const struct service *service = CONTAINER_OF(tables, struct service, tables);
     if (service->log_change != NULL) {
-        service->log_change(&(struct table_change_report){.kind = TABLE_DELETED, .operation = reason, .table = name});
+        service->log_change(&(struct table_change_report){.kind = kind, .operation = reason, .table = name});
     }
+}
+
+static void log_discard(struct tables *tables, struct view name, const char *reason) {
+    log_job(tables, TABLE_DELETED, name, reason);
+}
+
+static void log_pause(struct tables *tables, struct view name) {
+    log_job(tables, TABLE_PAUSED, name, "full-disk");
 }
 
 struct service *service_new(struct shard *core, table_change_logger *log_change, bool has_encrypted_disks) {
@@ -261,6 +269,7 @@ struct service *service_new(struct shard *core, table_change_logger *log_change,
     service->has_encrypted_disks = has_encrypted_disks;
     tables_attach(&service->tables, core);
     service->tables.log_discard = log_discard;
+    service->tables.log_pause = log_pause;
     return service;
 }
 

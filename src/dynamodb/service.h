@@ -27,7 +27,7 @@ struct api_request {
     struct view address;
 };
 
-enum table_change_kind { TABLE_CREATED, TABLE_CHANGED, TABLE_DELETED };
+enum table_change_kind { TABLE_CREATED, TABLE_CHANGED, TABLE_DELETED, TABLE_PAUSED };
 
 struct table_change_report {
     enum table_change_kind kind;

@@ -11,6 +11,13 @@ static void log_table_change(const struct table_change_report *report) {
     enum { FIELD_SIZE = 160 };
     static const char *const events[] = {
         [TABLE_CREATED] = "table-created", [TABLE_CHANGED] = "table-changed", [TABLE_DELETED] = "table-deleted"};
+    if (report->kind == TABLE_PAUSED) {
+        log_event(CONFIG_LOG_WARNING, "table-paused",
+                  "table=%.*s meaning=\"a replica lacks the disk space for this table's restore or backfill\" "
+                  "do=\"free or add space, and it resumes; or delete the new table or index\"",
+                  (int)report->table.size, (const char *)report->table.data);
+        return;
+    }
     char user[FIELD_SIZE];
     char address[FIELD_SIZE];
     log_escape(report->user, user, sizeof(user));

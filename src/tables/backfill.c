@@ -6,6 +6,7 @@
 #include "base/memory_budget.h"
 #include "tables/copy.h"
 #include "tables/snapshot.h"
+#include "tables/space.h"
 
 /* Batches start small and grow, so that a backfill that is often interrupted still advances. */
 enum {
@@ -95,6 +96,7 @@ static bool set_targets(struct backfill *backfill) {
                 (struct copy_target){.key = is_used ? bucket_key(table, index, bucket, copy->task->arena) : VIEW(""),
                                      .takes_stale_rows = is_primary && table_is_complete(table),
                                      .stages = is_used && !is_primary,
+                                     .yields = !is_primary || !table_is_complete(table),
                                      .pass = is_primary ? passes[table->origin.stage] : COPY_PASS_FIRST};
         }
         has_targets = has_targets || is_used;
@@ -209,7 +211,8 @@ bool backfill_table(struct tables *tables, struct task *task, const struct table
                                 .scanned = table,
                                 .first = rows_of_kind(ROW_ITEM, 0, task->arena).first,
                                 .states = states};
-    if (table_needs_source(table) && !scan_source(tables, &backfill)) {
+    task->lacks_space = space_find_low_member(task, table, &(struct member_index){0});
+    if (task->lacks_space || (table_needs_source(table) && !scan_source(tables, &backfill))) {
         return false;
     }
     const bool has_targets = set_targets(&backfill);

@@ -263,11 +263,17 @@ struct result catalogue_read_or_copy(struct catalogue *catalogue, struct task *t
     return catalogue_read(catalogue, task, name, ret_table);
 }
 
-/* Such a change is allowed on full disks. */
-static bool frees_space(const struct row_swap *swap, struct arena *arena) {
+static bool adds_rows(const struct table *old, const struct table *new) {
+    return new->rebuilt_in > old->rebuilt_in || new->snapshot_count > old->snapshot_count ||
+           new->recovery_days > old->recovery_days || (new->stream.is_enabled && !old->stream.is_enabled) ||
+           (new->plan.id != 0 && old->plan.id == 0);
+}
+
+/* Any other change may be a step towards a deletion, such as ending the table's protection or cancelling its split. */
+static bool needs_space(const struct row_swap *swap, struct arena *arena) {
     const struct table *old = table_decode(swap->expected, arena);
     const struct table *new = table_decode(swap->value, arena);
-    return old != NULL && (new == NULL || new->is_deleting || new->recovery_days < old->recovery_days);
+    return old == NULL || (new != NULL && !new->is_deleting &&adds_rows(old, new));
 }
 
 struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task, const struct row_swap *swaps,
@@ -275,7 +281,7 @@ struct result catalogue_swap_all(struct catalogue *catalogue, struct task *task,
     const struct instant asked = task_moment(task).now;
     struct submission swap = {.operation = swap_operation(catalogue_key(task->arena), swaps, count, task->arena)};
     for (size_t i = 0; i < count; i++) {
-        swap.operation.flags |= frees_space(&swaps[i], task->arena) ? OPERATION_ALLOWS_OOM : 0U;
+        swap.operation.flags |= needs_space(&swaps[i], task->arena) ? 0U : OPERATION_ALLOWS_OOM;
     }
     catalogue_check_swaps(swaps, count, task->arena);
     task_submit(task, &swap, 1);

@@ -153,18 +153,16 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     }
     const struct view before = table_encode(table, task->arena);
     struct result result = table->is_deleting ? done : apply_schema(tables, task, table);
-    uint32_t kept = 0;
     const bool keeps_items = table->is_deleting && table->recovery_days > 0;
     if (table->is_deleting && table->plan.id != 0 && !(keeps_items && table->plan_index == 0)) {
         (void)directory_add(table, &table->indexes[table->plan_index], table->plan, task->arena);
     }
     for (uint32_t i = 0; i < table->index_count && result.outcome == OUTCOME_DONE; i++) {
-        struct table_index index = table->indexes[i];
-        index.previous_id = 0;
-        if (!table->is_deleting && index.deleted_in == 0) {
-            table->indexes[kept++] = index;
-        } else if (index.kind == INDEX_GLOBAL || (index.kind == INDEX_PRIMARY && !keeps_items)) {
-            result = remove_buckets(task, table, &index);
+        struct table_index *index = &table->indexes[i];
+        if (!table->is_deleting) {
+            index->previous_id = 0;
+        } else if (index->kind == INDEX_GLOBAL || (index->kind == INDEX_PRIMARY && !keeps_items)) {
+            result = remove_buckets(task, table, index);
         }
     }
     if (result.outcome == OUTCOME_DONE && (table->is_deleting || table->finished_version == table->version)) {
@@ -176,7 +174,6 @@ static struct result finish(struct tables *tables, struct task *task, struct tab
     if (keeps_items) {
         return snapshot_keep_deleted(tables, task, table, before);
     }
-    table->index_count = kept;
     table->origin.stage = SNAPSHOT_COMPLETE;
     table->finished_version = table->version;
     return catalogue_swap(&tables->catalogue, task, table->name, before,
@@ -191,20 +188,54 @@ static struct result finish_stage(struct tables *tables, struct task *task, stru
     return result.outcome == OUTCOME_DONE ? outdated : result;
 }
 
-/* The directory then stays as it is until the change is finished, and every bucket has only rows of its own range. */
-static struct result settle_splits(struct tables *tables, struct task *task, struct table *table) {
-    const struct result result = table_follows_loss(table) ? splits_recover(tables, task, table) : done;
+/* No bucket may add to an index that has been removed, so all adopt the schema first. */
+static struct result remove_deleted_indexes(struct tables *tables, struct task *task, struct table *table) {
+    ENSURE(table->plan_index == 0); /* the places of the other indexes shift */
+    struct result result = done;
+    for (uint32_t i = table->index_count - 1; i > 0 && result.outcome == OUTCOME_DONE; i--) {
+        struct table_index *index = &table->indexes[i];
+        if (index->deleted_in == 0) {
+            continue;
+        }
+        result =
+            upkeep_everywhere(task, table, NULL, ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table)));
+        result = result.outcome == OUTCOME_DONE ? remove_buckets(task, table, index) : result;
+        if (result.outcome == OUTCOME_DONE) {
+            const struct view before = table_encode(table, task->arena);
+            memmove(index, index + 1, (--table->index_count - i) * sizeof(*index));
+            result = catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
+        }
+    }
+    return result;
+}
+
+/* The directory then stays as it is until the change is finished, and every bucket has only rows of its own range.
+ * Deleted indexes go as early as possible, because a backfill or the split of a table's bucket may need their space. */
+static struct result settle_buckets(struct tables *tables, struct task *task, struct table *table) {
+    struct result result = table_follows_loss(table) ? splits_recover(tables, task, table) : done;
+    result = result.outcome == OUTCOME_DONE && table->plan_index != 0 ? split_finish(tables, task, table) : result;
+    result = result.outcome == OUTCOME_DONE ? remove_deleted_indexes(tables, task, table) : result;
     return result.outcome == OUTCOME_DONE && table->plan.id != 0 ? split_finish(tables, task, table) : result;
+}
+
+/* Every sweep tries a paused change again. */
+static void log_pause(struct tables *tables, struct task *task, const struct table *table) {
+    enum { REPEAT_MS = 10 * 60 * 1000 };
+    struct instant *next = &tables->next_pause_log[table_primary(table)->id % PAUSE_LOG_SLOTS];
+    if (task_moment(task).now.ns >= next->ns) {
+        *next = instant_after_ms(task_moment(task).now, REPEAT_MS);
+        tables->log_pause(tables, table->name);
+    }
 }
 
 struct result tables_finish_change(struct tables *tables, struct task *task, struct view name) {
     struct result result;
     do {
         struct table *table = NULL;
-        task->has_met_full_disk = false;
+        task->lacks_space = false;
         result = catalogue_read(&tables->catalogue, task, name, &table);
         if (result.outcome == OUTCOME_DONE && table != NULL && !table->is_deleting) {
-            result = settle_splits(tables, task, table);
+            result = settle_buckets(tables, task, table);
         }
         if (result.outcome == OUTCOME_DONE && table != NULL && !table_is_complete(table) && table_follows_loss(table)) {
             result = snapshot_discard(tables, task, name) == OUTCOME_UNCHANGED ? done : outdated;
@@ -213,10 +244,13 @@ struct result tables_finish_change(struct tables *tables, struct task *task, str
             result = table_needs_source(table) ? finish_stage(tables, task, table) : finish(tables, task, table);
             result = result.outcome == OUTCOME_DONE && table->retired_ids.size > 0 ? outdated : result;
         }
-        const bool may_discard = table != NULL && (table->backup.expires_ms != 0 || task->has_met_full_disk);
+        const bool may_discard = table != NULL && (table->backup.expires_ms != 0 || task->lacks_space);
         if (may_discard && result.outcome != OUTCOME_UNCHANGED &&
             snapshot_discard(tables, task, name) == OUTCOME_DONE) {
             result = outdated;
+        }
+        if (task->lacks_space && result.outcome == OUTCOME_BUSY && table != NULL && table_is_changing(table)) {
+            log_pause(tables, task, table);
         }
     } while (result.outcome == OUTCOME_UNCHANGED && task_sleep(task));
     return result.outcome == OUTCOME_UNCHANGED ? (struct result){.outcome = OUTCOME_BUSY} : result;

@@ -3,6 +3,7 @@
 #include "base/sort.h"
 #include "items/text.h"
 #include "tables/catalogue.h"
+#include "tables/space.h"
 
 /* A wave has one operation for each of a few buckets. Clients of these buckets wait for it, so it is small. */
 enum { WAVE_BUCKETS = 8, STEP_ROWS = 256, STEP_BYTES = 48 * 1024 };
@@ -239,12 +240,18 @@ static bool write_rows(struct row_copy *copy, struct wave *wave) {
     do {
         clear_wave(copy->task, wave);
         for (size_t i = 0; i < copy->target_count && wave->count < WAVE_BUCKETS; i++) {
-            if (copy->targets[i].count > 0) {
-                wave->steps[wave->count++].operation = take_rows(&copy->targets[i], &copy->compressor, &wave->arena);
+            struct copy_target *target = &copy->targets[i];
+            if (target->count == 0) {
+                continue;
             }
+            const struct operation write = take_rows(target, &copy->compressor, &wave->arena);
+            if (target->yields && !space_take(copy->task, target->key, write.value.size)) {
+                return false;
+            }
+            wave->steps[wave->count++].operation = write;
         }
         while (!run_wave(copy->task, wave, NULL)) {
-            if (!task_sleep(copy->task)) {
+            if (copy->task->lacks_space || !task_sleep(copy->task)) {
                 return false;
             }
         }

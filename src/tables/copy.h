@@ -28,12 +28,13 @@ struct copy_source {
     struct view end;
 };
 
-/* Set only the first four members. A target without a key is not used. */
+/* Set only the first five members. A target without a key is not used. */
 struct copy_target {
     struct view key;
     bool takes_stale_rows; /* they do no harm there, so it is neither opened nor closed */
     enum copy_pass pass;
     bool stages;
+    bool yields;      /* to clients, when a disk runs low (space.h) */
     struct row *rows; /* that have yet to be written */
     size_t count;
     bool is_sorted;

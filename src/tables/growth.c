@@ -4,6 +4,7 @@
 #include "ring/regions.h"
 #include "tables/history.h"
 #include "tables/jobs.h"
+#include "tables/space.h"
 
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
 /* A large or busy bucket splits until each shard of the region could lead a few such ranges. A huge one always does. */
@@ -229,7 +230,7 @@ static bool has_bad_replica(const struct shard *core, struct view key) {
     const struct ring *ring = core_cluster(core).ring;
     struct member_index replicas[ALL_REPLICAS_MAX];
     const uint32_t count = ring_all_replicas(ring, ring_partition_of_key(ring, key), replicas);
-    bool has_bad = false;
+    bool has_bad = space_room_of_key(core, key) == 0;
     for (uint32_t i = 0; i < count; i++) {
         const struct member_view replica = core_member(core, replicas[i]);
         has_bad |= ring_is_awaited(ring, replicas[i]) && (!replica.is_reachable || replica.is_impaired);
@@ -271,7 +272,7 @@ void growth_plan(struct tables *tables, struct task *task, const struct table *t
                  const struct split_candidate *candidate) {
     enum { SWEEPS_PER_TURN = 4 }; /* for all shards together */
     struct shard *core = task->scheduler->core;
-    if (table->plan.id != 0 || table_is_changing(table) ||
+    if (table->plan.id != 0 || table_is_changing(table) || task_moment(task).now.ns < tables->next_split.ns ||
         (candidate->need == SPLIT_DEFERRED && core_random(core) % (SWEEPS_PER_TURN * shards_of_region(core)) != 0)) {
         return;
     }
@@ -279,17 +280,29 @@ void growth_plan(struct tables *tables, struct task *task, const struct table *t
     planned.plan.pivot = candidate->size.pivot;
     planned.plan_index = candidate->index;
     planned.plan = place_child(task, &planned);
-    if (store_change(tables, task, table, &planned)) {
+    if (space_admit(tables, task, &planned, table).size == 0 && store_change(tables, task, table, &planned)) {
         tables_start_change(tables, table->name);
     }
 }
 
+/* Any change cancels the plan, and a sweep then makes a new one. */
+static bool cancel_plan(struct tables *tables, struct task *task, const struct table *table) {
+    struct table changed = *table;
+    changed.version++;
+    task_renew(task);
+    return store_change(tables, task, table, &changed);
+}
+
+/* If the split was larger than its estimate, the space that it frees would admit it again at once. */
+bool growth_yield(struct tables *tables, struct task *task, const struct table *table) {
+    enum { REST_MS = 60 * 1000 };
+    tables->next_split = instant_after_ms(task_moment(task).now, REST_MS);
+    return cancel_plan(tables, task, table);
+}
+
 bool growth_cancel_if_misplaced(struct tables *tables, struct task *task, const struct table *table) {
     const struct table_index *index = &table->indexes[table->plan_index];
-    struct table changed = *table;
-    changed.version++; /* any change cancels the plan, and a sweep then makes a new one */
-    task_renew(task);
     return has_bad_replica(task->scheduler->core, child_key(index, table->plan, task->arena)) &&
            !has_bad_replica(task->scheduler->core, child_key(index, place_child(task, table), task->arena)) &&
-           store_change(tables, task, table, &changed);
+           cancel_plan(tables, task, table);
 }

@@ -52,6 +52,8 @@ void growth_consider(struct task *task, const struct table *table, uint32_t inde
 /* Records the split in the catalogue and starts it, unless it has to wait. */
 void growth_plan(struct tables *tables, struct task *task, const struct table *table,
                  const struct split_candidate *candidate);
+/* Cancels the table's plan, which has run out of disk space. Returns whether it has. */
+bool growth_yield(struct tables *tables, struct task *task, const struct table *table);
 /* Cancels the table's plan if its child has a bad replica and another place has none. Returns whether it has. */
 bool growth_cancel_if_misplaced(struct tables *tables, struct task *task, const struct table *table);
 

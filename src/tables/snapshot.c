@@ -4,6 +4,7 @@
 #include "tables/growth.h"
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
+#include "tables/space.h"
 
 /* A bucket that has yet to hear of the history will begin it about now. */
 struct result snapshot_read_span(struct task *task, const struct table *table, struct history_span *ret_span) {
@@ -189,9 +190,13 @@ static bool read_live_table(struct tables *tables, struct task *task, struct vie
     return result.outcome == OUTCOME_DONE;
 }
 
+/* A restore that has been acknowledged pauses instead. */
+static bool yields_its_space(const struct table *table) {
+    return table->origin.stage == SNAPSHOT_PLANNED || (table_is_backup(table) && table_needs_source(table));
+}
+
 /* A copy whose source has been deleted may be all that is left of the items, so it stays. */
 enum outcome snapshot_discard(struct tables *tables, struct task *task, struct view name) {
-    const bool lacks_space = task->has_met_full_disk;
     struct table *table = NULL;
     struct table *source = NULL;
     if (!read_live_table(tables, task, name, &table)) {
@@ -200,15 +205,18 @@ enum outcome snapshot_discard(struct tables *tables, struct task *task, struct v
     if (table == NULL || table->snapshot_count > 0) {
         return OUTCOME_UNCHANGED;
     }
+    const bool lacks_space = task->lacks_space || space_find_low_member(task, table, &(struct member_index){0});
+    const bool has_expired = backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms);
     const bool has_failed =
-        table_follows_loss(table) ? !table_is_complete(table) : lacks_space && table_needs_source(table);
+        table_follows_loss(table) ? !table_is_complete(table) : lacks_space && yields_its_space(table);
     if (has_failed && !read_live_table(tables, task, table->origin.source, &source)) {
         return OUTCOME_BUSY;
     }
     source = source != NULL && table_primary(source)->id == table->origin.source_id ? source : NULL;
-    if (source == NULL && !backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms)) {
+    if (source == NULL && !has_expired && !(lacks_space && table_is_export(table))) {
         return OUTCOME_UNCHANGED;
     }
+    ENSURE(table_is_backup(table) || table->origin.stage == SNAPSHOT_PLANNED || table_follows_loss(table));
     const struct view before = table_encode(table, task->arena);
     const struct view unchanged = source != NULL ? table_encode(source, task->arena) : VIEW("");
     table->is_deleting = true;
@@ -217,6 +225,6 @@ enum outcome snapshot_discard(struct tables *tables, struct task *task, struct v
     if (catalogue_swap_all(&tables->catalogue, task, swaps, source != NULL ? 2 : 1).outcome != OUTCOME_DONE) {
         return OUTCOME_BUSY;
     }
-    tables->log_discard(tables, name, source == NULL ? "expiry" : lacks_space ? "full-disk" : "lost-majority");
+    tables->log_discard(tables, name, has_expired ? "expiry" : lacks_space ? "full-disk" : "lost-majority");
     return OUTCOME_DONE;
 }

@@ -38,7 +38,7 @@ struct result snapshot_advance(struct tables *tables, struct task *task, struct 
 /* Replaces a deleted table with a backup that takes over its buckets, and so needs neither time nor space. */
 struct result snapshot_keep_deleted(struct tables *tables, struct task *task, const struct table *table,
                                     struct view expected);
-/* Begins to delete a backup that has expired, or a copy that has met a full disk or a lost majority. Returns
+/* Begins to delete a backup that has expired or must yield its space, or a copy that has met a lost majority. Returns
  * OUTCOME_DONE if it has, and OUTCOME_UNCHANGED if the table stays. */
 enum outcome snapshot_discard(struct tables *tables, struct task *task, struct view name);
 

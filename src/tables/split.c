@@ -4,7 +4,7 @@
 #include "items/text.h"
 #include "tables/shards.h"
 
-enum { STEP_BYTES_MIN = 128 * 1024, STEP_BYTES_MAX = 4 * 1024 * 1024, STEP_ROWS_MAX = 2048, DIRTY_FACTOR = 2 };
+enum { STEP_BYTES_MAX = 4 * 1024 * 1024, STEP_ROWS_MAX = 2048, DIRTY_FACTOR = 2 };
 
 /* The rows between these two names are those that have a hash. */
 #define FIRST_HASHED VIEW("E")
@@ -20,14 +20,18 @@ struct operation split_operation(const struct split_step *step, struct arena *ar
     write_u8(&text, (uint8_t)step->command);
     split_write(&text, step->split);
     write_sized(&text, step->argument);
-    return program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
+    struct operation operation =
+        program_operation(PROGRAM_SPLIT, arena_adopt(arena, &text), keys, key_count_of(step->command), arena);
+    /* The later steps lead to the removal of the parent's rows, so a full disk must not stop them. */
+    operation.flags |= split_command_copies(step->command) ? 0U : OPERATION_ALLOWS_OOM;
+    return operation;
 }
 
 /* ---- rows ---- */
 
 /* Clients wait for a step, so it is small. It must still take more than they write between two steps. */
 static uint32_t step_bytes(const struct bucket *parent) {
-    const uint64_t bytes = STEP_BYTES_MIN + parent->state.written_bytes;
+    const uint64_t bytes = SPLIT_STEP_BYTES + parent->state.written_bytes;
     return bytes < STEP_BYTES_MAX ? (uint32_t)bytes : STEP_BYTES_MAX;
 }
 

@@ -1,7 +1,7 @@
 /* Splits a bucket while it serves. The *parent* gives the rows from the pivot on to a new bucket, its *child*.
  *
  *     planned --COPY*--> all replicas have the copy --HAND_OVER--> in the directory --RELEASE--> --PRUNE*--> done
- *        +-- the table is changed before the hand-over --> the child is deleted --PRUNE*--> cancelled
+ *        +-- a change or a low disk before the hand-over --> the child is deleted --PRUNE*--> cancelled
  *
  * Each step is a transaction that takes its rows from the parent as it is then, so a step can be repeated or come late.
  *
@@ -23,6 +23,13 @@ enum split_command {
     SPLIT_RELEASE,   /* lets the child deliver its outbox, if the parent has delivered the older entries */
     SPLIT_PRUNE,     /* ends the copy with that id, and removes some rows from the pivot on, unless the pivot is 0 */
 };
+
+/* What a step copies, in addition to what clients have written since the last one. */
+enum { SPLIT_STEP_BYTES = 128 * 1024 };
+
+static inline bool split_command_copies(enum split_command command) {
+    return command == SPLIT_COPY || command == SPLIT_HAND_OVER;
+}
 
 struct split_step {
     enum split_command command;

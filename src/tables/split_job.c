@@ -3,6 +3,7 @@
 
 #include "ring/regions.h"
 #include "tables/growth.h"
+#include "tables/space.h"
 #include "tables/split.h"
 #include "version/object_codec.h"
 
@@ -21,6 +22,10 @@ static struct result run_steps(struct task *task, struct split_step step, uint32
         arena_reset(task->arena);
         struct submission submission = {.operation = split_operation(&step, task->arena)};
         task_renew(task);
+        if (step.command == SPLIT_COPY && !space_take(task, step.child_key, SPLIT_STEP_BYTES)) {
+            outcome = OUTCOME_BUSY;
+            break;
+        }
         task_submit(task, &submission, 1);
         const struct view reply = submission.result.object;
         if (submission.result.outcome != OUTCOME_DONE) {
@@ -88,6 +93,9 @@ static struct result copy_and_hand_over(struct tables *tables, struct task *task
     enum { STEPS_PER_TURN = 128, LAST_STEPS = 16 };
     const bool coordinates = sweep_covers(task->scheduler->core, step.parent_key);
     const struct result result = run_steps(task, step, coordinates ? STEPS_PER_TURN : 1);
+    if (task->lacks_space) {
+        return growth_yield(tables, task, table) ? outdated : postponed;
+    }
     if (!coordinates || result.outcome == OUTCOME_UNCHANGED) {
         return coordinates ? outdated : postponed;
     }

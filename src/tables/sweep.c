@@ -209,7 +209,7 @@ static void sweep_table(struct sweep *sweep, const struct table *table) {
         schedule_by(&sweep->tables->schedule, CATALOGUE_ID, table->backup.expires_ms);
     }
     if (table_is_changing(table) || table_needs_rebuild(core, table) ||
-        backup_has_expired(table, core_moment(core).wall.ms)) {
+        backup_has_expired(table, core_moment(core).wall.ms) || table_is_export(table)) {
         schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
         if (sweep_covers(core, catalogue_key(sweep->task->arena))) {
             tables_start_change(sweep->tables, table->name);

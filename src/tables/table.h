@@ -18,6 +18,10 @@ enum snapshot_stage { SNAPSHOT_COMPLETE, SNAPSHOT_PLANNED, SNAPSHOT_COPYING, SNA
 
 /* In the catalogue, the name of a backup begins with this, and so comes after the names of all tables. */
 #define BACKUP_PREFIX VIEW("~")
+/* The `BackupName` of the temporary backup that `gramme export` reads. */
+#define EXPORT_BACKUP_NAME VIEW("gramme-export")
+/* How the refusal of a copy begins (space.h). */
+#define NO_SPACE_MESSAGE "Not enough disk space"
 
 struct key_attribute {
     struct view name;
@@ -142,6 +146,10 @@ static inline bool table_needs_source(const struct table *table) {
 
 static inline bool table_is_backup(const struct table *table) {
     return view_starts_with(table->name, BACKUP_PREFIX);
+}
+
+static inline bool table_is_export(const struct table *table) {
+    return table->backup.expires_ms != 0 && view_equal(table->backup.name, EXPORT_BACKUP_NAME);
 }
 
 static inline bool backup_has_expired(const struct table *table, uint64_t now_ms) {

@@ -15,6 +15,8 @@
 #include "tables/programs.h"
 #include "tables/sweep.h"
 
+enum { PAUSE_LOG_SLOTS = 64 };
+
 struct table_counts {
     uint64_t delivered; /* outbox entries */
     uint64_t expired;   /* items */
@@ -42,7 +44,11 @@ struct tables {
     struct table_counts counts;
     struct buffer bucket_reports; /* in the order of the tables' names */
     bool new_tables_grow;
-    void (*log_discard)(struct tables *tables, struct view name, const char *reason); /* the owner sets it */
+    struct instant next_split;                      /* after one has run out of space */
+    struct instant next_pause_log[PAUSE_LOG_SLOTS]; /* by a table's id */
+    /* The owner sets these. */
+    void (*log_discard)(struct tables *tables, struct view name, const char *reason);
+    void (*log_pause)(struct tables *tables, struct view name);
 };
 
 struct written_bucket {

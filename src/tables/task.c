@@ -414,7 +414,7 @@ void task_submit(struct task *task, struct submission *submissions, size_t count
         }
     }
     for (; submissions < end; submissions++) {
-        task->has_met_full_disk |= submissions->result.reason == REASON_DISK_FULL;
+        task->lacks_space |= submissions->result.reason == REASON_DISK_FULL;
     }
 }
 

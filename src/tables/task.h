@@ -14,6 +14,7 @@
 #ifndef GRAMME_TABLES_TASK_H
 #define GRAMME_TABLES_TASK_H
 
+#include "base/copy_space.h"
 #include "base/list.h"
 #include "base/memory_budget.h"
 #include "core/api.h"
@@ -46,6 +47,7 @@ struct scheduler {
     struct memory_account accounts[MEMORY_USE_COUNT];
     size_t held_bytes[MEMORY_USE_COUNT]; /* by all tasks */
     size_t expected_bytes;               /* of the reads that have a reservation */
+    struct copy_pace copy_pace;          /* of all tasks together */
     bool is_polling;
     bool has_had_turn; /* a write has got its memory since the last poll began */
     bool is_running;
@@ -83,7 +85,7 @@ struct task {
     uint32_t derived_rows;      /* `run` may set it: how many more copies of its value a write can store */
     bool accepts_partial_reads; /* `run` may set it: further reads fail once the task has read very much */
     size_t batch_bytes;         /* `run` may set it: memory that it holds outside its arena */
-    bool has_met_full_disk;     /* one of its writes was refused for that reason */
+    bool lacks_space;           /* a full disk has refused one of its writes, or its copy must yield (space.h) */
     struct list_node link;
     struct task_fiber *fiber;
     struct submission **outgoing;

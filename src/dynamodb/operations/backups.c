@@ -114,12 +114,20 @@ static void write_description(struct api_call *call, const struct table *backup)
 
 /* ---- operations ---- */
 
-/* `gramme export` uses the two fields that DynamoDB lacks. */
+/* `gramme export` holds its backup by a lease, so that a killed export leaves nothing behind. Returns 0 without one. */
+static uint64_t read_lease_end_ms(struct api_call *call) {
+    enum { LEASE_S_MAX = 3600 };
+    const int64_t seconds = field_integer(fields_of(call), "GrammeLeaseSeconds", OPTIONAL, BETWEEN(1, LEASE_S_MAX), 0);
+    return seconds > 0 ? core_plausible_wall(call->task.scheduler->core).ms + (uint64_t)seconds * 1000 : 0;
+}
+
+/* `gramme export` uses the fields that DynamoDB lacks. */
 void api_create_backup(struct api_call *call) {
     const struct fields fields = fields_of(call);
     const struct view table_name = field_table_name(fields);
     const struct view name = field_resource_name(fields, "BackupName", REQUIRED);
     const int64_t days = field_integer(fields, "GrammeKeepDays", OPTIONAL, BETWEEN(1, RECOVERY_DAYS_MAX), 0);
+    const uint64_t lease_end_ms = read_lease_end_ms(call);
     if (!call_is_valid(call) || !call_may(call, API_ADMINISTERS, table_name)) {
         return;
     }
@@ -127,6 +135,9 @@ void api_create_backup(struct api_call *call) {
         const uint64_t time_us =
             field_is_present(fields, "GrammeDateTime") ? read_restore_time(call, "GrammeDateTime", source) : 0;
         struct table *backup = snapshot_new_backup(&call->task, source, name, time_us, (uint32_t)days);
+        if (lease_end_ms != 0 && table_is_export(backup)) {
+            backup->backup.expires_ms = lease_end_ms;
+        }
         if (call_begin_snapshot(call, backup, source)) {
             json_begin(&call->output, VIEW("BackupDetails"), '{');
             write_details(call, backup);
@@ -136,10 +147,25 @@ void api_create_backup(struct api_call *call) {
     }
 }
 
+/* Returns false if the backup has changed meanwhile, or the call has failed. */
+static bool renew_lease(struct api_call *call, struct table *backup, uint64_t end_ms) {
+    if (!table_is_export(backup) || end_ms <= backup->backup.expires_ms) {
+        return true;
+    }
+    const struct view before = table_encode(backup, call->arena);
+    backup->backup.expires_ms = end_ms;
+    const struct result result =
+        catalogue_swap(&call->tables->catalogue, &call->task, backup->name, before, table_encode(backup, call->arena));
+    return call_check_swap(call, &result);
+}
+
 void api_describe_backup(struct api_call *call) {
-    const struct table *backup = read_backup(call);
-    if (backup != NULL) {
-        write_description(call, backup);
+    const uint64_t lease_end_ms = read_lease_end_ms(call);
+    for (struct table *backup; (backup = read_backup(call)) != NULL;) {
+        if (renew_lease(call, backup, lease_end_ms)) {
+            write_description(call, backup);
+            return;
+        }
     }
 }
 

@@ -24,7 +24,8 @@ struct table *change_table(struct api_call *call, struct view name, table_edit *
         if (!table->is_deleting && !table_is_complete(table)) {
             (void)api_fail(call, API_IN_USE, FORMAT(call->arena, "Table is being restored: %", name));
         }
-        if (!call_is_valid(call)) {
+        const bool adds_index = table->indexes[table->index_count - 1].added_in > version;
+        if (!call_is_valid(call) || (adds_index && !call_admit_copy(call, table, table))) {
             return NULL;
         }
         struct result result =

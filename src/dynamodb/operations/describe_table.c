@@ -3,6 +3,7 @@
 #include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "tables/growth.h"
+#include "tables/space.h"
 
 enum { LISTED_TABLES_MAX = 100 };
 
@@ -36,7 +37,7 @@ struct index_size {
 };
 
 static void write_bucket(struct api_call *call, const struct table *table, const struct table_index *index,
-                         const struct bucket_size *size) {
+                         const struct bucket_size *size, bool is_paused) {
     const struct shard *core = call->task.scheduler->core;
     const bool splits = index == &table->indexes[table->plan_index] && table->plan.pivot > size->range.first &&
                         table->plan.pivot <= size->range.end;
@@ -52,7 +53,10 @@ static void write_bucket(struct api_call *call, const struct table *table, const
     }
     if (splits || (index->kind == INDEX_PRIMARY && table->rebuilt_in > table->finished_version)) {
         static const char *const by_stage[] = {"backfilling", "copying", "copying", "rewinding", "backfilling"};
-        json_text(output, VIEW("Activity"), view_of_string(splits ? "splitting" : by_stage[table->origin.stage]));
+        json_text(output, VIEW("Activity"),
+                  view_of_string(splits      ? "splitting"
+                                 : is_paused ? "waiting for disk space"
+                                             : by_stage[table->origin.stage]));
         json_number(output, VIEW("Percent"), size->copied_percent);
     }
     json_end(output, '}');
@@ -71,9 +75,10 @@ static struct index_size measure(struct api_call *call, const struct table *tabl
     }
     if (index->kind != INDEX_LOCAL &&
         field_bool(fields_of(call), "GrammeBuckets", call->request.source == SOURCE_STATUS_PAGE)) {
+        const bool is_paused = space_find_low_member(&call->task, table, &(struct member_index){0});
         json_begin(&call->output, VIEW("GrammeBuckets"), '[');
         for (uint32_t i = 0; i < count; i++) {
-            write_bucket(call, table, index, &sizes[i]);
+            write_bucket(call, table, index, &sizes[i], is_paused);
         }
         json_end(&call->output, ']');
     }
@@ -230,6 +235,19 @@ static void write_restore_summary(struct api_call *call, const struct table *tab
     json_end(&call->output, '}');
 }
 
+/* `gramme restore --replace` asks what a deletion would free. */
+static void write_space(struct api_call *call, const struct table *table) {
+    struct member_index member;
+    if (table_is_changing(table) && space_find_low_member(&call->task, table, &member)) {
+        const char *address = core_member(call->task.scheduler->core, member).client_address;
+        json_text(&call->output, VIEW("GrammePaused"),
+                  FORMAT(call->arena, "waiting for disk space on %", view_of_string(address)));
+    }
+    if (field_bool(fields_of(call), "GrammeFreedBytes", false)) {
+        json_number(&call->output, VIEW("GrammeFreedBytes"), space_freed_by_deletion(&call->task, table));
+    }
+}
+
 void write_table_description(struct api_call *call, struct view name, const struct table *table, struct view status) {
     struct json *output = &call->output;
     json_begin(output, name, '{');
@@ -247,6 +265,7 @@ void write_table_description(struct api_call *call, struct view name, const stru
     if (field_bool(fields_of(call), "GrammeBuckets", false)) {
         json_text(output, VIEW("GrammeLayout"), table_layout(table, call->arena));
     }
+    write_space(call, table);
     write_stream(call, VIEW("StreamSpecification"), table);
     if (table->origin.source.size > 0) {
         write_restore_summary(call, table);

@@ -161,7 +161,8 @@ static bool check_source(struct api_call *call, const struct table *source) {
 }
 
 bool call_begin_snapshot(struct api_call *call, struct table *table, struct table *source) {
-    if (!check_name_is_free(call, table->name) || !check_source(call, source)) {
+    if (!check_name_is_free(call, table->name) || !check_source(call, source) ||
+        !call_admit_copy(call, table, source)) {
         return false;
     }
     const struct result result = snapshot_begin(call->tables, &call->task, table, source);
