@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/heap.h"
+#include "rocksdb/backup/pinned_files.h"
 #include "rocksdb/backup/snapshots.h"
 #include "rocksdb/backup/staged_checkpoint.h"
 #include "server/folder.h"
@@ -76,14 +77,28 @@ static void fail(struct backup *backup, const char *what, const char *why) {
     (void)snprintf(backup->problem, sizeof(backup->problem), "ERR backup failed: %s: %s", what, why);
 }
 
+/* A copy to another disk takes long, and only one from a staged checkpoint can be cancelled. */
+static bool copy_database(const struct backup *backup, const char *path, char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
+    struct rocksdb_leaf *leaf = node_leaf_engine(backup->loop->node->leaf);
+    const bool shares_disk = pinned_files_share_disk(leaf, backup->partial);
+    if (shares_disk && !pinned_files_admit(leaf, ret_error)) {
+        return false;
+    }
+    if (backup->checkpoint != 0) {
+        return staged_checkpoint_move(leaf, backup->checkpoint, path, ret_error);
+    }
+    const uint64_t id = backup->since.ns | 1;
+    return shares_disk
+               ? rocksdb_leaf_checkpoint(leaf, path, ret_error)
+               : staged_checkpoint_make(leaf, id, ret_error) && staged_checkpoint_move(leaf, id, path, ret_error);
+}
+
 static bool fill(struct backup *backup) {
     char inside[PATH_SIZE + 32];
     char text[NODE_LEAF_TEXT_SIZE];
     time_t began = time(NULL);
     (void)snprintf(inside, sizeof(inside), "%s/db", backup->partial);
-    struct node_leaf *leaf = backup->loop->node->leaf;
-    if (backup->checkpoint != 0 ? !staged_checkpoint_move(node_leaf_engine(leaf), backup->checkpoint, inside, text)
-                                : !rocksdb_leaf_checkpoint(node_leaf_engine(leaf), inside, text)) {
+    if (!copy_database(backup, inside, text)) {
         fail(backup, "cannot copy the database", text);
         return false;
     }

@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/heap.h"
+#include "rocksdb/backup/pinned_files.h"
 #include "rocksdb/rocksdb_leaf.h"
 #include "rocksdb/scrub/scrub.h"
 #include "server/config/discovery.h"
@@ -230,6 +231,7 @@ void node_leaf_look(struct node_leaf *leaf, bool memory_is_short) {
     rocksdb_leaf_look_for_room(leaf->rocksdb, memory_is_short);
     rocksdb_leaf_look_for_errors(leaf->rocksdb);
     log_scrub_findings(leaf);
+    pinned_files_yield(leaf->rocksdb);
     if (clock_now_ms() - leaf->opened_ms >= COMPACTION_DELAY_MS) {
         rocksdb_leaf_resume_compactions(leaf->rocksdb);
     }

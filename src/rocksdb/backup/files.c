@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/sendfile.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { COPY_BYTES = 1 << 30 };
@@ -54,6 +55,41 @@ char *files_copy_database(const char *from_folder, const char *to_folder, enum f
     }
     closedir(folder);
     return error;
+}
+
+char *files_move_folder(const char *from, const char *to, bool (*goes_on)(void *self), void *self) {
+    if (rename(from, to) == 0) {
+        return NULL;
+    }
+    DIR *folder = mkdir(to, 0700) == 0 ? opendir(from) : NULL;
+    if (folder == NULL) {
+        return rocksdb_leaf_error(to, errno);
+    }
+    char *error = NULL;
+    for (const struct dirent *entry; error == NULL && (entry = readdir(folder)) != NULL && goes_on(self);) {
+        error = link_or_copy(from, to, entry->d_name, FILES_ALL);
+        (void)unlinkat(dirfd(folder), entry->d_name, 0);
+    }
+    closedir(folder);
+    return error;
+}
+
+struct files_size files_measure(const char *path) {
+    struct files_size size = {0};
+    DIR *folder = opendir(path);
+    if (folder == NULL) {
+        return size;
+    }
+    for (const struct dirent *entry = readdir(folder); entry != NULL; entry = readdir(folder)) {
+        struct stat file;
+        if (fstatat(dirfd(folder), entry->d_name, &file, 0) == 0 && S_ISREG(file.st_mode)) {
+            const bool has_records = strstr(entry->d_name, ".sst") != NULL || strstr(entry->d_name, ".blob") != NULL;
+            size.bytes += (uint64_t)file.st_size;
+            size.unshared_bytes += has_records && file.st_nlink == 1 ? (uint64_t)file.st_size : 0;
+        }
+    }
+    closedir(folder);
+    return size;
 }
 
 void files_remove_folder(const char *path) {

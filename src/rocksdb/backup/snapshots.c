@@ -1,6 +1,8 @@
 #include "rocksdb/backup/snapshots.h"
 
 #include "base/heap.h"
+#include "base/numbers.h"
+#include "rocksdb/backup/pinned_files.h"
 #include "rocksdb/cursor.h"
 #include "rocksdb/internal.h"
 
@@ -63,6 +65,40 @@ void snapshots_close_idle(struct snapshots *snapshots) {
     unlock(snapshots);
 }
 
+static uint64_t replaced_bytes(struct rocksdb_leaf *leaf) {
+    const uint64_t all =
+        rocksdb_leaf_sum(leaf, "rocksdb.total-sst-files-size") + rocksdb_leaf_sum(leaf, "rocksdb.total-blob-file-size");
+    const uint64_t live =
+        rocksdb_leaf_sum(leaf, "rocksdb.live-sst-files-size") + rocksdb_leaf_sum(leaf, "rocksdb.live-blob-file-size");
+    return all - min_u64(all, live);
+}
+
+static void cancel_for_space(struct rocksdb_leaf *leaf) {
+    struct snapshots *snapshots = &leaf->snapshots;
+    for (size_t i = 0; i < SNAPSHOTS_MAX; i++) {
+        if (snapshots->open[i] != NULL && pinned_files_must_yield(leaf, replaced_bytes)) {
+            snapshots->cancelled_ids[i] = snapshots->open[i]->id;
+            close_snapshot(&snapshots->open[i]);
+        }
+    }
+}
+
+void snapshots_yield(struct rocksdb_leaf *leaf) {
+    if (pthread_mutex_trylock(&leaf->snapshots.mutex) == 0) {
+        cancel_for_space(leaf);
+        pthread_mutex_unlock(&leaf->snapshots.mutex);
+    }
+}
+
+static const char *why_closed(const struct snapshots *snapshots, uint64_t id) {
+    for (size_t i = 0; i < SNAPSHOTS_MAX; i++) {
+        if (id != 0 && snapshots->cancelled_ids[i] == id) {
+            return BACKUP_CANCELLED_ERROR;
+        }
+    }
+    return "it has been closed after five idle minutes, or because four other backups are running";
+}
+
 /* The place of the snapshot with that id, or else an empty place, or else that of the least recently used one. */
 static struct store_snapshot **find_place(struct snapshots *snapshots, uint64_t id) {
     struct store_snapshot **place = &snapshots->open[0];
@@ -119,7 +155,7 @@ static const char *serve(struct rocksdb_leaf *leaf, const struct snapshot_reques
         return NULL;
     }
     if (snapshot == NULL || snapshot->id != request->id) {
-        return "it has been closed after five idle minutes, or because four other backups are running";
+        return why_closed(&leaf->snapshots, request->id);
     }
     if (request->verb == SNAPSHOT_CLOSE) {
         close_snapshot(place);
@@ -138,6 +174,7 @@ bool snapshots_serve(struct rocksdb_leaf *leaf, const struct snapshot_request *r
         return false;
     }
     pthread_mutex_lock(&leaf->snapshots.mutex);
+    cancel_for_space(leaf);
     const char *error = serve(leaf, request, reply);
     (void)snprintf(ret_error, ROCKSDB_LEAF_TEXT_BYTES, "%s", error != NULL ? error : "");
     unlock(&leaf->snapshots);

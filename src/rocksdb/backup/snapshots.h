@@ -1,7 +1,7 @@
 /* Unchanging views of a running store, which clients read with GRAMME.SNAPSHOT (store/snapshot_page.h).
  *
  * A snapshot writes no files, but keeps compaction from deleting the tables that it reads. It therefore ends when it
- * has been idle for five minutes, or when a new one needs its place. */
+ * has been idle for five minutes, when a new one needs its place, or when clients need its space (pinned_files.h). */
 #ifndef GRAMME_ROCKSDB_BACKUP_SNAPSHOTS_H
 #define GRAMME_ROCKSDB_BACKUP_SNAPSHOTS_H
 
@@ -16,11 +16,13 @@ struct snapshots {
     pthread_mutex_t mutex;
     struct store_snapshot *open[SNAPSHOTS_MAX];
     _Atomic uint32_t open_count; /* for threads that must not wait for the mutex */
+    uint64_t cancelled_ids[SNAPSHOTS_MAX]; /* of the last ones that have yielded their space */
 };
 
 void snapshots_init(struct snapshots *snapshots);
 void snapshots_release(struct snapshots *snapshots);
-/* Does not wait for a request that is being served. */
+/* These two do not wait for a request that is being served. */
+void snapshots_yield(struct rocksdb_leaf *leaf);
 void snapshots_close_idle(struct snapshots *snapshots);
 
 /* Blocks, and may be called from any thread. A snapshot contains every batch that had completed when it was opened. */

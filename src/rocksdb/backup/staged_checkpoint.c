@@ -1,11 +1,10 @@
 #include "rocksdb/backup/staged_checkpoint.h"
 
 #include "rocksdb/backup/files.h"
+#include "rocksdb/backup/pinned_files.h"
 #include "rocksdb/internal.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 enum { IDLE_MS_MAX = 5 * 60 * 1000 };
 
@@ -36,26 +35,40 @@ bool staged_checkpoint_make(struct rocksdb_leaf *leaf, uint64_t id, char ret_err
     return is_made;
 }
 
-static char *move_folder(const char *from, const char *to) {
-    if (rename(from, to) == 0) {
-        return NULL;
+static uint64_t replaced_bytes(struct rocksdb_leaf *leaf) {
+    return files_measure(path_of(leaf, "").text).unshared_bytes;
+}
+
+/* Returns whether there still is a checkpoint. */
+static bool keep_or_cancel(void *self) {
+    struct rocksdb_leaf *leaf = self;
+    if (leaf->staged.id != 0 && pinned_files_must_yield(leaf, replaced_bytes)) {
+        leaf->staged.cancelled_id = leaf->staged.id;
+        discard(leaf);
     }
-    return mkdir(to, 0700) == 0 ? files_copy_database(from, to, FILES_ALL) : rocksdb_leaf_error(to, errno);
+    return leaf->staged.id != 0;
+}
+
+void staged_checkpoint_yield(struct rocksdb_leaf *leaf) {
+    if (pthread_mutex_trylock(&leaf->staged.mutex) == 0) {
+        (void)keep_or_cancel(leaf);
+        pthread_mutex_unlock(&leaf->staged.mutex);
+    }
 }
 
 bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path,
                             char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
     pthread_mutex_lock(&leaf->staged.mutex);
-    const bool is_staged = leaf->staged.id == id;
-    char *error = NULL;
-    if (is_staged) {
-        error = move_folder(path_of(leaf, "").text, path);
+    char *error = leaf->staged.id == id ? files_move_folder(path_of(leaf, "").text, path, keep_or_cancel, leaf) : NULL;
+    const bool is_moved = leaf->staged.id == id && error == NULL;
+    if (leaf->staged.id == id) {
         discard(leaf);
     }
-    pthread_mutex_unlock(&leaf->staged.mutex);
-    const bool is_moved = is_staged && error == NULL;
     (void)snprintf(ret_error, ROCKSDB_LEAF_TEXT_BYTES, "%s",
-                   error != NULL ? error : "its checkpoint has expired, or another backup has replaced it");
+                   leaf->staged.cancelled_id == id ? BACKUP_CANCELLED_ERROR
+                   : error != NULL                 ? error
+                                                   : "its checkpoint has expired, or another backup has replaced it");
+    pthread_mutex_unlock(&leaf->staged.mutex);
     rocksdb_free(error);
     return is_moved;
 }
