@@ -18,6 +18,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
     run.options.json = options_take_flag(&argc, argv, "--json");
     run.options.accepts_missing = options_take_flag(&argc, argv, "--accept-missing");
     run.options.ignores_unseen = options_take_flag(&argc, argv, "--ignore-unseen");
+    run.options.ignores_space = options_take_flag(&argc, argv, "--ignore-space");
     run.options.replaces = options_take_flag(&argc, argv, "--replace");
     run.options.omits_ttl = options_take_flag(&argc, argv, "--no-ttl");
     run.options.sets_settings = options_take_flag(&argc, argv, "--settings");
@@ -49,6 +50,7 @@ static int run_restore(const struct command *command, int argc, char **argv) {
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &run.job.timeout_s)) {
         return EXIT_CODE_USAGE;
     }
+    run.options.has_timeout = options[TIMEOUT].value != NULL;
     run.options.prefix = view_of_string(options[PREFIX].value != NULL ? options[PREFIX].value : "");
     run.options.table = view_of_string(options[TABLE].value != NULL ? options[TABLE].value : "");
     run.options.new_name = view_of_string(options[AS].value != NULL ? options[AS].value : "");
@@ -79,7 +81,8 @@ const struct command command_restore = {
             "exists stays as it is, and makes the restore incomplete.\n"
             "\n"
             "The restore brings back all that it can, lists what is missing, and exits with 1\n"
-            "if anything is.\n"
+            "if anything is. It changes nothing if the disks lack room for it, and pauses if\n"
+            "one runs low, until there is room again or a given --timeout has passed.\n"
             "\n"
             "  --into HOST:PORT  any node of the cluster; optional in a node's container\n"
             "  --prefix TEXT     restore only the keys that start with TEXT\n"
@@ -95,6 +98,7 @@ const struct command command_restore = {
             "  --ignore-unseen   do not wait for unreachable nodes and regions; this can hide\n"
             "                    writes that only they have\n"
             "  --timeout S       seconds to wait for those, or to retry a write (default: 60)\n"
+            "  --ignore-space    also use the disk space that is kept for clients\n"
             "  --json            print the result and what is missing as JSON\n" LOGIN_HELP "\n"
             "Exit codes: 0 everything was restored, 1 the restore is incomplete, 2 usage\n"
             "error, 4 the cluster is unreachable.\n",

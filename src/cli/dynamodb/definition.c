@@ -125,8 +125,10 @@ static void await_index(struct remote *remote, struct view name) {
     enum { PAUSE_MS_MIN = 20, PAUSE_MS_MAX = 2000 };
     struct arena arena = {0};
     int64_t pause_ms = PAUSE_MS_MIN;
-    while (view_equal(member_text(table_describe(remote, name, "", &arena), "TableStatus"), VIEW("UPDATING"))) {
-        job_progress(remote->job, "table %s: building an index", quote(name).text);
+    for (const struct json_value *table; (table = table_describe(remote, name, "", &arena)) != NULL &&
+                                         view_equal(member_text(table, "TableStatus"), VIEW("UPDATING"));) {
+        job_progress(remote->job, "table %s: building an index%s", quote(name).text,
+                     member(table, "GrammePaused") != NULL ? "; waiting for disk space" : "");
         job_sleep(remote->job, pause_ms);
         pause_ms = pause_ms * 2 < PAUSE_MS_MAX ? pause_ms * 2 : PAUSE_MS_MAX;
         arena_reset(&arena);

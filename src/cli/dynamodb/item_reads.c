@@ -151,6 +151,10 @@ bool table_scan_next(struct table_scan *scan) {
     }
     arena_release(&scan->arena);
     (void)table_requests_run(scan->remote, requests, count, &next.arena);
+    for (size_t i = 0; i < count && scan->backup_arn.size > 0; i++) {
+        next.has_lost_backup |= text_is_among(requests[i].error, "BackupNotFoundException ResourceNotFoundException");
+    }
+    count = next.has_lost_backup ? 0 : count;
     for (size_t i = 0; i < count && table_request_expect(&requests[i], job, &next.arena); i++) {
         const struct json_value *last_key = member(requests[i].reply, "LastEvaluatedKey");
         add_list(&next.pages[segments[i]], member_first(requests[i].reply, "Items"), job, &next.arena);

@@ -26,7 +26,8 @@ struct table_scan {
     struct items pages[SCAN_SEGMENTS];
     struct items last_keys[SCAN_SEGMENTS]; /* none once the segment has ended */
     bool has_begun;
-    struct arena arena; /* of the current pages */
+    bool has_lost_backup; /* that ends the scan, but does not fail the job */
+    struct arena arena;   /* of the current pages */
 };
 
 /* Reads the next page of each segment concurrently. Returns false at the end, or if the job has failed. */

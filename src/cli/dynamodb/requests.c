@@ -71,6 +71,9 @@ static bool take_answer(const struct remote *remote, struct table_request *reque
     if (strcmp(request->operation, "CreateBackup") == 0 && text_contains(request->message, "disk is full")) {
         return true; /* an export can do without it */
     }
+    if (strcmp(request->operation, "UpdateTable") == 0 && view_starts_with(request->message, VIEW(NO_SPACE_MESSAGE))) {
+        return false; /* compactions may yet make room for the index */
+    }
     return request->status != 0 && request->status != 429 && request->status < 500 &&
            !table_request_failed_with(request, "ThrottlingException") &&
            !(remote->http != NULL && text_is_among(request->error, TEMPORARY_IN_AWS)) &&

@@ -38,6 +38,15 @@ void job_print(struct job *job, const char *format, ...) {
     (void)fflush(stdout);
 }
 
+void job_notify(struct job *job, const char *format, ...) {
+    va_list arguments;
+    erase_progress(job);
+    va_start(arguments, format);
+    vfprintf(stderr, format, arguments);
+    va_end(arguments);
+    fputc('\n', stderr);
+}
+
 void job_progress(struct job *job, const char *format, ...) {
     int64_t now_ms = clock_now_ms();
     va_list arguments;
@@ -81,8 +90,7 @@ bool job_retry(struct job *job, struct retry *retry, const char *problem) {
         return job_fail(job, "gave up after %u s (--timeout): %s", job->timeout_s, problem);
     }
     if (now_ms - retry->reported_ms >= REPORT_MS) {
-        erase_progress(job);
-        fprintf(stderr, "waiting: %s\n", problem);
+        job_notify(job, "waiting: %s", problem);
         retry->reported_ms = now_ms;
     }
     job_sleep(job, PAUSE_MS_MIN + (waited_ms / 2 < PAUSE_MS_MAX ? waited_ms / 2 : PAUSE_MS_MAX));

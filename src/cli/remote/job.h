@@ -28,6 +28,8 @@ static inline bool job_ok(const struct job *job) {
 /* Prints only the first failure. Returns false. */
 __attribute__((format(printf, 2, 3))) bool job_fail(struct job *job, const char *format, ...);
 __attribute__((format(printf, 2, 3))) void job_print(struct job *job, const char *format, ...);
+/* Prints a line of progress that stays. */
+__attribute__((format(printf, 2, 3))) void job_notify(struct job *job, const char *format, ...);
 /* Prints at most once a second. */
 __attribute__((format(printf, 2, 3))) void job_progress(struct job *job, const char *format, ...);
 void job_tick(struct job *job);

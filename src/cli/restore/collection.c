@@ -393,6 +393,15 @@ uint32_t restore_collection_steps(const struct restore_collection *collection) {
     return collection->steps;
 }
 
+struct view collection_length_command(enum value_type kind) {
+    static const char *const commands[] = {[VALUE_FIELD] = "HLEN",
+                                           [VALUE_MEMBER] = "SCARD",
+                                           [VALUE_SCORE] = "ZCARD",
+                                           [VALUE_ITEM] = "LLEN",
+                                           [VALUE_ENTRY] = "XLEN"};
+    return view_of_string(commands[kind]);
+}
+
 struct collection_facts restore_collection_facts(const struct restore_collection *collection) {
     return collection->facts;
 }

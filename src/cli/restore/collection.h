@@ -37,6 +37,7 @@ struct collection_facts {
     struct field_expiries field_expiries;
 };
 
+struct view collection_length_command(enum value_type kind);
 struct collection_facts restore_collection_facts(const struct restore_collection *collection);
 /* Starts again at the first step. The steps then have only what clients see, as new writes of that actor and time. */
 void restore_collection_renew(struct restore_collection *collection, uint64_t actor, struct hybrid_time time);

@@ -54,7 +54,9 @@ static void take_reply(struct rewriter *rewriter, struct view key, const struct 
 
 static void send_batch(struct rewriter *rewriter, struct batch *batch) {
     struct pipeline *pipeline = &batch->pipeline;
-    (void)remote_run(&rewriter->remote, pipeline);
+    if (pipeline->count > 0 && restore_room_take(&rewriter->run->sender, buffer_size(&pipeline->commands))) {
+        (void)remote_run(&rewriter->remote, pipeline);
+    }
     for (size_t i = 0; i < pipeline->count; i++) {
         take_reply(rewriter, pipeline->requests[i].key, pipeline->requests[i].reply, batch->values[i]);
     }
@@ -143,7 +145,8 @@ static void write_string(struct rewriter *rewriter, struct view key, const struc
         return;
     }
     if (rewriter->staging.replaces &&
-        !remote_expect(&rewriter->remote, ask(rewriter, key, WORDS(VIEW("DEL"), name)), "DEL")) {
+        !(restore_room_take(&rewriter->run->sender, object_value_bytes(&siblings)) &&
+          remote_expect(&rewriter->remote, ask(rewriter, key, WORDS(VIEW("DEL"), name)), "DEL"))) {
         return;
     }
     struct view object = encode_strings(rewriter, values, count, rewriter->staging.time);
@@ -284,7 +287,8 @@ static bool choose_time(struct rewriter *rewriter, uint64_t flushed_ms) {
 
 static void begin(struct rewriter *rewriter, struct restore_run *run, uint64_t flushed_ms) {
     *rewriter = (struct rewriter){.run = run, .actor = random_number()};
-    rewriter->staging = (struct staging){.remote = &rewriter->remote, .replaces = run->options.replaces};
+    rewriter->staging =
+        (struct staging){.remote = &rewriter->remote, .sender = &run->sender, .replaces = run->options.replaces};
     if (remote_open_gramme(&rewriter->remote, &run->job, &run->options.address) && choose_time(rewriter, flushed_ms) &&
         (!run->is_checked || run->options.ignores_unseen || barrier_await(run))) {
         staging_clean_up(&rewriter->remote);

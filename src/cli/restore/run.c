@@ -3,6 +3,7 @@
 #include "cli/backup/history.h"
 #include "cli/backup/repository.h"
 #include "cli/remote/key_scan.h"
+#include "cli/restore/admission.h"
 #include "cli/restore/barrier.h"
 #include "cli/restore/settings.h"
 #include "cli/restore/staging.h"
@@ -15,7 +16,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static bool is_filtered(const struct restore_options *options) {
+bool restore_is_filtered(const struct restore_options *options) {
     return options->prefix.size > 0 || options->database != ALL_DATABASES || options->table.size > 0;
 }
 
@@ -24,7 +25,7 @@ static bool is_work_in_progress(struct view stored) {
     return view_equal(stored, VIEW(IMPORT_MARKER_KEY)) || staging_owns_key(stored);
 }
 
-static bool selects(const struct restore_options *options, struct view stored) {
+bool restore_selects_key(const struct restore_options *options, struct view stored) {
     struct view key = page_owner(stored);
     return !is_work_in_progress(key) && !key_is_internal(key) &&
            (options->database == ALL_DATABASES || options->database == database_of_key(key)) &&
@@ -47,7 +48,7 @@ static bool is_linearizable(const struct restore_run *run, struct view stored) {
 bool restore_next_key(struct restore_run *run, struct backup_key *ret_key) {
     while (backup_reader_next(run->reader, ret_key)) {
         restore_show_progress(run);
-        if (selects(&run->options, ret_key->name)) {
+        if (restore_selects_key(&run->options, ret_key->name)) {
             backup_coverage_check_key(run->coverage, ret_key);
             run->has_linearizable_keys |= is_linearizable(run, ret_key->name);
             run->keys += restore_is_key(ret_key) ? 1 : 0;
@@ -135,16 +136,20 @@ static void print_result(struct restore_run *run, bool is_sent, double seconds) 
 
 /* ---- the steps ---- */
 
+static void choose_method(struct restore_run *run, bool is_same_cluster) {
+    run->flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
+    run->rewrites = is_same_cluster || run->flushed_ms != 0 || run->options.replaces;
+}
+
 static bool write_keys(struct restore_run *run, bool is_same_cluster) {
-    uint64_t flushed_ms = restore_ask_info(&run->sender, "gramme_flush_floor_ms");
-    bool rewrites = is_same_cluster || flushed_ms != 0 || run->options.replaces;
+    choose_method(run, is_same_cluster); /* again, because a flush may have made the room that the admission awaited */
     run->is_checked = barrier_is_supported(run);
-    bool is_sent = rewrites ? restore_by_rewriting(run, flushed_ms) : restore_by_merging(run);
+    bool is_sent = run->rewrites ? restore_by_rewriting(run, run->flushed_ms) : restore_by_merging(run);
     if (!is_sent) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "interrupted",
                                  "the restore stopped before its last key%s%s. It is safe to run it again",
                                  job_ok(&run->job) ? ": " : "", job_ok(&run->job) ? run->sender.client.error : "");
-    } else if (run->keys == run->left_out && is_filtered(&run->options)) {
+    } else if (run->keys == run->left_out && restore_is_filtered(&run->options)) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "no-keys",
                                  "the backup has no live key that matches; --prefix is not a pattern, and a key that "
                                  "was already deleted needs an earlier backup");
@@ -155,7 +160,8 @@ static bool write_keys(struct restore_run *run, bool is_same_cluster) {
 /* A counter that was created after the backup starts again too, so a whole restore warns even without such a key. */
 static void warn_of_repeated_ids(struct restore_run *run) {
     const struct keyspace_table *keyspaces = backup_reader_keyspaces(run->reader);
-    const bool has_keyspace = !is_filtered(&run->options) && keyspaces != NULL && keyspace_table_has_leaders(keyspaces);
+    const bool has_keyspace =
+        !restore_is_filtered(&run->options) && keyspaces != NULL && keyspace_table_has_leaders(keyspaces);
     if (has_keyspace || run->has_linearizable_keys || run->restored_tables > 0) {
         (void)restore_report_add(
             &run->report, FINDING_NOTE, "linearizable-keys",
@@ -168,12 +174,12 @@ static bool write_keys_and_tables(struct restore_run *run, bool is_same_cluster)
     const bool has_one_table = run->options.table.size > 0;
     run->coverage = backup_coverage_new(run->reader, &run->report, MEMBERS_LOCAL);
     bool is_sent = has_one_table || write_keys(run, is_same_cluster);
-    if (is_sent && (has_one_table || !is_filtered(&run->options))) {
+    if (is_sent && (has_one_table || !restore_is_filtered(&run->options))) {
         is_sent = restore_tables(run);
     }
     backup_coverage_free(run->coverage);
     warn_of_repeated_ids(run);
-    if (is_sent && !is_filtered(&run->options) && run->keys == run->left_out && run->tables == 0) {
+    if (is_sent && !restore_is_filtered(&run->options) && run->keys == run->left_out && run->tables == 0) {
         (void)restore_report_add(&run->report, FINDING_NOTE, "no-keys",
                                  "the backup has no keys; if it was taken after a flush, name an earlier one");
     }
@@ -184,7 +190,7 @@ static enum settings_mode settings_mode(const struct restore_options *options, b
     if (options->sets_settings) {
         return SETTINGS_OVERWRITE;
     }
-    if (is_filtered(options)) {
+    if (restore_is_filtered(options)) {
         return SETTINGS_IGNORE;
     }
     return is_same_cluster ? SETTINGS_COMPARE : SETTINGS_ADD;
@@ -202,8 +208,12 @@ static void restore_from_reader(struct restore_run *run) {
     bool is_same_cluster = view_equal_ignoring_case(manifest_value(manifest, "cluster-id"), view_of_string(cluster));
     struct restore_settings settings = {
         .sender = &run->sender, .reader = run->reader, .mode = settings_mode(&run->options, is_same_cluster)};
-    restore_settings_before_keys(&settings);
-    bool is_sent = write_keys_and_tables(run, is_same_cluster);
+    choose_method(run, is_same_cluster);
+    bool is_sent = restore_admit(run);
+    if (is_sent) {
+        restore_settings_before_keys(&settings);
+        is_sent = write_keys_and_tables(run, is_same_cluster);
+    }
     if (is_sent) {
         restore_settings_after_keys(&settings);
     }
@@ -226,6 +236,8 @@ void restore_run(struct restore_run *run, const char *const *arguments, size_t c
         }
         run->job.hides_progress = isatty(STDERR_FILENO) == 0 && run->options.json;
         restore_init(&run->sender, &run->options.address, &run->report, run->job.timeout_s);
+        run->sender.room = (struct restore_room){.job = run->options.ignores_space ? NULL : &run->job,
+                                                 .gives_up = run->options.has_timeout};
         restore_from_reader(run);
         restore_release(&run->sender);
         backup_reader_close(run->reader);

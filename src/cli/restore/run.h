@@ -19,6 +19,8 @@ struct restore_options {
     bool sets_settings;
     bool accepts_missing;
     bool ignores_unseen; /* skips the barrier (barrier.h) */
+    bool ignores_space;
+    bool has_timeout; /* the user has set one */
     bool json;
 };
 
@@ -29,6 +31,8 @@ struct restore_run {
     struct backup_coverage *coverage;
     struct restore_report report;
     struct restore sender;
+    uint64_t flushed_ms;        /* the time of the cluster's last flush, or 0 */
+    bool rewrites;              /* the keys, instead of merging them */
     bool has_linearizable_keys; /* among those that the options select */
     bool is_checked;            /* the cluster supports the barrier, and all of wire/restore_message.h */
 
@@ -49,6 +53,8 @@ struct restore_run {
 /* `job` and `options` must be set. Reports to the user, and leaves the exit code in the job. */
 void restore_run(struct restore_run *run, const char *const *arguments, size_t count);
 
+bool restore_is_filtered(const struct restore_options *options);
+bool restore_selects_key(const struct restore_options *options, struct view stored);
 /* The next key that the options select, or one of its pages. */
 bool restore_next_key(struct restore_run *run, struct backup_key *ret_key);
 void restore_show_progress(struct restore_run *run);

@@ -156,7 +156,8 @@ static bool receive_batch(struct restore *restore, bool is_sent) {
     for (struct restore_request request; restore_request_read(&reader, &request);) {
         const struct resp_reply *reply = NULL;
         is_sent = is_sent && client_receive(&restore->client, ASK_MS, &reply);
-        if (!is_sent || reply_has_code(reply, "BUSY NOREPLICAS INDOUBT NOQUORUM")) {
+        if (!is_sent || reply_has_code(reply, "BUSY NOREPLICAS INDOUBT NOQUORUM") ||
+            (reply_has_code(reply, "IOERR") && text_contains(reply->text, "disk is full"))) {
             write_request(&restore->left, &request);
             restore->again++;
             left++;
@@ -200,6 +201,9 @@ bool restore_flush(struct restore *restore) {
 }
 
 bool restore_add(struct restore *restore, const struct restore_request *request) {
+    if (!restore_room_take(restore, request->key.size + request->object.size)) {
+        return false;
+    }
     write_request(&restore->batch, request);
     restore->count++;
     bool is_full = restore->count >= WINDOW_REQUESTS || buffer_size(&restore->batch) >= WINDOW_BYTES;

@@ -7,6 +7,7 @@
 #include "base/identity.h"
 #include "cli/address.h"
 #include "cli/restore/report.h"
+#include "cli/restore/room.h"
 #include "server/client.h"
 
 enum { RESTORE_WHY_SIZE = 256 };
@@ -45,6 +46,7 @@ struct restore {
     uint64_t failed;
     char why[RESTORE_WHY_SIZE]; /* of the first failure */
     struct restore_report *report;
+    struct restore_room room;
 };
 
 void restore_init(struct restore *restore, const struct address *address, struct restore_report *report,

@@ -81,7 +81,8 @@ static bool fill(const struct staged_key *key, struct view name, struct hybrid_t
             buffer_clear(&encoded);
             const struct object object = part_of_update(&nothing, &step, &arena);
             object_encode(&encoded, &object);
-            is_sent = succeeded(key->staging, ask(key, WORDS(VIEW("GRAMME.RESTORE"), name, buffer_view(&encoded))));
+            is_sent = restore_room_take(key->staging->sender, buffer_size(&encoded)) &&
+                      succeeded(key->staging, ask(key, WORDS(VIEW("GRAMME.RESTORE"), name, buffer_view(&encoded))));
         }
     }
     buffer_release(&encoded);
@@ -90,12 +91,7 @@ static bool fill(const struct staged_key *key, struct view name, struct hybrid_t
 }
 
 static bool has_full_length(const struct staged_key *key, struct view name, struct view problem) {
-    static const char *const commands[] = {[VALUE_FIELD] = "HLEN",
-                                           [VALUE_MEMBER] = "SCARD",
-                                           [VALUE_SCORE] = "ZCARD",
-                                           [VALUE_ITEM] = "LLEN",
-                                           [VALUE_ENTRY] = "XLEN"};
-    const struct resp_reply *length = ask(key, WORDS(view_of_string(commands[key->facts.kind]), name));
+    const struct resp_reply *length = ask(key, WORDS(collection_length_command(key->facts.kind), name));
     const struct wall_time soon = {unix_time_ms() + CLOCK_MARGIN_MS};
     const uint64_t expired_max = expiry_is_due(key->facts.field_expiries.first, soon) ? key->facts.expiring_fields : 0;
     return succeeded(key->staging, length) &&

@@ -12,6 +12,7 @@
 
 #include "cli/remote/remote.h"
 #include "cli/restore/collection.h"
+#include "cli/restore/sender.h"
 
 /* A set in database 0, with the stored names of the temporary keys. */
 #define STAGING_LIST "gramme:restore-in-progress"
@@ -20,6 +21,7 @@ enum staging_outcome { STAGING_RESTORED, STAGING_KEPT, STAGING_EXPIRED, STAGING_
 
 struct staging {
     struct remote *remote;
+    struct restore *sender;  /* knows the room on the disks */
     struct hybrid_time time; /* later than every flush */
     bool replaces;
     char error[256]; /* after STAGING_FAILED */

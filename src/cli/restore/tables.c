@@ -97,7 +97,9 @@ static bool write_next_items(struct table_restore *restore, struct backup_rows *
         has_rows = true;
         if (row_is_own_item(row.name, ends[i])) {
             restore->expiring += item_expires(restore->table, item_of_row(row.value), EXPIRY_WARNING_S) ? 1 : 0;
-            if (!item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
+            if (!restore_room_take(&restore->run->sender,
+                                   (row.name.size + row.value.size) * restore->table->index_count) ||
+                !item_writer_add(&restore->writer, CHANGE_PUT, item_of_row(row.value))) {
                 return false;
             }
         }

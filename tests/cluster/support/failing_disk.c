@@ -7,6 +7,7 @@
  *      only TEXT    files with TEXT in their names find no space, and so does the node's probe for space
  *      full         it says that it has no room
  *      tight        it says that 1 GiB of its 10 GiB is free
+ *      free N       it says that N KiB of its 10 GiB are free
  *      slow         fsync and fdatasync take 50 ms longer
  *      crawl        ... and half a second
  *
@@ -122,11 +123,16 @@ ssize_t writev(int file, const struct iovec *parts, int count) {
 
 int statvfs(const char *path, struct statvfs *disk) {
     int status = REAL(statvfs)(path, disk);
+    char state[STATE_BYTES];
+    read_state(state);
     if (status == 0 && disk_is("full")) {
         disk->f_bavail = 0;
     } else if (status == 0 && disk_is("tight")) {
         disk->f_bavail = disk->f_bfree = (1UL << 30) / disk->f_frsize;
         disk->f_blocks = 10 * disk->f_bfree;
+    } else if (status == 0 && strncmp(state, "free ", strlen("free ")) == 0) {
+        disk->f_bavail = disk->f_bfree = (strtoul(state + strlen("free "), NULL, 10) << 10) / disk->f_frsize;
+        disk->f_blocks = (10UL << 30) / disk->f_frsize;
     }
     return status;
 }
