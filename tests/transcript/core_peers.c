@@ -151,16 +151,8 @@ static void take_claim(struct rig *rig, const struct fake_link *fake, const stru
     buffer_release(&answer);
 }
 
-static void take_frame(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
-    char who[16];
-    switch (frame->kind) {
-    case MESSAGE_HELLO:
-        take_hello(rig, fake, frame);
-        break;
-    case MESSAGE_PING:
-        rig->pings[index_of(fake->peer)]++;
-        rig->last_ping_bytes = frame->body.size + frame->tagged.size;
-        break;
+static bool is_ignored(uint8_t kind) {
+    switch (kind) {
     case MESSAGE_PONG:
     case MESSAGE_PROBE: /* the detector has tests of its own */
     case MESSAGE_PROBE_ACK:
@@ -172,6 +164,24 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_ENTRY_VOTE:
     case MESSAGE_MISSED:
     case MESSAGE_COPY_ROOM:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static void take_frame(struct rig *rig, struct fake_link *fake, const struct frame *frame) {
+    char who[16];
+    if (is_ignored(frame->kind)) {
+        return;
+    }
+    switch (frame->kind) {
+    case MESSAGE_HELLO:
+        take_hello(rig, fake, frame);
+        break;
+    case MESSAGE_PING:
+        rig->pings[index_of(fake->peer)]++;
+        rig->last_ping_bytes = frame->body.size + frame->tagged.size;
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:
