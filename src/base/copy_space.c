@@ -30,10 +30,11 @@ void copy_sample_add(struct copy_sample *sample, struct view bytes) {
 /* The store compresses with LZ4, whose output is about a third larger than that of Zstandard. It leaves its newest data
  * as it is, and that of the upper levels, which is about an eighth. */
 uint64_t copy_sample_disk_bytes(const struct copy_sample *sample, uint64_t bytes) {
-    enum { NEWEST_BYTES = 256 * 1024 * 1024, LZ4_PERCENT = 133, PERCENT_MIN = 12 };
+    enum { NEWEST_BYTES = 256 * 1024 * 1024, LZ4_PERCENT = 133, PERCENT_MIN = 12, RESERVE_DIVISOR = 6 };
     const uint64_t percent =
         sample->plain_bytes > 0 ? LZ4_PERCENT * sample->compressed_bytes / sample->plain_bytes : 100;
-    return min_u64(bytes, max_u64(NEWEST_BYTES, bytes / 100 * max_u64(percent, PERCENT_MIN)));
+    const uint64_t stored = min_u64(bytes, max_u64(NEWEST_BYTES, bytes / 100 * max_u64(percent, PERCENT_MIN)));
+    return stored + stored / RESERVE_DIVISOR;
 }
 
 void copy_sample_finish(struct copy_sample *sample) {

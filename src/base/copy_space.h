@@ -24,7 +24,7 @@ struct copy_sample {
 };
 
 void copy_sample_add(struct copy_sample *sample, struct view bytes);
-/* The disk space for `bytes` of data like the sample's. */
+/* The room that `bytes` of data like the sample's take, including the reserves that grow with the data. */
 uint64_t copy_sample_disk_bytes(const struct copy_sample *sample, uint64_t bytes);
 /* The sample can still be used for estimates. */
 void copy_sample_finish(struct copy_sample *sample);

@@ -28,10 +28,10 @@ static uint64_t disk_bytes(size_t random_percent, uint64_t bytes) {
 
 static void only_large_copies_count_on_compression(void **state) {
     (void)state;
-    assert_int_equal(disk_bytes(100, 10000 * MIB), 10000 * MIB);
-    assert_in_range(disk_bytes(30, 10000 * MIB), 3000 * MIB, 5000 * MIB);
+    assert_int_equal(disk_bytes(100, 6000 * MIB), 7000 * MIB);
+    assert_in_range(disk_bytes(30, 10000 * MIB), 4000 * MIB, 5500 * MIB);
     assert_in_range(disk_bytes(0, 10000 * MIB), 1000 * MIB, 1500 * MIB);
-    assert_int_equal(disk_bytes(0, 100 * MIB), 100 * MIB);
+    assert_int_equal(disk_bytes(0, 60 * MIB), 70 * MIB);
 }
 
 /* Two nodes could each copy 1 GB/s, every byte takes room twice, and they learn of the room only every 400 ms. */
