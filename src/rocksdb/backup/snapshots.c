@@ -86,7 +86,7 @@ static void cancel_for_space(struct rocksdb_leaf *leaf) {
 void snapshots_yield(struct rocksdb_leaf *leaf) {
     if (pthread_mutex_trylock(&leaf->snapshots.mutex) == 0) {
         cancel_for_space(leaf);
-        pthread_mutex_unlock(&leaf->snapshots.mutex);
+        unlock(&leaf->snapshots);
     }
 }
 

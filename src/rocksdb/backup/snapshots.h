@@ -15,7 +15,7 @@ enum { SNAPSHOTS_MAX = 4 };
 struct snapshots {
     pthread_mutex_t mutex;
     struct store_snapshot *open[SNAPSHOTS_MAX];
-    _Atomic uint32_t open_count; /* for threads that must not wait for the mutex */
+    _Atomic uint32_t open_count;           /* for threads that must not wait for the mutex */
     uint64_t cancelled_ids[SNAPSHOTS_MAX]; /* of the last ones that have yielded their space */
 };
 
