@@ -131,13 +131,12 @@ def test_a_restore_that_does_not_fit_changes_nothing():
     with new_machine() as machine:
         machine.add_table()
         machine.add_keys()
-        machine.node.ask_all([("HSET", "hash", i, value()) for i in range(COUNT)])
+        machine.node.ask_all([("HSET", "hash", i, value()) for i in range(COUNT)])  # replacing it takes a copy
         assert gramme("backup", machine.address, "--to", machine.folder).returncode == 0
         machine.client.UpdateContinuousBackups(TableName="files", PointInTimeRecoverySpecification={
             "PointInTimeRecoveryEnabled": True})  # deleting the table now frees nothing
         before = machine.table()["TableId"]
         machine.node.ask("DEL", 7)
-        machine.node.ask("HDEL", "hash", *range(1, COUNT))
         machine.leave_room(4 * MIB)
         for options in (["--table", "files", "--replace"], ["--database", 0, "--replace"]):
             assert machine.restore(*options) == ["no-space"], options
