@@ -38,6 +38,12 @@ static uint64_t garbage_percent(void) {
     return garbage * 100 / (rocksdb_leaf_file_bytes(store.leaf) + 1);
 }
 
+/* After a partial survey, a collection could leave less garbage than the next one must free. */
+static void await_empty_store(void) {
+    (void)garbage_percent();
+    filled_store_await_size(&store, MIB);
+}
+
 static void the_estimate_follows_flushes_in_compressed_tables_and_blob_files(void **state) {
     (void)state;
     for (uint32_t size = KIB; size <= LARGE_VALUE_BYTES; size *= 64) {
@@ -76,7 +82,7 @@ static void a_few_large_records_among_many_small_ones_free_their_space(void **st
             filled_store_close(&store);
             filled_store_open(&store);
         }
-        filled_store_await_size(&store, MIB);
+        await_empty_store();
         end();
     }
 }
@@ -102,7 +108,7 @@ static void a_dropped_range_frees_its_space(void **state) {
         store.port->operations->submit_bulk(store.port, &drop, 1);
         assert_int_equal(leaf_await(store.port).status, LEAF_DONE);
         memset(store.sizes, 0, sizeof(store.sizes));
-        filled_store_await_size(&store, MIB);
+        await_empty_store();
         end();
     }
 }
