@@ -6,6 +6,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -61,10 +62,26 @@ static void a_pinned_file_stays_open_and_a_shard_reopens_none(void **state) {
     descriptors_close(pinned);
 }
 
+static void a_deleted_blob_file_does_not_stay_open(void **state) {
+    struct folder folder;
+    char path[sizeof(folder.database)];
+    (void)state;
+    folder_make(&folder);
+    (void)snprintf(path, sizeof(path), "%s/000007.blob", folder.path);
+    assert_int_equal(fclose(fopen(path, "we")), 0);
+    const int handle = descriptors_open(path);
+    const size_t before = open_descriptors();
+    assert_int_equal(unlink(path), 0);
+    assert_int_equal(open_descriptors(), before - 1);
+    descriptors_close(handle);
+    folder_remove(&folder);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_files_are_read_and_copied_through_few_descriptors),
         cmocka_unit_test(a_pinned_file_stays_open_and_a_shard_reopens_none),
+        cmocka_unit_test(a_deleted_blob_file_does_not_stay_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -169,7 +169,7 @@ static void a_collection_fits_in_the_reported_reserve(void **state) {
     assert_in_range(collect_within_reserve(true), 0, 3);
 }
 
-static void a_deleted_blob_file_does_not_stay_open(void **state) {
+static void deleted_large_values_give_their_blocks_back(void **state) {
     (void)state;
     const struct key_series keys = {0, 4 * MIB / LARGE_VALUE_BYTES, 1};
     begin(MIB);
@@ -193,7 +193,7 @@ int main(void) {
         cmocka_unit_test(a_segment_that_does_not_fit_is_flushed_with_later_deletions),
         cmocka_unit_test(compactions_go_on_after_one_has_found_no_space),
         cmocka_unit_test(a_collection_fits_in_the_reported_reserve),
-        cmocka_unit_test(a_deleted_blob_file_does_not_stay_open),
+        cmocka_unit_test(deleted_large_values_give_their_blocks_back),
     };
     has_namespace = enter_mount_namespace();
     return cmocka_run_group_tests(tests, NULL, NULL);
