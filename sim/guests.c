@@ -407,6 +407,13 @@ static void look_at_table(struct guests *guests, const struct node *node) {
 }
 
 void guests_watch(struct guests *guests, const struct node *node, const struct trace_record *record) {
+    struct guest_session *administrator = &guests->administrator;
+    /* A change stops waiting for a member that falls silent. That member may be back before the reply arrives. */
+    if (record->kind == TRACE_PEER_SILENT && administrator->is_waiting && administrator->session.node == node) {
+        for (uint32_t index = 0; index < guests->cluster->node_count; index++) {
+            administrator->was_in_reach[index] &= is_in_reach(administrator, index);
+        }
+    }
     if (record->kind == TRACE_USERS) {
         look_at_table(guests, node);
     } else if (record->kind == TRACE_LINK_UP || record->kind == TRACE_PEER_HEARD) {
