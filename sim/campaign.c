@@ -62,6 +62,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s", options->ordering == ORDERING_STRICT ? " --strict-ordering" : "");
     printf("%s", options->has_field_ttls ? " --field-ttls" : "");
     printf("%s", options->has_bad_machines ? " --bad-machines" : "");
+    printf("%s", options->has_small_disks ? " --small-disks" : "");
     printf("%s%s", options->checks_events ? " --events" : "", options->has_tables ? " --dynamodb" : "");
     printf("%s", options->has_recovery ? " --recovery" : "");
     printf("%s%s", options->is_linearizable ? " --linearizable" : "",

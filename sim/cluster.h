@@ -4,6 +4,7 @@
 #ifndef GRAMME_SIM_CLUSTER_H
 #define GRAMME_SIM_CLUSTER_H
 
+#include "base/disk_space.h"
 #include "dynamodb/service.h"
 #include "node/assembly.h"
 #include "ring/regions.h"
@@ -85,6 +86,8 @@ struct node {
     struct instant repaired;
     bool has_forced_room; /* these two are set by node_force_room() */
     uint64_t forced_room_bytes;
+    struct disk_space disk_space; /* as last measured (sim/disk_size.h) */
+    struct world_event disk_measurement;
     bool refuses_clients; /* open connections stay */
     struct memory_budget memory_budget;
     struct instant started;   /* last */

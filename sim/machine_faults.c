@@ -1,28 +1,17 @@
 #include "sim/machine_faults.h"
 
 #include "core/shard.h"
+#include "sim/disk_size.h"
 
 /* Two clocks stay less than a day apart, so that no stream of a table is trimmed. */
 enum { FAR_MS_MIN = 2 * CLOCK_SKEW_LIMIT_MS, FAR_MS_MAX = 11 * 3600 * 1000 };
-
-static struct disk_space space_of(const struct node *node) {
-    if (node->disk_is_full || !node->has_forced_room) {
-        return (struct disk_space){.level = node->disk_is_full ? SPACE_EXHAUSTED : SPACE_AMPLE};
-    }
-    struct disk_space space = {.total_bytes = UINT64_C(1) << 40, .free_bytes = UINT64_C(1) << 40};
-    space.free_bytes -= disk_space_until(&space, SPACE_LOW) - node->forced_room_bytes;
-    space.level = node->forced_room_bytes == 0 ? SPACE_LOW : SPACE_AMPLE;
-    return space;
-}
 
 void node_set_disk_full(struct node *node, bool is_full) {
     if (node->disk_is_full != is_full) {
         world_trace(node->cluster->world, "node %u's disk %s", node->index, is_full ? "is full" : "has room");
     }
     node->disk_is_full = is_full;
-    for (uint32_t index = 0; node->is_up && index < node->shard_count; index++) {
-        shard_disk_space(node->shards[index].shard, space_of(node));
-    }
+    node_measure_disk(node);
 }
 
 void node_force_room(struct node *node, uint64_t bytes) {
@@ -30,7 +19,7 @@ void node_force_room(struct node *node, uint64_t bytes) {
                 (unsigned long long)bytes);
     node->has_forced_room = bytes != UINT64_MAX;
     node->forced_room_bytes = bytes;
-    node_set_disk_full(node, node->disk_is_full);
+    node_measure_disk(node);
 }
 
 void node_set_disk_delay(struct node *node, uint64_t delay_ns) {

@@ -76,6 +76,7 @@ static const char features_text[] =
     "                   forget and restore. With --serial, that checker uses such a keyspace instead\n"
     "  --switches       with --linearizable: switch the keyspace to eventual and back (1/4); or --no-switches\n"
     "  --bad-machines   after the faults, break machines: a majority must serve, and the status be true\n"
+    "  --small-disks    clients fill the disks: after deletions, expiry, a flush or a join, writes must work again\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -170,6 +171,7 @@ enum option_code {
     OPTION_DYNAMODB,
     OPTION_RECOVERY,
     OPTION_BAD_MACHINES,
+    OPTION_SMALL_DISKS,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -239,6 +241,7 @@ static const struct option long_options[] = {
     {"serial", required_argument, NULL, OPTION_SERIAL},
     {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
     {"bad-machines", no_argument, NULL, OPTION_BAD_MACHINES},
+    {"small-disks", no_argument, NULL, OPTION_SMALL_DISKS},
     {"dynamodb", no_argument, NULL, OPTION_DYNAMODB},
     {"recovery", no_argument, NULL, OPTION_RECOVERY},
     {"events", no_argument, NULL, OPTION_EVENTS},
@@ -309,6 +312,7 @@ static bool take_feature_option(struct run_options *run, int option) {
         [OPTION_COMBINED] = &run->is_combined,
         [OPTION_LINEARIZABLE] = &run->is_linearizable,
         [OPTION_BAD_MACHINES] = &run->has_bad_machines,
+        [OPTION_SMALL_DISKS] = &run->has_small_disks,
         [OPTION_DYNAMODB] = &run->has_tables,
         [OPTION_RECOVERY] = &run->has_recovery,
     };
@@ -491,10 +495,13 @@ static const char *find_conflict(const struct run_options *run) {
         return "--serial cannot be used with faults, --regions, --upgrade, --combined, --cache or --events";
     }
     if (run_has_linearizable_keys(run) && run->reads_one) {
-        return "--linearizable, --dynamodb, --recovery and --bad-machines cannot be used with --read-one";
+        return "--linearizable, --dynamodb, --recovery, --bad-machines and --small-disks cannot be used with "
+               "--read-one";
     }
-    if (run->has_bad_machines && (run->has_regions || run->is_combined || run->has_one_replica)) {
-        return "--bad-machines needs one region with three replicas, and cannot be used with --combined";
+    if ((run->has_bad_machines || run->has_small_disks) &&
+        (run->has_regions || run->is_combined || run->has_one_replica)) {
+        return "--bad-machines and --small-disks need one region with three replicas, and cannot be used with "
+               "--combined";
     }
     if (run->has_planned_work && (run->has_regions || run->has_upgrade || run->is_combined || run->reads_one ||
                                   run->has_one_replica || (run_has_features(run) && run->serial_workloads == 0))) {

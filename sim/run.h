@@ -54,6 +54,7 @@ struct run_options {
     bool has_tables;           /* --dynamodb */
     bool has_recovery;
     bool has_bad_machines;  /* --bad-machines */
+    bool has_small_disks;   /* --small-disks */
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
     bool has_regions;       /* sim/regions/region_run.h */
@@ -86,7 +87,8 @@ static inline bool run_has_eventual_features(const struct run_options *options) 
 
 /* Such a run needs three replicas, and a majority of them that keeps its data. */
 static inline bool run_has_linearizable_keys(const struct run_options *options) {
-    return options->is_linearizable || options->has_tables || options->has_recovery || options->has_bad_machines;
+    return options->is_linearizable || options->has_tables || options->has_recovery || options->has_bad_machines ||
+           options->has_small_disks;
 }
 
 static inline bool run_has_features(const struct run_options *options) {

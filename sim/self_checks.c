@@ -8,7 +8,8 @@
 enum { SLOW_FSYNC_MS = 200 };
 
 static uint64_t machine_troubles(const struct node *node) {
-    return (node_has_failed(node) ? TROUBLE_STORAGE_FAILED : 0U) | (node->disk_is_full ? TROUBLE_STORAGE_FULL : 0U) |
+    return (node_has_failed(node) ? TROUBLE_STORAGE_FAILED : 0U) |
+           (node->disk_space.level >= SPACE_FULL ? TROUBLE_STORAGE_FULL : 0U) |
            (node->memory_is_short ? TROUBLE_MEMORY_SHORT : 0U) |
            (node->disk_delay_ns >= SLOW_FSYNC_MS * NS_PER_MS ? TROUBLE_DISK_SLOW : 0U);
 }

@@ -156,6 +156,17 @@ static bool change(struct steward *steward) {
     return steward_send(steward, draft.line);
 }
 
+void steward_join(struct steward *steward, uint32_t count) {
+    struct draft draft = {0};
+    add(&draft, "GRAMME.MEMBERS CHANGE");
+    for (struct node *node; count > 0 && (node = spare(steward, &draft)) != NULL; count--) {
+        add(&draft, " JOIN");
+        add_join(&draft, node, 1);
+    }
+    add(&draft, "\r\n");
+    (void)steward_send(steward, draft.line);
+}
+
 bool steward_act(struct steward *steward) {
     const struct ring *ring = steward->cluster->ring;
     if (steward->is_resting) {

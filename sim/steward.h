@@ -24,6 +24,8 @@ void steward_init(struct steward *steward, struct world *world, struct cluster *
 void steward_start(struct steward *steward);
 /* Asks for some change. False: there is nothing to ask, or nobody to ask it. */
 bool steward_act(struct steward *steward);
+/* Asks some node to add that many spare nodes to a cluster without regions. */
+void steward_join(struct steward *steward, uint32_t count);
 /* Sends an inline command to some node. False if that node takes no clients. */
 bool steward_send(struct steward *steward, const char *line);
 void steward_stop(struct steward *steward);

@@ -263,6 +263,7 @@ static void set_up(struct feature_run *run) {
     add_feature(run, options->has_tables, &dynamodb_feature);
     add_feature(run, options->has_recovery, &recovery_feature);
     add_feature(run, options->has_bad_machines, &bad_machines_feature);
+    add_feature(run, options->has_small_disks, &small_disks_feature);
     add_feature(run, options->is_cache, &cache_feature);
     enter(run, FEATURE_CONFIGURE);
     cluster_init(&run->cluster, &run->world, run->cluster_options, &run->keyspaces, rng_split(&run->rng));

@@ -44,6 +44,7 @@ extern const struct feature functions_feature;
 extern const struct feature linearizable_feature;
 extern const struct feature recovery_feature;
 extern const struct feature serial_order_feature;
+extern const struct feature small_disks_feature;
 
 struct feature_run {
     const struct run_options *options;

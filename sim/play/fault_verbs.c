@@ -1,5 +1,6 @@
 /* The verbs that inject and end faults of nodes and of the network. */
 #include "base/codec.h"
+#include "sim/disk_size.h"
 #include "sim/play/player.h"
 #include "sim/machine_faults.h"
 #include "sim/salvage.h"
@@ -114,6 +115,8 @@ static void set_disk(struct player *player, struct view *line) {
         node_set_disk_full(node, true);
     } else if (play_take_if(line, "room")) {
         node_force_room(node, play_take_if(line, "ample") ? UINT64_MAX : play_take_number(player, line));
+    } else if (play_take_if(line, "holds")) {
+        node_set_disk_size(node, play_take_number(player, line) * 1000);
     } else {
         node_set_disk_delay(node,
                             play_take_if(line, "hangs") ? DISK_HANGS : play_take_duration_ms(player, line) * NS_PER_MS);

@@ -11,13 +11,14 @@
 #ifndef GRAMME_BASE_DISK_SPACE_H
 #define GRAMME_BASE_DISK_SPACE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 enum space_level {
     SPACE_AMPLE,
     SPACE_LOW,       /* copies, such as backups and index backfills, yield to clients */
     SPACE_FULL,      /* clients may only delete; replicas still take each other's data */
-    SPACE_EXHAUSTED, /* nothing may grow */
+    SPACE_EXHAUSTED, /* only what frees space may use any */
 };
 
 struct disk_space {
@@ -33,5 +34,7 @@ struct disk_space {
 enum space_level disk_space_level(const struct disk_space *space);
 /* How much more the store can take before it reaches `level`; UINT64_MAX without a disk. */
 uint64_t disk_space_until(const struct disk_space *space, enum space_level level);
+/* A handoff lets its sender delete, so it may use half of the last reserve. */
+bool disk_space_takes_handoffs(const struct disk_space *space);
 
 #endif

@@ -6,6 +6,7 @@
 #include "consensus/leader.h"
 #include "consensus/vote_copies.h"
 #include "handover/handover.h"
+#include "links/member_space.h"
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
@@ -105,6 +106,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     lanes_heartbeat(shard);
     impairment_tick(shard);
     copy_room_tick(shard);
+    member_space_tick(shard);
     load_beat(shard);
     hints_beat(shard);
     trees_beat(shard);

@@ -1,23 +1,34 @@
-/* How many more bytes copies may store on the sender's disk (links/copy_room.h). */
+/* How many more bytes copies may store on the sender's disk (links/copy_room.h), and that disk's level. */
 #ifndef GRAMME_WIRE_COPY_ROOM_MESSAGE_H
 #define GRAMME_WIRE_COPY_ROOM_MESSAGE_H
 
 #include "base/codec.h"
+#include "base/disk_space.h"
 #include "wire/frame.h"
 
 enum { MESSAGE_COPY_ROOM = 216, PROTOCOL_WITH_COPY_ROOM = 13 };
 
-static inline void message_encode_copy_room(struct buffer *buffer, uint64_t bytes) {
+struct message_copy_room {
+    uint64_t bytes;
+    enum space_level level;
+};
+
+static inline void message_encode_copy_room(struct buffer *buffer, struct message_copy_room room) {
     const size_t frame = frame_begin(buffer, MESSAGE_COPY_ROOM);
-    write_u64(buffer, bytes);
+    write_u64(buffer, room.bytes);
+    write_u8(buffer, (uint8_t)room.level);
     frame_end(buffer, frame);
 }
 
-/* Returns UINT64_MAX, which stands for no limit, if the body is too short. */
-static inline uint64_t message_decode_copy_room(struct view body) {
+/* A malformed body reports no limit. */
+static inline struct message_copy_room message_decode_copy_room(struct view body) {
     struct reader reader = reader_of(body);
     const uint64_t bytes = read_u64(&reader);
-    return reader.failed ? UINT64_MAX : bytes;
+    const uint8_t level = read_u8(&reader);
+    if (reader.failed || level > SPACE_EXHAUSTED) {
+        return (struct message_copy_room){UINT64_MAX, SPACE_AMPLE};
+    }
+    return (struct message_copy_room){bytes, (enum space_level)level};
 }
 
 #endif

@@ -1,5 +1,6 @@
 #include "coordinator/commit.h"
 
+#include "base/numbers.h"
 #include "coordinator/batch.h"
 #include "coordinator/bundle.h"
 #include "coordinator/early_reply.h"
@@ -11,6 +12,7 @@
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
+#include "links/member_space.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "replica/cache_index.h"
@@ -31,12 +33,13 @@ static bool is_over_budget(const struct shard *shard, const struct request *requ
 }
 
 bool commit_has_room_to_grow(const struct shard *shard, const struct request *request) {
-    return (!load_disk_is_full(&shard->load) && !is_over_budget(shard, request) && !shard->load.memory_is_short) ||
+    return (!participants_lack_space(shard, request) && !is_over_budget(shard, request) &&
+            !shard->load.memory_is_short) ||
            load_makes_room(&request->operation);
 }
 
 struct result commit_growth_refusal(const struct shard *shard, const struct request *request) {
-    if (load_disk_is_full(&shard->load)) {
+    if (participants_lack_space(shard, request)) {
         return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
     return result_refused(REASON_NONE,
@@ -272,22 +275,36 @@ static bool needs_fallback(const struct participant *participant) {
     return participant_is_missing(participant) && !participant->is_replaced;
 }
 
-/* Hints cannot be evicted, so a cache makes them only if the write would fail without them. */
-static bool skips_hints(const struct request *request) {
-    const struct quorum *quorum = &request->quorum;
+static bool replicas_suffice(const struct quorum *quorum, enum placement_kind placement) {
     uint32_t present = 0;
-    if (!request->lifetime.is_unpinned || quorum->placements[PLACEMENT_OTHER].replica_count > 0) {
-        return false;
+    for (const struct participant *at = quorum->participants; quorum_is_replica(quorum, at); at++) {
+        present += (at->placements >> placement & 1) != 0 && !participant_is_missing(at) ? 1 : 0;
     }
-    for (uint32_t i = 0; i < quorum->replica_count; i++) {
-        present += participant_is_missing(&quorum->participants[i]) ? 0 : 1;
-    }
-    return present >= quorum->placements[PLACEMENT_READ].write_quorum;
+    return present >= quorum->placements[placement].write_quorum;
+}
+
+/* Of the replicas, and of as many fallbacks as they could need. */
+static bool some_disk_is_low(const struct shard *shard, const struct request *request) {
+    return member_space_any_is(shard, SPACE_LOW) &&
+           member_space_count(
+               shard, ring_preference(request->ring, request->partition),
+               min_u64(ring_preference_length(request->ring), UINT64_C(2) * ring_replica_count(request->ring)),
+               SPACE_LOW) > 0;
+}
+
+/* A hint cannot be evicted or purged, and it stops all purging until its replica has room for it. For a cache, and
+ * where disk space is low, a write therefore makes hints only if it would fail without them. Anti-entropy does the
+ * rest. */
+static bool skips_hints(const struct shard *shard, const struct request *request) {
+    const struct quorum *quorum = &request->quorum;
+    const bool is_cached = request->lifetime.is_unpinned && quorum->placements[PLACEMENT_OTHER].replica_count == 0;
+    return (is_cached || some_disk_is_low(shard, request)) && replicas_suffice(quorum, PLACEMENT_READ) &&
+           replicas_suffice(quorum, PLACEMENT_OTHER);
 }
 
 /* A fallback that fails at once is reached by this loop too, and is replaced in turn. */
 static void send_hints(struct shard *shard, struct request *request, struct view object) {
-    if (skips_hints(request)) {
+    if (skips_hints(shard, request)) {
         return;
     }
     for (uint32_t i = 0; i < request->quorum.count; i++) {

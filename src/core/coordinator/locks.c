@@ -97,9 +97,9 @@ static enum write_obstacle obstacle_of(const struct shard *shard, const struct r
     if (cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM)) {
         return OBSTACLE_BUDGET;
     }
-    return load_disk_is_full(&shard->load) ? OBSTACLE_DISK
-           : shard->load.memory_is_short   ? OBSTACLE_MEMORY
-                                           : OBSTACLE_NONE;
+    return participants_lack_space(shard, request) ? OBSTACLE_DISK
+           : shard->load.memory_is_short           ? OBSTACLE_MEMORY
+                                                   : OBSTACLE_NONE;
 }
 
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy) {

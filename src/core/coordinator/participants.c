@@ -76,34 +76,46 @@ struct participant *participants_add_fallback(struct shard *shard, struct reques
     return NULL;
 }
 
-static uint32_t count_reachable_fallbacks(const struct shard *shard, const struct request *request) {
+static inline bool can_store(const struct shard *shard, const struct request *request, struct member_index member,
+                             bool needs_space) {
+    return peer_is_reachable(shard, member, request->partition) &&
+           !(needs_space && member_space_level(shard, member) >= SPACE_FULL);
+}
+
+static uint32_t count_reachable_fallbacks(const struct shard *shard, const struct request *request, bool needs_space) {
     const struct member_index *preference = ring_preference(request->ring, request->partition);
     uint32_t count = 0;
     for (size_t i = ring_replica_count(request->ring); i < ring_preference_length(request->ring); i++) {
         bool is_replica = ring_is_holder(request->ring, request->partition, preference[i]);
-        count += !is_replica && peer_is_reachable(shard, preference[i], request->partition) ? 1 : 0;
+        count += !is_replica && can_store(shard, request, preference[i], needs_space) ? 1 : 0;
     }
     return count;
 }
 
-static bool suffice_in(const struct shard *shard, const struct request *request, enum placement_kind kind) {
+static bool suffice_in(const struct shard *shard, const struct request *request, enum placement_kind kind,
+                       bool needs_space) {
     const struct placement_quorum *placement = &request->quorum.placements[kind];
     uint32_t count;
     uint32_t reachable = 0;
     const struct member_index *replicas = replicas_of(request, kind, &count);
     for (uint32_t i = 0; i < count; i++) {
-        reachable += peer_is_reachable(shard, replicas[i], request->partition) ? 1 : 0;
+        reachable += can_store(shard, request, replicas[i], needs_space) ? 1 : 0;
     }
     if (reachable >= placement->write_quorum) {
         return true;
     }
     return reachable >= placement->primary_write_quorum &&
-           reachable + count_reachable_fallbacks(shard, request) >= placement->write_quorum;
+           reachable + count_reachable_fallbacks(shard, request, needs_space) >= placement->write_quorum;
 }
 
 bool participants_suffice_to_write(const struct shard *shard, const struct request *request) {
-    return suffice_in(shard, request, PLACEMENT_READ) && suffice_in(shard, request, PLACEMENT_OTHER) &&
+    return suffice_in(shard, request, PLACEMENT_READ, false) && suffice_in(shard, request, PLACEMENT_OTHER, false) &&
            !write_scope_is_unreachable(shard, &request->operation);
+}
+
+bool participants_have_too_many_full_disks(const struct shard *shard, const struct request *request) {
+    return !(suffice_in(shard, request, PLACEMENT_READ, true) && suffice_in(shard, request, PLACEMENT_OTHER, true)) &&
+           participants_suffice_to_write(shard, request);
 }
 
 /* ---- SLOWLOG ---- */

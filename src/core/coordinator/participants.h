@@ -3,6 +3,7 @@
 #define GRAMME_CORE_COORDINATOR_PARTICIPANTS_H
 
 #include "coordinator/request.h"
+#include "links/member_space.h"
 
 /* Both functions begin a phase in which no node has been asked yet. The participants are the replicas and this node. A
  * write includes the replicas of both placements. */
@@ -13,6 +14,14 @@ void participants_begin_write(struct shard *shard, struct request *request);
 struct participant *participants_add_fallback(struct shard *shard, struct request *request, uint32_t index);
 /* Whether enough nodes are reachable for W and PW in each placement. */
 bool participants_suffice_to_write(const struct shard *shard, const struct request *request);
+/* Whether full disks leave too few of those nodes. Use participants_lack_space(). */
+bool participants_have_too_many_full_disks(const struct shard *shard, const struct request *request);
+
+/* Whether a write that grows must be refused because of this node's disk, or those of too many others. */
+static inline bool participants_lack_space(const struct shard *shard, const struct request *request) {
+    return member_space_any_is(shard, SPACE_FULL) &&
+           (load_disk_is_full(&shard->load) || participants_have_too_many_full_disks(shard, request));
+}
 
 static inline bool participant_is_reachable(const struct shard *shard, const struct request *request,
                                             const struct participant *participant) {

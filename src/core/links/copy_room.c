@@ -1,6 +1,7 @@
 #include "links/copy_room.h"
 
 #include "base/numbers.h"
+#include "links/member_space.h"
 #include "shared/shard_state.h"
 #include "wire/copy_room_message.h"
 
@@ -13,10 +14,11 @@ static uint64_t own_room(const struct shard *shard) {
 
 static void report_change(struct shard *shard, struct link *link, uint64_t room) {
     const uint64_t smaller = min_u64(room, link->room_sent);
-    if (max_u64(room, link->room_sent) - smaller > smaller / CHANGE_DIVISOR &&
+    const enum space_level level = shard->load.disk.level;
+    if ((level != SPACE_AMPLE || max_u64(room, link->room_sent) - smaller > smaller / CHANGE_DIVISOR) &&
         link->version >= PROTOCOL_WITH_COPY_ROOM && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_wake(shard, link);
-        message_encode_copy_room(&link->output, room);
+        message_encode_copy_room(&link->output, (struct message_copy_room){room, level});
         link->room_sent = room;
     }
 }
@@ -37,9 +39,10 @@ void copy_room_tick(struct shard *shard) {
 }
 
 void copy_room_receive(struct shard *shard, const struct source *source, struct view body) {
-    (void)shard;
     if (source->lane != NULL && source->lane->link != NULL) {
-        source->lane->link->room_received = message_decode_copy_room(body);
+        const struct message_copy_room room = message_decode_copy_room(body);
+        source->lane->link->room_received = room.bytes;
+        member_space_note(shard, source->lane->peer, room.level);
     }
 }
 

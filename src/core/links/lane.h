@@ -24,6 +24,7 @@
 #ifndef GRAMME_CORE_LINKS_LANE_H
 #define GRAMME_CORE_LINKS_LANE_H
 
+#include "base/disk_space.h"
 #include "base/figure.h"
 #include "base/list.h"
 #include "links/clocks.h"
@@ -75,6 +76,8 @@ struct peer {
     uint64_t echo_ns;       /* the latest round trip */
     struct instant echoed;
     struct instant impaired_until; /* links/impairment.h; 0: it is not. This node has one too */
+    enum space_level space_level;  /* links/member_space.h */
+    uint32_t space_level_ticks;    /* since it was reported */
     uint64_t bytes_received;
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */

@@ -142,7 +142,7 @@ static void ask(struct shard *shard, struct pull *pull) {
 
 /* A pull ends instead of waiting for room, because its unused tree nodes cannot be swept before that. */
 static bool lacks_room(const struct shard *shard) {
-    return shard->load.memory_is_short || load_disk_is_full(&shard->load);
+    return shard->load.memory_is_short || shard->load.disk.level == SPACE_EXHAUSTED;
 }
 
 static void pull_next(struct shard *shard, struct pull *pull) {

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "members/advance.h"
 #include "members/roster.h"
 #include "regions/shipping.h"
@@ -60,6 +61,26 @@ static bool meets_nobody(const struct shard *shard, struct member_index owner) {
            !ring_is_local(shard->ring, owner);
 }
 
+static bool all_are_awaited(const struct ring *ring, const struct member_index *members, uint32_t count) {
+    bool are_awaited = true;
+    for (uint32_t i = 0; i < count; i++) {
+        are_awaited = are_awaited && ring_is_awaited(ring, members[i]);
+    }
+    return are_awaited;
+}
+
+/* A new replica that was declared dead takes nobody's place. */
+bool moves_skips(const struct shard *shard, struct partition partition, struct member_index replica) {
+    const struct ring *ring = shard->ring;
+    if (member_space_level(shard, replica) < SPACE_EXHAUSTED || !ring_is_bystander(ring, partition, replica)) {
+        return false;
+    }
+    uint32_t count = ring_replica_count(ring);
+    const struct member_index *next =
+        ring_phase(ring) == RING_JOINT ? ring_other_owners(ring, partition, &count) : ring_preference(ring, partition);
+    return all_are_awaited(ring, next, count);
+}
+
 static void check_filled(struct shard *shard, struct partition partition) {
     struct moves *moves = shard->moves;
     const struct member_index *list = ring_preference(shard->ring, partition);
@@ -68,7 +89,7 @@ static void check_filled(struct shard *shard, struct partition partition) {
         bool has_met = (moves->met_with[partition.value] >> place & 1) != 0;
         has_all = has_all && (has_met || meets_nobody(shard, list[place]));
     }
-    if (has_all && !moves->is_filled[partition.value]) {
+    if (!moves->is_filled[partition.value] && (has_all || moves_skips(shard, partition, shard->self))) {
         moves->is_filled[partition.value] = true;
         moves->filled++;
     }

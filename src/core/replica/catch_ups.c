@@ -381,7 +381,8 @@ static enum storage_status merge_answer(struct collection_access *access, struct
     bool is_hint = job->family == STORAGE_HINTS;
     struct update update;
     if (job->is_abandoned || job->losses != shard->replica->losses[job->partition.value] ||
-        label_refuses(shard, job->epoch, is_hint) || (!is_hint && !job->ends_handoff && !load_takes_put(shard)) ||
+        label_refuses(shard, job->epoch, is_hint) ||
+        (!is_hint && !(job->ends_handoff ? load_takes_handoff(shard) : load_takes_put(shard))) ||
         !update_decode(blob_view(&job->answer), &shard->scratch, &update)) {
         return STORAGE_ERROR;
     }

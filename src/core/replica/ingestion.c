@@ -193,7 +193,7 @@ bool ingestion_store_table(struct shard *shard, struct ingestion *ingestion) {
     const struct partition partition = ingestion->partition;
     const bool is_outdated = ingestion->epoch != NO_EPOCH && (ingestion->premises != premises_of(shard, partition) ||
                                                               label_refuses(shard, ingestion->epoch, false));
-    if (is_outdated || load_disk_is_full(&shard->load) || replica_role(shard, partition) != ROLE_HOLDER) {
+    if (is_outdated || shard->load.disk.level == SPACE_EXHAUSTED || replica_role(shard, partition) != ROLE_HOLDER) {
         (void)storage->unstage(storage->self, partition, &(struct storage_scanned){0});
         ingestion->has_failed = !is_outdated;
         end_table(shard, ingestion);

@@ -2,6 +2,7 @@
  * durable as asked (replica/replica.h). */
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "links/progress.h"
 #include "replica/batch_pins.h"
 #include "replica/delta_limit.h"
@@ -235,6 +236,24 @@ static bool answers_before_fsync(const struct shard *shard, const struct source 
            put_durability(shard, put) == DURABILITY_SYNC;
 }
 
+/* A committed intent holds up the epochs until a majority of each placement has stored it, as a hint does until its
+ * replica has. An exhausted disk leaves the intent to the other replicas if they are enough. */
+static bool is_needed_for_intent(const struct shard *shard, struct partition partition) {
+    uint32_t other_count;
+    const struct member_index *others = ring_other_owners(shard->ring, partition, &other_count);
+    const uint32_t count = ring_replica_count(shard->ring);
+    return shard->load.disk.level < SPACE_EXHAUSTED ||
+           2 * member_space_count(shard, ring_preference(shard->ring, partition), count, SPACE_FULL) >= count ||
+           (other_count > 0 && 2 * member_space_count(shard, others, other_count, SPACE_FULL) >= other_count);
+}
+
+static bool may_grow(struct shard *shard, const struct message_put *put, const struct keyspace *keyspace) {
+    const bool is_committed = keyspace_is_linearizable(keyspace) && (put->flags & PUT_REPAIR) == 0;
+    return (put->flags & PUT_HANDOFF) != 0 || (is_committed && is_needed_for_intent(shard, put->partition))
+               ? load_takes_handoff(shard)
+               : load_takes_put(shard);
+}
+
 /* `is_admitted`: there is room for the group that it belongs to. */
 static void put_store(struct shard *shard, const struct source *source, const struct message_put *put,
                       struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
@@ -246,11 +265,9 @@ static void put_store(struct shard *shard, const struct source *source, const st
         answer_put(shard, source, put->request, ANSWER_STORED, false, (struct view){0});
         return;
     }
-    /* A hint that is handed off and a committed intent are taken in any case, or no epoch would pass. */
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
-    const bool is_committed = keyspace_is_linearizable(keyspace) && (put->flags & PUT_REPAIR) == 0;
-    bool grows = !is_admitted && !is_committed && (put->flags & PUT_HANDOFF) == 0 && replica_merge_grows(copy, merge);
-    if ((grows && !load_takes_put(shard)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
+    const bool grows = !is_admitted && replica_merge_grows(copy, merge);
+    if ((grows && !may_grow(shard, put, keyspace)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
         turn_down(shard, source, put, ANSWER_FAILED);

@@ -173,7 +173,7 @@ static struct result admit(struct shard *shard, const struct staged_tree *tree) 
     if (shard->has_failed_store) {
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = VIEW(STORE_FAILED_DETAIL)};
     }
-    if (!load_takes_put(shard)) {
+    if (!load_takes_put(shard) || load_disk_is_full(&shard->load)) {
         const char *error = load_disk_is_full(&shard->load) ? DISK_FULL_DETAIL
                                                             : "BUSY a replica is short of memory; nothing was written";
         return (struct result){.outcome = OUTCOME_REFUSED, .detail = view_of_string(error)};

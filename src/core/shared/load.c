@@ -64,10 +64,17 @@ bool load_admits(struct shard *shard, const struct operation *operation) {
     return is_admitted;
 }
 
-bool load_takes_put(struct shard *shard) {
-    bool is_taken = !shard->load.memory_is_short && !load_disk_is_full(&shard->load);
+static bool count_refusal(struct shard *shard, bool is_taken) {
     shard->load.refused += is_taken ? 0 : 1;
     return is_taken;
+}
+
+bool load_takes_put(struct shard *shard) {
+    return count_refusal(shard, !shard->load.memory_is_short && shard->load.disk.level < SPACE_EXHAUSTED);
+}
+
+bool load_takes_handoff(struct shard *shard) {
+    return count_refusal(shard, disk_space_takes_handoffs(&shard->load.disk));
 }
 
 /* An operation that does not fit goes to the next replica. A lock must not, or two transactions could hold the key. */

@@ -53,7 +53,8 @@ enum load_steps {
 
 struct load {
     struct budget budget;
-    struct disk_space disk; /* of the node, as its driver last reported it */
+    struct disk_space disk;             /* of the node, as its driver last reported it */
+    enum space_level peers_space_level; /* at least that of every peer (links/member_space.h) */
     struct memory_account lock_account, script_account;
     struct alarm memory_poll;
     uint32_t requests;     /* operations under way, coordinated here or forwarded */
@@ -89,8 +90,10 @@ bool load_admits(struct shard *shard, const struct operation *operation);
 bool load_step_is_full(const struct shard *shard);
 /* Half of what may be is under way. */
 bool load_is_crowded(const struct shard *shard);
-/* A put from elsewhere would bring values here. */
+/* Whether this shard stores more of other nodes' data. They may use the reserve of a full disk. */
 bool load_takes_put(struct shard *shard);
+/* Likewise for data that its sender must get rid of, or no epoch would pass and no move would end. */
+bool load_takes_handoff(struct shard *shard);
 /* False: the operation brings values, and this node's disk has no room for them. */
 bool load_fits_disk(const struct shard *shard, const struct operation *operation);
 /* Whether it is a small write that is a step in deleting much more, so that a full disk must not stop it. */
