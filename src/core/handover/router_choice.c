@@ -134,6 +134,7 @@ bool router_may_stand_in(const struct shard *shard, const struct operation *oper
            replica_role(shard, partition) != ROLE_FORMER && may_coordinate(shard, operation, partition);
 }
 
+/* A later replica that is impaired would refuse the operation too. */
 static bool is_last_of_several(const struct shard *shard, struct partition partition) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     uint32_t reachable = 0;
@@ -141,7 +142,8 @@ static bool is_last_of_several(const struct shard *shard, struct partition parti
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
         if (peer_is_reachable(shard, list[place], partition)) {
             reachable++;
-            is_last = member_index_equal(list[place], shard->self);
+            is_last =
+                peer_yields(shard, list[place], partition) ? is_last : member_index_equal(list[place], shard->self);
         }
     }
     return is_last && reachable > 1;
