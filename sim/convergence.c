@@ -72,7 +72,10 @@ static void forget_repaired_disks(struct convergence *convergence) {
     uint32_t stalled = 0;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         const bool was_just_repaired = instant_after_ms(node->repaired, LOOK_MS).ns > cluster->world->now.ns;
-        stalled |= node->is_up && (node->disk_delay_ns != 0 || was_just_repaired) ? 1U << node->index : 0;
+        /* A failed store still serves the write in doubt that its disk has refused. */
+        stalled |= node->is_up && (node->disk_delay_ns != 0 || was_just_repaired || node_has_failed(node))
+                       ? 1U << node->index
+                       : 0;
     }
     for (uint32_t index = 0; index < convergence->history->key_count; index++) {
         convergence->history->keys[index].stalled_disks &= stalled;

@@ -36,8 +36,8 @@ static const char *lock_problem(const struct shard *shard, const struct request 
         /* Transactions with footprints let other requests go first, but keep their order among themselves. */
         uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
         /* Other requests may pass those that wait for a handover or for woken clients. */
-        const bool is_ordered =
-            request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) && !waiter->has_yielded;
+        const bool is_ordered = request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) &&
+                                waiter->operation.kind != OPERATION_UPKEEP && !waiter->has_yielded;
         if (waiter->state != REQUEST_QUEUED || !timer_is_scheduled(&waiter->deadline.timer)) {
             return "a request in a lock's queue has a deadline, and has not started";
         }
