@@ -1,5 +1,5 @@
-/* Clients fill small disks while the usual faults strike (--small-disks). After the faults, they go on until they are
- * refused. The seed then chooses one of the manual's remedies, and nobody restarts a node. There are no excuses (G34):
+/* Clients fill small disks while the usual faults strike (--small-disks). They go on for a few seconds after the
+ * faults. The seed then chooses one of the manual's remedies, and nobody restarts a node. There are no excuses (G34):
  *
  * - No node ever stores more than its disk holds.
  * - A membership change that adds large machines ends, however full the old ones are.
@@ -205,6 +205,7 @@ static void add_machines(struct small_disks *disks) {
     }
     feature_run_fail(run, ring_has_moved(run->cluster.ring) ? NULL : "G34: no machine can be added");
     await(disks, move_has_ended, "G34: adding machines does not end");
+    steward_tell(&run->nemesis.steward);
 }
 
 static void apply_remedy(struct small_disks *disks) {

@@ -40,6 +40,7 @@ BATCHES = {
     "--time 10s --dynamodb": 15,
     "--time 10s --recovery": 8,
     "--time 2s --nodes 3 --shards 1 --bad-machines": 14,
+    "--time 10s --small-disks": 16,
     "--time 10s --combined --clients 4 --rate 30": 50,
 }
 

@@ -247,7 +247,10 @@ static enum step_outcome prepare_single(struct shard *shard, struct batch *batch
     if (request->state == REQUEST_READING && !admit(shard, request)) {
         return STEP_LEFT;
     }
-    if (effect->grows && !commit_has_room_to_grow(shard, request)) {
+    /* Routing has checked only this node's disk for a string. */
+    const bool lacks_space = participants_lack_space(shard, request) && !load_disk_is_full(&shard->load) &&
+                             request->write.round == 0 && stores_value(effect);
+    if ((effect->grows || lacks_space) && !commit_has_room_to_grow(shard, request)) {
         *ret_result = commit_growth_refusal(shard, request);
         return STEP_REFUSED;
     }

@@ -6,6 +6,7 @@
 #include "replica/label.h"
 #include "replica/tree_nodes.h"
 #include "replica/unsynced_batches.h"
+#include "shared/repair_space.h"
 #include "shared/shard_state.h"
 #include "wire/catch_up_message.h"
 
@@ -382,7 +383,7 @@ static enum storage_status merge_answer(struct collection_access *access, struct
     struct update update;
     if (job->is_abandoned || job->losses != shard->replica->losses[job->partition.value] ||
         label_refuses(shard, job->epoch, is_hint) ||
-        (!is_hint && !(job->ends_handoff ? load_takes_handoff(shard) : load_takes_put(shard))) ||
+        (!is_hint && !repair_space_take(shard, job->answer.size, job->ends_handoff)) ||
         !update_decode(blob_view(&job->answer), &shard->scratch, &update)) {
         return STORAGE_ERROR;
     }

@@ -2,7 +2,6 @@
  * durable as asked (replica/replica.h). */
 #include "base/mutant.h"
 #include "links/lane.h"
-#include "links/member_space.h"
 #include "links/progress.h"
 #include "replica/batch_pins.h"
 #include "replica/delta_limit.h"
@@ -16,6 +15,7 @@
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
 #include "ring/page.h"
+#include "shared/repair_space.h"
 #include "shared/shard_state.h"
 #include "wire/compare_message.h"
 
@@ -236,22 +236,12 @@ static bool answers_before_fsync(const struct shard *shard, const struct source 
            put_durability(shard, put) == DURABILITY_SYNC;
 }
 
-/* A committed intent holds up the epochs until a majority of each placement has stored it, as a hint does until its
- * replica has. An exhausted disk leaves the intent to the other replicas if they are enough. */
-static bool is_needed_for_intent(const struct shard *shard, struct partition partition) {
-    uint32_t other_count;
-    const struct member_index *others = ring_other_owners(shard->ring, partition, &other_count);
-    const uint32_t count = ring_replica_count(shard->ring);
-    return shard->load.disk.level < SPACE_EXHAUSTED ||
-           2 * member_space_count(shard, ring_preference(shard->ring, partition), count, SPACE_FULL) >= count ||
-           (other_count > 0 && 2 * member_space_count(shard, others, other_count, SPACE_FULL) >= other_count);
-}
-
+/* A committed intent holds up the epochs until it is stored, as a hint does. */
 static bool may_grow(struct shard *shard, const struct message_put *put, const struct keyspace *keyspace) {
-    const bool is_committed = keyspace_is_linearizable(keyspace) && (put->flags & PUT_REPAIR) == 0;
-    return (put->flags & PUT_HANDOFF) != 0 || (is_committed && is_needed_for_intent(shard, put->partition))
-               ? load_takes_handoff(shard)
-               : load_takes_put(shard);
+    if ((put->flags & (PUT_REPAIR | PUT_HANDOFF)) != 0) {
+        return repair_space_take(shard, put->key.size + put->object.size, (put->flags & PUT_HANDOFF) != 0);
+    }
+    return keyspace_is_linearizable(keyspace) ? load_takes_handoff(shard) : load_takes_put(shard);
 }
 
 /* `is_admitted`: there is room for the group that it belongs to. */
