@@ -163,10 +163,38 @@ static bool mark_wide_tables(struct rocksdb_leaf *leaf, enum leaf_family family,
     return rewrite_finish(&rewrite);
 }
 
+/* One step of RocksDB can take two tables that lie far apart, with all of the next level between them. Unless the disk
+ * has room for that, the range is therefore merged in slices of a few tables of the last level. */
+static void merge_in_slices(struct rocksdb_leaf *leaf, enum leaf_family family, struct view first, struct view last) {
+    const uint64_t errors = rocksdb_leaf_error_count(leaf);
+    const struct disk_space space = rocksdb_leaf_space(leaf);
+    const bool has_room = rocksdb_leaf_sum(leaf, "rocksdb.live-sst-files-size") < disk_space_until(&space, SPACE_LOW);
+    struct store_files files;
+    uint64_t bytes = 0;
+    store_files_init(&files, leaf, family);
+    for (size_t i = 0; !has_room && i < files.table_count && rocksdb_leaf_error_count(leaf) == errors; i++) {
+        const struct store_file *table = &files.items[i];
+        const struct view end = buffer_view(&table->last_key);
+        if (table->level > 0 && table->level == files.items[files.table_count - 1].level &&
+            view_compare(first, end) < 0 && view_compare(end, last) < 0) {
+            bytes += table->bytes;
+        }
+        if (bytes >= STEP_TABLES / 2 * table_bytes(leaf)) {
+            compact(leaf, family, first, end, LAST_LEVEL_IF_OVERLAPPED);
+            first = end;
+            bytes = 0;
+        }
+    }
+    if (rocksdb_leaf_error_count(leaf) == errors) {
+        compact(leaf, family, first, last, LAST_LEVEL_IF_OVERLAPPED);
+    }
+    store_files_release(&files);
+}
+
 bool compaction_merge(struct rocksdb_leaf *leaf, enum leaf_family family, struct view first, struct view last) {
     const bool is_bounded = mark_wide_tables(leaf, family, first, last);
     if (is_bounded) {
-        compact(leaf, family, first, last, LAST_LEVEL_IF_OVERLAPPED);
+        merge_in_slices(leaf, family, first, last);
     }
     return is_bounded;
 }
