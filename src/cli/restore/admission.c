@@ -15,7 +15,7 @@ enum { BATCH_KEYS = 256 };
 
 struct key_size {
     uint64_t bytes;
-    uint64_t length; /* as STRLEN, HLEN and their like give it */
+    uint64_t length; /* bytes of a string, or elements of a collection */
     bool is_staged;  /* it is built under another name, and then copied (staging.h) */
 };
 
