@@ -38,17 +38,17 @@ void long_task_pause(struct long_task *task) {
 static void before_load(void *self) {
     struct long_task *task = self;
     if (task->fiber != NULL && --task->loads_left == 0) {
+        task->waits_left++;
         long_task_pause(task);
     }
 }
 
 /* The store lends a node only until the end of the step. */
-static enum forest_status load_node(void *self, uint64_t generation, struct tree_node_id id, struct view *ret_node) {
-    struct long_task *task = self;
+static enum forest_status try_load(struct long_task *task, struct node_owner owner, struct tree_node_id id,
+                                   struct view *ret_node) {
     if (task->state == LONG_TASK_DISCARDED) {
         return FOREST_UNREADABLE;
     }
-    const struct node_owner owner = {task->partition, task->frozen.key, generation};
     enum forest_status status = tree_nodes_load(task->shard, owner, id, ret_node);
     if (status == FOREST_COMPLETE) {
         *ret_node = arena_copy(&task->work, *ret_node);
@@ -56,10 +56,29 @@ static enum forest_status load_node(void *self, uint64_t generation, struct tree
     return status;
 }
 
+/* A function that is told of a missing node asks for all the others that it can foresee, but must then start again.
+ * Waiting in place reads only one node, but keeps the work. A wait takes about as long as a turn, so the function may
+ * wait once for each turn that it would lose. */
+static enum forest_status load_node(void *self, uint64_t generation, struct tree_node_id id, struct view *ret_node) {
+    struct long_task *task = self;
+    const struct node_owner owner = {task->partition, task->frozen.key, generation};
+    enum forest_status status = try_load(task, owner, id, ret_node);
+    if (status == FOREST_WAITING && task->fiber != NULL && task->waits_left > 0 && !task->has_missed) {
+        task->waits_left--;
+        task->state = LONG_TASK_WAITING;
+        long_task_pause(task);
+        status = try_load(task, owner, id, ret_node);
+    }
+    task->has_missed = task->has_missed || status == FOREST_WAITING;
+    return status;
+}
+
 static void run_function(void *argument) {
     struct long_task *task = argument;
     arena_reset(&task->work);
     task->trees.failed = NULL;
+    task->waits_left = 0;
+    task->has_missed = false;
     task->function(task);
 }
 
@@ -215,9 +234,9 @@ static bool take_turn(struct shard *shard, struct long_task *task) {
     }
     task->state = task->state == LONG_TASK_WAITING ? LONG_TASK_RUNNING : task->state;
     task->fiber = task->fiber != NULL ? task->fiber : fiber_new(run_function, task);
-    task->loads_left = LOADS_PER_ELEMENT * shard->options.long_write_elements;
+    task->loads_left = task->loads_left > 0 ? task->loads_left : LOADS_PER_ELEMENT * shard->options.long_write_elements;
     bool has_returned = fiber_resume(task->fiber);
-    if (task->state == LONG_TASK_RUNNING) {
+    if (task->state != LONG_TASK_DISCARDED) {
         tree_nodes_keep(shard, generation_of(task), true);
     }
     if (has_returned) {

@@ -3,7 +3,7 @@
  * milliseconds. The task stores nothing. Its caller parks on the key as if it waited for the disk, finds the result
  * when it is woken, and stores that in one batch.
  *
- *     RUNNING <--> WAITING       it has missed tree nodes, and starts again when they have arrived
+ *     RUNNING <--> WAITING       it has missed tree nodes, and goes on or starts again when they have arrived
  *        |            |
  *        +------------+--> DISCARDED    its caller has the result, or does not need it
  *        |                    ^
@@ -42,6 +42,8 @@ struct long_task {
     struct fiber *fiber;       /* NULL unless the function has started and not returned */
     struct instant kept_until; /* FINISHED */
     uint32_t loads_left;       /* before the next pause */
+    uint32_t waits_left;       /* how often this run of the function may still wait for a node in place */
+    bool has_missed;           /* this run was told that a node is missing */
 };
 
 struct long_tasks {
