@@ -26,6 +26,7 @@ enum workload_kind {
     LINEARIZABLE,
     SERIAL_LINEARIZABLE,
     BAD_MACHINES,
+    SMALL_DISKS,
     DYNAMODB
 };
 
@@ -62,6 +63,7 @@ static const struct mutant_run {
     [MUTANT_HANDOFF_UNSYNCED] = {1, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_FORGOTTEN_AT_BOOT] = {17, STRINGS, MISSED_WRITES, 5, 0},
     [MUTANT_HINT_DROPPED] = {1, STRINGS, MISSED_WRITES, 5, 0},
+    [MUTANT_MOVE_AWAITS_FULL_DISK] = {3, SMALL_DISKS, NO_FAULTS, 3, CALM},
     [MUTANT_MEMBER_UNWRITTEN] = {1, ELEMENTS, NO_FAULTS, 3, 0},
     [MUTANT_SCORE_IS_SET] = {1, ELEMENTS, NO_FAULTS, 3, 0},
     [MUTANT_KEY_UNHELD] = {3, TRANSACTIONS, NO_FAULTS, 5, STRICT},
@@ -171,6 +173,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.is_linearizable = workload == LINEARIZABLE || workload == SERIAL_LINEARIZABLE;
     run.has_tables = workload == DYNAMODB;
     run.has_bad_machines = workload == BAD_MACHINES;
+    run.has_small_disks = workload == SMALL_DISKS;
     run.switches = SWITCHES_NONE;
     run.hashes = workload == ELEMENTS ? HASHES_ALONE : HASHES_NONE;
     run.transactions = workload == TRANSACTIONS || workload == QUEUES ? TRANSACTIONS_SOME : TRANSACTIONS_NONE;

@@ -37,6 +37,7 @@
     X(HANDOFF_UNSYNCED, "handoff-unsynced", "an owner acknowledges a hint before it is durable")                       \
     X(HINT_FORGOTTEN_AT_BOOT, "hint-forgotten-at-boot", "a restarted fallback does not look for the hints it holds")   \
     X(HINT_DROPPED, "hint-dropped", "a fallback acknowledges a hint and keeps nothing")                                \
+    X(MOVE_AWAITS_FULL_DISK, "move-awaits-full-disk", "a join waits until an exhausted replica has caught up")         \
     X(COUNTERS_ADOPTED, "counters-adopted", "an addition takes over what other actors have added so far")              \
     X(RESETS_FORGOTTEN, "resets-forgotten", "what was replaced of a counter is counted again with a later addition")   \
     X(MEMBER_UNWRITTEN, "member-unwritten", "a member that is there already is not written when it is added again")    \

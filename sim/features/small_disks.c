@@ -2,8 +2,7 @@
  * faults. The seed then chooses one of the manual's remedies, and nobody restarts a node. It checks G34:
  *
  * - No node ever stores more than its disk holds.
- * - A membership change that adds large machines ends, however full the old ones are. If it gives an exhausted disk a
- *   new partition, it must end after the deletions.
+ * - A membership change that adds large machines ends, however full the old ones are.
  * - Once the live data fits, every disk has room again, the replicas become equal, and every write succeeds.
  * - The acknowledged keys that were not deleted are still there (G1). */
 #include "sim/disk_size.h"
@@ -195,23 +194,6 @@ static bool move_has_ended(const struct small_disks *disks) {
     return steward_is_done(&disks->run->nemesis.steward);
 }
 
-/* A join can also move a partition between old members, and an exhausted disk has no room for one more. */
-static bool move_has_ended_or_does_not_fit(const struct small_disks *disks) {
-    struct cluster *cluster = &disks->run->cluster;
-    const struct ring *ring = cluster->ring;
-    bool fits = true;
-    for (struct partition at = {0}; ring_phase(ring) == RING_JOINT && at.value < ring_partition_count(ring);
-         at.value++) {
-        uint32_t count;
-        const struct member_index *next = ring_other_owners(ring, at, &count);
-        for (uint32_t i = 0; i < count; i++) {
-            fits = fits && (ring_is_owner(ring, at, next[i]) ||
-                            cluster_node_of_member(cluster, next[i])->disk_space.level < SPACE_EXHAUSTED);
-        }
-    }
-    return !fits || move_has_ended(disks);
-}
-
 static void add_machines(struct small_disks *disks) {
     struct feature_run *run = disks->run;
     const uint32_t count = (uint32_t)rng_between(&run->rng, 1, run->cluster.options.spare_count);
@@ -222,8 +204,7 @@ static void add_machines(struct small_disks *disks) {
         feature_run_pass_s(run, 1);
     }
     feature_run_fail(run, ring_has_moved(run->cluster.ring) ? NULL : "G34: no machine can be added");
-    await(disks, move_has_ended_or_does_not_fit, "G34: adding machines does not end");
-    feature_run_describe(run, move_has_ended(disks) ? " moved" : " move-does-not-fit");
+    await(disks, move_has_ended, "G34: adding machines does not end");
     steward_tell(&run->nemesis.steward);
 }
 
@@ -273,7 +254,6 @@ static void check(struct feature_run *run, void *state) {
     feature_run_describe(run, " full=%u exhausted=%u", count_disks(disks, SPACE_FULL),
                          count_disks(disks, SPACE_EXHAUSTED));
     apply_remedy(disks);
-    await(disks, move_has_ended, "G34: a move does not end although the live data fits");
     await(disks, all_have_room, "G34: a disk stays full although the live data fits");
     feature_run_await_equal_replicas(run);
     await(disks, all_have_room, "G34: a disk stays full after its repair");

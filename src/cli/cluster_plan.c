@@ -135,7 +135,7 @@ static void print_change(const json_t *change) {
     if (cluster_text(change, "replaces")[0] != '\0') {
         printf(", replacing %.*s", SHORT_ID, cluster_text(change, "replaces"));
     }
-    printf("\n");
+    printf("%s\n", cluster_is(change, "within-zone") ? "; relieves only its zone, because disk space is short" : "");
 }
 
 /* The dead first, as it will be done. */

@@ -249,6 +249,7 @@ static bool event_of(const json_t *change, struct membership_event *event) {
     event->member.weight = (uint32_t)cluster_number(change, "weight");
     if (strcmp(kind, "join") == 0 || strcmp(kind, "replace") == 0 || strcmp(kind, "zone") == 0) {
         event->kind = MEMBERSHIP_JOIN;
+        event->is_within_zone = cluster_is(change, "within-zone");
         (void)snprintf(event->member.zone, sizeof(event->member.zone), "%s", cluster_text(change, "zone"));
         (void)snprintf(event->member.client_address, sizeof(event->member.client_address), "%s",
                        cluster_text(change, "client"));

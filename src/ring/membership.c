@@ -9,6 +9,8 @@
 #include <stdlib.h>
 
 enum { WEIGHT_MOST = 1000 };
+/* Encoded in place of MEMBERSHIP_JOIN, so that an older release refuses the log instead of computing another ring. */
+enum { ENCODED_JOIN_WITHIN_ZONE = 13 };
 
 /* A Lamport time near the end of its range would leave no room for the events to come. */
 #define LAMPORT_MOST (UINT64_MAX / 2)
@@ -125,6 +127,7 @@ static struct membership_event canonical(const struct membership_event *event) {
     }
     if (event->kind == MEMBERSHIP_JOIN) {
         plain.replaces = event->replaces;
+        plain.is_within_zone = event->is_within_zone;
         memcpy(plain.member.client_address, event->member.client_address, strlen(event->member.client_address));
         memcpy(plain.member.peer_address, event->member.peer_address, strlen(event->member.peer_address));
     }
@@ -141,6 +144,7 @@ static int event_compare(const struct membership_event *a, const struct membersh
     order = order != 0 ? order : compare_u64(a->member.weight, b->member.weight);
     order = order != 0 ? order : compare_u64(a->replica_count, b->replica_count);
     order = order != 0 ? order : node_id_compare(a->replaces, b->replaces);
+    order = order != 0 ? order : compare_u64(a->is_within_zone, b->is_within_zone);
     order = order != 0 ? order : strcmp(a->member.zone, b->member.zone);
     order = order != 0 ? order : strcmp(a->member.client_address, b->member.client_address);
     return order != 0 ? order : strcmp(a->member.peer_address, b->member.peer_address);
@@ -207,7 +211,7 @@ size_t membership_merge(struct membership *log, const struct membership *other) 
 static void write_event(struct buffer *text, const struct membership_event *event) {
     write_u64(text, event->lamport);
     write_bytes(text, view_of(event->issuer.bytes, sizeof(event->issuer.bytes)));
-    write_u8(text, (uint8_t)event->kind);
+    write_u8(text, event->is_within_zone ? ENCODED_JOIN_WITHIN_ZONE : (uint8_t)event->kind);
     write_bytes(text, view_of(event->member.id.bytes, sizeof(event->member.id.bytes)));
     write_u32(text, membership_sets_replicas(event->kind) ? event->replica_count : event->member.weight);
     write_bytes(text, view_of(event->replaces.bytes, sizeof(event->replaces.bytes)));
@@ -258,7 +262,9 @@ static bool read_event(struct reader *reader, struct membership_event *event) {
     memset(event, 0, sizeof(*event));
     event->lamport = read_u64(reader);
     read_into(reader, event->issuer.bytes, sizeof(event->issuer.bytes));
-    event->kind = (enum membership_kind)read_u8(reader);
+    const uint8_t kind = read_u8(reader);
+    event->is_within_zone = kind == ENCODED_JOIN_WITHIN_ZONE;
+    event->kind = event->is_within_zone ? MEMBERSHIP_JOIN : (enum membership_kind)kind;
     read_into(reader, event->member.id.bytes, sizeof(event->member.id.bytes));
     uint32_t number = read_u32(reader);
     event->member.weight = membership_sets_replicas(event->kind) ? 0 : number;

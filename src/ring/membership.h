@@ -59,7 +59,10 @@ struct membership_event {
                                 weight) */
     struct node_id replaces; /* JOIN: it takes the place of this member, who leaves; zero: of nobody */
     uint32_t replica_count;  /* REPLICAS, REGION: 1 to LIMIT_REPLICAS */
+    bool is_within_zone;     /* JOIN: only the members of its zone give up partitions (ring/shares.h) */
 };
+
+enum { PROTOCOL_WITH_JOINS_WITHIN_ZONE = 13 };
 
 /* Starts as zero. */
 struct membership {

@@ -250,11 +250,11 @@ static void give(struct placement *placement) {
     }
 }
 
-static void rebalance(struct placement *placement, uint16_t subject) {
+static void rebalance(struct placement *placement, uint16_t subject, bool is_within_zone) {
     if (placement->member_count == 0) {
         return;
     }
-    shares_set_targets(placement, subject);
+    shares_set_targets(placement, subject, is_within_zone);
     if (subject != SEAT_NONE) {
         steal(placement, subject);
     }
@@ -336,7 +336,8 @@ static void unseat_by_id(struct placement *placement, size_t at) {
             (placement->member_count - at) * sizeof(*placement->by_id));
 }
 
-static bool apply_join(struct placement *placement, const struct member *member) {
+static bool apply_join(struct placement *placement, const struct membership_event *event) {
+    const struct member *member = &event->member;
     bool found;
     size_t at = find_id(placement, member->id, &found);
     uint16_t number = found ? placement->by_id[at] : first_free_seat(placement);
@@ -351,18 +352,19 @@ static bool apply_join(struct placement *placement, const struct member *member)
         seat_by_id(placement, at, number);
     }
     set_record(placement, seat, member);
-    rebalance(placement, number);
+    rebalance(placement, number, event->is_within_zone);
     return true;
 }
 
 /* The newcomer sits down where the other sat, so nobody but the two has anything to move. */
-static bool apply_replacement(struct placement *placement, struct node_id old, const struct member *member) {
+static bool apply_replacement(struct placement *placement, const struct membership_event *event) {
+    const struct member *member = &event->member;
     bool is_old_there;
     bool is_there;
-    size_t at = find_id(placement, old, &is_old_there);
+    size_t at = find_id(placement, event->replaces, &is_old_there);
     (void)find_id(placement, member->id, &is_there);
     if (!is_old_there || is_there) {
-        return apply_join(placement, member);
+        return apply_join(placement, event);
     }
     uint16_t number = placement->by_id[at];
     leave_zone(placement, &placement->seats[number]);
@@ -370,7 +372,7 @@ static bool apply_replacement(struct placement *placement, struct node_id old, c
     seat_by_id(placement, find_id(placement, member->id, &is_there), number);
     placement->seats[number].name = 0;
     set_record(placement, &placement->seats[number], member);
-    rebalance(placement, number);
+    rebalance(placement, number, event->is_within_zone);
     return true;
 }
 
@@ -389,7 +391,7 @@ static void apply_leave(struct placement *placement, struct node_id id) {
     leave_zone(placement, &placement->seats[number]);
     placement->seats[number] = (struct seat){0};
     unseat_by_id(placement, at);
-    rebalance(placement, SEAT_NONE);
+    rebalance(placement, SEAT_NONE, false);
 }
 
 static void apply_weight(struct placement *placement, struct node_id id, uint32_t weight) {
@@ -400,7 +402,7 @@ static void apply_weight(struct placement *placement, struct node_id id, uint32_
     }
     uint16_t number = placement->by_id[at];
     set_weight(&placement->seats[number], weight);
-    rebalance(placement, number);
+    rebalance(placement, number, false);
 }
 
 /* How far apart is near, so what is counted of all pairs, depends on N. */
@@ -424,8 +426,7 @@ bool placement_apply(struct placement *placement, const struct membership_event 
     placement->steps++;
     switch (event->kind) {
     case MEMBERSHIP_JOIN:
-        return membership_replaces(event) ? apply_replacement(placement, event->replaces, &event->member)
-                                          : apply_join(placement, &event->member);
+        return membership_replaces(event) ? apply_replacement(placement, event) : apply_join(placement, event);
     case MEMBERSHIP_LEAVE:
         apply_leave(placement, event->member.id);
         return true;

@@ -4,7 +4,8 @@
  * their share, a leave gives its own to those furthest below. Properties (tested over random histories):
  *   1. the same log gives the same ring;
  *   2. every preference list names distinct nodes, and min(N, zones) distinct zones among its first N, wrap included;
- *   3. first-owned partitions per unit of weight differ by at most one between nodes (floor/ceiling of the share);
+ *   3. first-owned partitions per unit of weight differ by at most one between nodes (floor/ceiling of the share),
+ *      except between zones after a join within a zone (ring/shares.h);
  *   4. one join or leave moves about Q/S first-owned partitions, never more than the newcomer's (leaver's) share
  *      plus what balance needs.
  * In a cluster with regions, the functions here describe the placement of one region (ring/regions.h).

@@ -239,6 +239,9 @@ static void add_staged(const struct shard *shard, struct json *json) {
         if (membership_replaces(event)) {
             add_id(json, "replaces", event->replaces);
         }
+        if (event->is_within_zone) {
+            json_bool(json, VIEW("within-zone"), true);
+        }
         json_end(json, '}');
     }
     json_end(json, ']');

@@ -72,7 +72,8 @@ static bool all_are_awaited(const struct ring *ring, const struct member_index *
 /* A new replica that was declared dead takes nobody's place. */
 bool moves_skips(const struct shard *shard, struct partition partition, struct member_index replica) {
     const struct ring *ring = shard->ring;
-    if (member_space_level(shard, replica) < SPACE_EXHAUSTED || !ring_is_bystander(ring, partition, replica)) {
+    if (member_space_level(shard, replica) < SPACE_EXHAUSTED || !ring_is_bystander(ring, partition, replica) ||
+        MUTANT(MOVE_AWAITS_FULL_DISK)) {
         return false;
     }
     uint32_t count = ring_replica_count(ring);

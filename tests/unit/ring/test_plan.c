@@ -61,6 +61,51 @@ static void test_nothing(void **state) {
     membership_release(&log);
 }
 
+/* The join passes through the log's encoding, which must keep its kind. */
+static uint32_t gained_by_old_members(uint32_t members, uint32_t zones, uint32_t added, bool is_within_zone) {
+    struct membership log;
+    struct membership decoded = {0};
+    struct buffer bytes = {0};
+    grow(&log, members, zones);
+    struct ring *before = fold(&log, 256, 3);
+    for (uint32_t i = members + 1; i <= members + added; i++) {
+        char zone[16];
+        snprintf(zone, sizeof(zone), "z%u", (i - 1) % zones);
+        struct membership_event join = make_join(i, i, zone, 1);
+        join.is_within_zone = is_within_zone;
+        add_event(&log, join);
+    }
+    membership_encode(&bytes, &log, 0);
+    assert_true(membership_decode(buffer_view(&bytes), &decoded));
+    struct ring *after = fold(&decoded, 256, 3);
+    struct plan *plan = compare(before, after, NULL);
+    uint32_t gained = 0;
+    for (const struct plan_member *member = plan->members; member < plan->members + plan->member_count; member++) {
+        gained += member->before.present ? member->replicas_gained : 0;
+        assert_true(member->after.replicas >= 256 / (members + added));
+    }
+    assert_int_equal(plan->after.problems[PLAN_ZONES_MISSED], 0);
+    plan_free(plan);
+    ring_free(before);
+    ring_free(after);
+    buffer_release(&bytes);
+    membership_release(&decoded);
+    membership_release(&log);
+    return gained;
+}
+
+static void test_join_within_a_zone_gives_old_members_nothing(void **state) {
+    (void)state;
+    assert_true(gained_by_old_members(6, 3, 3, false) > 0);
+    for (uint32_t zones = 2; zones <= 4; zones++) {
+        for (uint32_t members = 4; members <= 9; members++) {
+            for (uint32_t added = 1; added <= zones; added++) {
+                assert_int_equal(gained_by_old_members(members, zones, added, true), 0);
+            }
+        }
+    }
+}
+
 /* Three members that own everything, and a fourth: it gets a quarter of the first owners and three quarters of the
  * partitions, and each of those leaves one of the three. */
 static void test_join(void **state) {
@@ -307,8 +352,13 @@ static void test_recount(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing),   cmocka_unit_test(test_join),   cmocka_unit_test(test_too_few),
-        cmocka_unit_test(test_few_zones), cmocka_unit_test(test_weight), cmocka_unit_test(test_recount),
+        cmocka_unit_test(test_nothing),
+        cmocka_unit_test(test_join),
+        cmocka_unit_test(test_join_within_a_zone_gives_old_members_nothing),
+        cmocka_unit_test(test_too_few),
+        cmocka_unit_test(test_few_zones),
+        cmocka_unit_test(test_weight),
+        cmocka_unit_test(test_recount),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
