@@ -5,6 +5,7 @@
 #include "replica/label.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
+#include "shared/repair_space.h"
 #include "shared/shard_state.h"
 
 struct fill_request {
@@ -64,8 +65,13 @@ bool filling_is_wanted(const struct shard *shard, struct partition partition) {
     return shard->filling->partitions[partition.value].state >= FILLING_WANTED;
 }
 
+/* An exhausted disk may get room only through a move or a purge. Both need the syncs that a bootstrap holds up. */
+static bool is_exhausted(const struct shard *shard) {
+    return shard->load.disk.level == SPACE_EXHAUSTED;
+}
+
 bool filling_is_over(const struct shard *shard, struct partition partition) {
-    return shard->filling->partitions[partition.value].attempts >= FILLING_ATTEMPTS_MAX;
+    return shard->filling->partitions[partition.value].attempts >= FILLING_ATTEMPTS_MAX || is_exhausted(shard);
 }
 
 /* A tree is unknown until an earlier drop of the partition has ended. */
@@ -142,7 +148,7 @@ static void ask(struct shard *shard, struct pull *pull) {
 
 /* A pull ends instead of waiting for room, because its unused tree nodes cannot be swept before that. */
 static bool lacks_room(const struct shard *shard) {
-    return shard->load.memory_is_short || shard->load.disk.level == SPACE_EXHAUSTED;
+    return shard->load.memory_is_short || is_exhausted(shard);
 }
 
 static void pull_next(struct shard *shard, struct pull *pull) {
@@ -196,7 +202,18 @@ static bool is_source_alive(struct shard *shard, const struct pull *pull) {
            peer_of(shard, pull->peer)->run == pull->peer_run;
 }
 
+static void drop_waiting_partitions(struct shard *shard) {
+    for (uint32_t index = 0; shard->filling->wanted > 0 && index < ring_partition_count(shard->ring); index++) {
+        if (shard->filling->partitions[index].state == FILLING_WANTED) {
+            want_no_more(shard, &shard->filling->partitions[index]);
+        }
+    }
+}
+
 void filling_beat(struct shard *shard) {
+    if (is_exhausted(shard)) {
+        drop_waiting_partitions(shard);
+    }
     uint64_t *debt = &shard->filling->debt_bytes;
     *debt -= *debt < bytes_per_tick(shard) ? *debt : bytes_per_tick(shard);
     for (uint32_t index = 0; index < FILLING_PULLS; index++) {
@@ -229,7 +246,12 @@ void filling_on_parcel(struct shard *shard, const struct source *source, struct 
     struct buffer unpacked = {0};
     const bool is_valid = source->lane != NULL && message_decode_parcel(body, &filling->compressor, &unpacked, &parcel);
     for (struct pull *pull = filling->pulls; is_valid && pull < filling->pulls + FILLING_PULLS; pull++) {
-        if (awaits(shard, pull, source->lane->peer, &parcel)) {
+        if (!awaits(shard, pull, source->lane->peer, &parcel)) {
+            continue;
+        }
+        if (!repair_space_take(shard, parcel.list.size, false)) {
+            pull->phase = PULL_ABANDONED;
+        } else {
             ingestion_add(shard, &pull->ingestion, &parcel);
             filling->bytes_received += parcel.list.size;
             filling->debt_bytes += parcel.list.size;
