@@ -6,6 +6,7 @@
  * - Once the live data fits, every disk has room again, the replicas become equal, and every write succeeds.
  * - The acknowledged keys that were not deleted are still there (G1). */
 #include "sim/disk_size.h"
+#include "core/api.h"
 #include "sim/features/feature_run.h"
 #include "sim/line_client.h"
 
@@ -153,12 +154,32 @@ static void stop(struct feature_run *run, void *state) {
     }
 }
 
+static void trace_metric(void *self, struct view name, enum figure_kind kind, uint64_t value) {
+    const struct node *node = self;
+    if (kind != FIGURE_COUNT && value != 0) {
+        world_trace(node->cluster->world, "node %u has %.*s %llu", node->index, (int)name.size, (const char *)name.data,
+                    (unsigned long long)value);
+    }
+}
+
+/* The gauges show what holds up the purge or the move. */
+static void trace_metrics(struct cluster *cluster) {
+    for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node->is_up && i < node->shard_count; i++) {
+            core_list_metrics(node->shards[i].assembly.core, &(struct figure_list){node, trace_metric});
+        }
+    }
+}
+
 static void await(struct small_disks *disks, bool (*is_so)(const struct small_disks *), const char *problem) {
     for (uint32_t waited = 0; waited < RECOVERY_S_MAX && !disks->run->world.failed && !is_so(disks); waited++) {
         feature_run_pass_s(disks->run, 1);
         check_sizes(disks->run);
     }
-    feature_run_fail(disks->run, is_so(disks) ? NULL : problem);
+    if (!disks->run->world.failed && !is_so(disks)) {
+        trace_metrics(&disks->run->cluster);
+        feature_run_fail(disks->run, problem);
+    }
 }
 
 static bool task_is_done(const struct small_disks *disks) {
