@@ -24,7 +24,9 @@ void node_measure_disk(struct node *node) {
     }
     for (uint32_t index = 0; node->is_up && index < node->shard_count; index++) {
         shard_disk_space(node->shards[index].shard,
-                         node->has_forced_room && space->level == SPACE_AMPLE ? with_forced_room(node) : *space);
+                         node->has_forced_room && space->level == SPACE_AMPLE
+                             ? with_forced_room(node)
+                             : store_space_after_backlog(node->shards[index].store, *space, node->shard_count));
     }
 }
 

@@ -643,7 +643,8 @@ static void on_housekeeping(uv_timer_t *timer) {
     cache_budget_adjust(loop->store,
                         atomic_load_explicit(&loop->node->cache_room, memory_order_relaxed) / loop->node->shard_count);
     shard_memory_short(loop->shard, atomic_load_explicit(&loop->node->memory_is_short, memory_order_relaxed));
-    shard_disk_space(loop->shard, node_leaf_space(loop->node->leaf));
+    shard_disk_space(loop->shard, store_space_after_backlog(loop->store, node_leaf_space(loop->node->leaf),
+                                                            loop->node->shard_count));
     dials_expire(loop);
     if (loop->acceptor != NULL) {
         acceptor_tidy(loop->acceptor, loop_now(loop));

@@ -1,6 +1,7 @@
 #include "store/store.h"
 
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "store/bulk.h"
 #include "store/group_commit.h"
 #include "store/metadata.h"
@@ -202,6 +203,13 @@ static void expect(void *self, enum storage_family family, struct partition part
 
 static bool is_behind(const struct store *store) {
     return store->atomic_depth > 0 ? store->was_behind : group_commit_backlog(&store->group) > STORE_BACKLOG_BYTES_MOST;
+}
+
+struct disk_space store_space_after_backlog(const struct store *store, struct disk_space space, uint32_t shards) {
+    space.free_bytes -= min_u64(space.free_bytes, (uint64_t)group_commit_backlog(&store->group) * shards);
+    const enum space_level level = disk_space_level(&space);
+    space.level = level > space.level ? level : space.level;
+    return space;
 }
 
 static void begin_atomic(void *self) {

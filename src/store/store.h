@@ -7,6 +7,7 @@
 #ifndef GRAMME_STORE_STORE_H
 #define GRAMME_STORE_STORE_H
 
+#include "base/disk_space.h"
 #include "base/hash.h"
 #include "ring/unsynced_keys.h"
 #include "shared/storage.h"
@@ -62,6 +63,8 @@ void store_end_turn(struct store *store);
 size_t store_cache_bytes(const struct store *store);
 /* Sets the record cache's budget, up to `buffer_bytes`, and frees what is over it. This is safe within a step. */
 void store_limit_cache(struct store *store, size_t bytes);
+/* Deducts the writes that are queued for a slow disk, assuming that each of the node's shards has as many. */
+struct disk_space store_space_after_backlog(const struct store *store, struct disk_space space, uint32_t shards);
 
 /* Writes that wait for a completion. */
 bool store_is_idle(const struct store *store);

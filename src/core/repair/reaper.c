@@ -10,6 +10,7 @@
 #include "repair/fence.h"
 #include "replica/collection_work.h"
 #include "replica/due.h"
+#include "replica/informed.h"
 #include "replica/partial_expiry.h"
 #include "replica/label.h"
 #include "repair/old_pages.h"
@@ -86,6 +87,13 @@ static struct candidates *meant_by(const struct shard *shard, const struct messa
 static uint64_t ground_of(const struct shard *shard, struct partition partition) {
     uint64_t ground[3] = {shard->options.run, shard->replica->losses[partition.value], ring_version(shard->ring)};
     return hash64(view_of(ground, sizeof(ground)), 0);
+}
+
+/* A replica catches up before it takes part in purges, unless it needs their space to catch up. A proof concerns only
+ * the copy that the replica has, so the keys that it lacks do not matter. */
+static bool may_prove(const struct shard *shard, const struct keyspace *keyspace, struct partition partition) {
+    return replica_is_informed(shard, keyspace, partition) ||
+           (load_disk_is_full(&shard->load) && !shard->is_rolled_back && !informed_is_withheld(shard, partition));
 }
 
 static bool is_complete(const struct shard *shard, const struct candidates *candidates, uint64_t mark) {
@@ -267,16 +275,16 @@ static void on_prove(struct shard *shard, const struct source *source, const str
     while (proof_next_key(&list, &key)) {
         struct copy copy;
         const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key.key);
-        if (!replica_is_informed(shard, keyspace, message->partition)) {
+        if (!may_prove(shard, keyspace, message->partition)) {
             continue; /* not worth a read */
         }
         enum storage_status status = load_same(shard, message, &key, &copy);
-        bool is_informed = replica_is_informed(shard, keyspace, message->partition); /* reading may find damage */
+        bool is_allowed = may_prove(shard, keyspace, message->partition); /* reading may find damage */
         if (status == STORAGE_PENDING) {
             candidates_park(shard, source, MESSAGE_PROVE, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND && awaits_leaders_time(shard, message, &key, &copy.object)) {
             needs_leader = true;
-        } else if (status == STORAGE_FOUND && is_informed) {
+        } else if (status == STORAGE_FOUND && is_allowed) {
             message_add_proof(&proven, &key);
             count++;
         }
@@ -545,8 +553,7 @@ static void take_copy(struct shard *shard, struct partition partition, uint64_t 
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
     if (!shard->due->passes[DUE_REAPER].purges || !may_reap(shard) ||
-        !ring_is_first_of_all(shard->ring, partition, shard->self) ||
-        !replica_is_informed(shard, keyspace, partition)) {
+        !ring_is_first_of_all(shard->ring, partition, shard->self) || !may_prove(shard, keyspace, partition)) {
         return;
     }
     if (keeps_old_format(shard, partition, key, object)) {
