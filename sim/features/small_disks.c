@@ -207,8 +207,16 @@ static uint32_t count_disks(const struct small_disks *disks, enum space_level le
     return count;
 }
 
+/* The new keys of the last task must fit too. */
 static bool all_have_room(const struct small_disks *disks) {
-    return count_disks(disks, SPACE_LOW) == 0;
+    const struct cluster *cluster = &disks->run->cluster;
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        if (node_takes_part(node) &&
+            disk_space_until(&node->disk_space, SPACE_LOW) < (uint64_t)NEW_KEYS * VALUE_BYTES_MAX) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static bool move_has_ended(const struct small_disks *disks) {
