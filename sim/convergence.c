@@ -66,19 +66,21 @@ static void extend_landing_times(struct convergence *convergence) {
     }
 }
 
-/* Equal disks prove nothing about a key while a node serves a write of it that its hung disk has not stored. */
+/* Equal disks prove nothing about a key while a node serves a write of it that its hung disk has not stored. A
+ * failed store also serves the writes that its disk has refused. Unless one is in doubt, other disks show it. */
 static void forget_repaired_disks(struct convergence *convergence) {
     const struct cluster *cluster = convergence->cluster;
     uint32_t stalled = 0;
+    uint32_t failed = 0;
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         const bool was_just_repaired = instant_after_ms(node->repaired, LOOK_MS).ns > cluster->world->now.ns;
-        /* A failed store still serves the write in doubt that its disk has refused. */
-        stalled |= node->is_up && (node->disk_delay_ns != 0 || was_just_repaired || node_has_failed(node))
-                       ? 1U << node->index
-                       : 0;
+        stalled |= node->is_up && (node->disk_delay_ns != 0 || was_just_repaired) ? 1U << node->index : 0;
+        failed |= node->is_up && node_has_failed(node) ? 1U << node->index : 0;
     }
     for (uint32_t index = 0; index < convergence->history->key_count; index++) {
-        convergence->history->keys[index].stalled_disks &= stalled;
+        struct key_record *key = &convergence->history->keys[index];
+        const bool may_be_in_doubt = key->writes_pending > 0 || (key->windows.open & EXCUSE_BIT(IN_DOUBT)) != 0;
+        key->stalled_disks &= stalled | (may_be_in_doubt ? failed : 0);
     }
 }
 

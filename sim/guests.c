@@ -155,7 +155,8 @@ static void note_answered(struct guest_session *session, struct guest_user *user
     user->state = state;
     user->since = guests->world->now;
     for (uint32_t index = 0; index < guests->cluster->node_count; index++) {
-        user->in_reach[index] = session->was_in_reach[index] && is_in_reach(session, index);
+        user->in_reach[index] =
+            session->was_in_reach[index] && !session->fell_silent[index] && is_in_reach(session, index);
     }
 }
 
@@ -260,6 +261,7 @@ static void ask(struct guest_session *session, const char *format, const char *n
     session->asked = session->guests->world->now;
     for (uint32_t index = 0; index < session->guests->cluster->node_count; index++) {
         session->was_in_reach[index] = is_in_reach(session, index);
+        session->fell_silent[index] = false;
     }
     if (session == &session->guests->administrator) {
         world_trace(session->guests->world, "node %u is asked: %.*s", session->session.node->index, size - 2, line);
@@ -406,13 +408,32 @@ static void look_at_table(struct guests *guests, const struct node *node) {
     }
 }
 
-void guests_watch(struct guests *guests, const struct node *node, const struct trace_record *record) {
-    struct guest_session *administrator = &guests->administrator;
-    /* A change stops waiting for a member that falls silent. That member may be back before the reply arrives. */
-    if (record->kind == TRACE_PEER_SILENT && administrator->is_waiting && administrator->session.node == node) {
-        for (uint32_t index = 0; index < guests->cluster->node_count; index++) {
-            administrator->was_in_reach[index] &= is_in_reach(administrator, index);
+static bool is_changing_users(const struct node *node) {
+    const struct table_change *changes = first_shard(node)->users->table->changes.slots;
+    for (const struct table_change *change = changes; change < changes + TABLE_CHANGES_MAX; change++) {
+        if (change->state != CHANGE_UNUSED && !change->is_renewal) {
+            return true;
         }
+    }
+    return false;
+}
+
+/* A change waits for the members that are reachable when it ends, which is a moment before its reply arrives. */
+static void follow_silences(struct guest_session *administrator, const struct trace_record *record) {
+    const bool returns_in_time = (record->kind == TRACE_PEER_HEARD || record->kind == TRACE_LINK_UP) &&
+                                 is_changing_users(administrator->session.node);
+    for (uint32_t index = 0; index < administrator->guests->cluster->node_count; index++) {
+        if (record->kind == TRACE_PEER_SILENT) {
+            administrator->fell_silent[index] |= !is_in_reach(administrator, index);
+        } else if (returns_in_time) {
+            administrator->fell_silent[index] &= !is_in_reach(administrator, index);
+        }
+    }
+}
+
+void guests_watch(struct guests *guests, const struct node *node, const struct trace_record *record) {
+    if (guests->administrator.is_waiting && guests->administrator.session.node == node) {
+        follow_silences(&guests->administrator, record);
     }
     if (record->kind == TRACE_USERS) {
         look_at_table(guests, node);

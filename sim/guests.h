@@ -41,6 +41,7 @@ struct guest_session {
     bool is_in_doubt; /* the administrator's: the user was asked for before, and may come yet */
     struct instant asked;
     bool was_in_reach[SIM_PLACES]; /* when it asked */
+    bool fell_silent[SIM_PLACES];  /* during the change, and was not back before the node had finished it */
 };
 
 struct guests {

@@ -36,8 +36,10 @@ static const char *lock_problem(const struct shard *shard, const struct request 
         /* Transactions with footprints let other requests go first, but keep their order among themselves. */
         uint64_t *previous_id = &previous_ids[has_footprints && waiter->operation.kind == OPERATION_LOCK ? 1 : 0];
         /* Other requests may pass those that wait for a handover or for woken clients. */
-        const bool is_ordered = request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) &&
-                                waiter->operation.kind != OPERATION_UPKEEP && !waiter->has_yielded;
+        const bool is_ordered =
+            request_reads_before_writing(waiter) && !request_has(waiter, OPERATION_DELEGATED) && !waiter->has_yielded;
+        /* Upkeep never waits for a handover, so it can get ahead of earlier writes, but never behind later ones. */
+        const bool may_pass = waiter->operation.kind == OPERATION_UPKEEP && !request_is_linearizable(waiter);
         if (waiter->state != REQUEST_QUEUED || !timer_is_scheduled(&waiter->deadline.timer)) {
             return "a request in a lock's queue has a deadline, and has not started";
         }
@@ -47,7 +49,7 @@ static const char *lock_problem(const struct shard *shard, const struct request 
         if (!may_wait_for(waiter, holder)) {
             return "a transaction that holds locks waits only for younger ones";
         }
-        *previous_id = is_ordered ? waiter->id : *previous_id;
+        *previous_id = is_ordered && !may_pass ? waiter->id : *previous_id;
     }
     return NULL;
 }

@@ -109,6 +109,10 @@ static void a_broken_lock_is_found(void **state) {
     EXPECT_PROBLEM_IF(shard, waiter->holds_key, true, "only holder");
     EXPECT_PROBLEM_IF(shard, waiter->deadline.timer.position, 0, "deadline");
     EXPECT_PROBLEM_IF(shard, waiter->id, UINT64_MAX, "order of arrival");
+    struct request *last = key_lock_next_queued(lock, waiter);
+    last->operation.kind = OPERATION_UPKEEP;
+    EXPECT_PROBLEM_IF(shard, waiter->id, UINT64_MAX, "order of arrival");
+    last->operation.kind = waiter->operation.kind;
     EXPECT_PROBLEM_IF(shard, shard->coordinator->key_locks.size, 9, "has a holder");
     key_lock_holder(shard, VIEW("a"))->lock.is_merged = false; /* as before its commit */
     waiter->operation.lock.age = INT64_MAX;
