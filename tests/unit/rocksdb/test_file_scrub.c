@@ -317,6 +317,42 @@ static void a_missing_file_is_reported(void **state) {
     folder_remove(&rig.folder);
 }
 
+static void a_missing_segment_is_reported_and_flushed(void **state) {
+    (void)state;
+    struct rig rig;
+    char name[JOURNAL_NAME_BYTES];
+    rig_init(&rig, YEAR_MS);
+    open_leaf(&rig, SHORT_PERIOD_MS);
+    write_records(&rig, LEAF_OBJECTS, 1);
+    const uint64_t number = journal_last_number(&rig.leaf->journal);
+    memcpy(name, journal_newest(&rig.leaf->journal)->name, sizeof(name));
+    assert_int_equal(small_file_remove(rig.folder.database, name), 0);
+    await_finding(&rig, name, false);
+    for (int waited_ms = 0; !journal_has_flushed(&rig.leaf->journal, number);) {
+        pause_patiently(&waited_ms);
+    }
+    finish_without_loss(&rig);
+}
+
+static void a_constant_file_that_is_missing_or_too_long_is_replaced(void **state) {
+    (void)state;
+    struct rig rig;
+    struct buffer before = {0};
+    struct buffer after = {0};
+    rig_init(&rig, YEAR_MS);
+    open_leaf(&rig, SHORT_PERIOD_MS);
+    assert_int_equal(small_file_read(rig.folder.database, "IDENTITY", &before), 0);
+    assert_int_equal(small_file_remove(rig.folder.database, "IDENTITY"), 0);
+    await_finding(&rig, "IDENTITY", true);
+    assert_int_equal(small_file_write_at(rig.folder.database, "IDENTITY", buffer_size(&before), VIEW("x")), 0);
+    await_finding(&rig, "IDENTITY", true);
+    assert_int_equal(small_file_read(rig.folder.database, "IDENTITY", &after), 0);
+    assert_true(view_equal(buffer_view(&before), buffer_view(&after)));
+    buffer_release(&before);
+    buffer_release(&after);
+    finish_without_loss(&rig);
+}
+
 static void flushes_and_compactions_are_no_damage(void **state) {
     (void)state;
     struct rig rig;
@@ -345,6 +381,8 @@ int main(void) {
         cmocka_unit_test(damage_behind_the_page_cache_is_repaired_from_it),
         cmocka_unit_test(damaged_data_is_noted_in_turns_that_a_stop_has_missed),
         cmocka_unit_test(a_missing_file_is_reported),
+        cmocka_unit_test(a_missing_segment_is_reported_and_flushed),
+        cmocka_unit_test(a_constant_file_that_is_missing_or_too_long_is_replaced),
         cmocka_unit_test(flushes_and_compactions_are_no_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
