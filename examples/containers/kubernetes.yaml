@@ -140,7 +140,8 @@ spec:
   selector:
     matchLabels: {app: gramme}
 ---
-# The stop hook reads the wanted number of pods, to tell scaling down from a restart.
+# The stop hook reads the wanted number of pods, to tell scaling down from a restart. It reads the StatefulSet and
+# its own namespace, because it must hold no pod back while either is being deleted.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -152,8 +153,11 @@ metadata:
   name: gramme
 rules:
   - apiGroups: [apps]
-    resources: [statefulsets/scale]
+    resources: [statefulsets, statefulsets/scale]
     resourceNames: [gramme]
+    verbs: [get]
+  - apiGroups: [""]
+    resources: [namespaces]
     verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

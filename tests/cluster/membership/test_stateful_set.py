@@ -103,6 +103,27 @@ def test_a_rollout_waits_for_a_missing_pod():
         stop.result(SECONDS)
 
 
+def test_no_pod_is_held_when_the_cluster_is_deleted():
+    with ThreadPoolExecutor() as kubelet, StatefulSet(**SMALL) as pods:
+        pods.scale(4)
+        pods.delete(0)
+        pods.replicas = 3
+        for pods.deleting in "statefulsets", "namespaces":
+            pods.pods[2].run_stop_hook()
+
+        pods.deleting = None
+        reads = pods.scale_reads
+        drain = kubelet.submit(pods.pods[3].run_stop_hook)
+        eventually(lambda: drain.done() or pods.scale_reads > reads + 1, SECONDS, "the stop hook asks again")
+        assert not drain.done()
+        pods.replicas = 0
+        drain.result(SECONDS)
+
+        pods.replicas = 3
+        pods.rules = [{"apiGroups": ["apps"], "resources": ["statefulsets/scale"]}]  # the Role of release 0.5.0
+        pods.pods[2].run_stop_hook()
+
+
 def test_a_drained_node_stays_out_until_it_is_restarted_with_a_new_id():
     with StatefulSet(**SMALL) as pods:
         pods.scale(4)

@@ -2,7 +2,7 @@
 
 Each pod has its own network, mount and host name namespaces, and a new address at every start. The environment,
 command, mounts, probes and stop hook all come from the manifest. A hosts file stands in for DNS, and a small HTTPS
-server for the one API request of the stop hook.
+server for the API requests of the stop hook.
 """
 
 import http.client
@@ -122,8 +122,11 @@ class Pod:
         connection.command("AUTH", PASSWORD)
         return connection
 
-    def stop(self):
+    def run_stop_hook(self):
         self.output(*CONTAINER["lifecycle"]["preStop"]["exec"]["command"])
+
+    def stop(self):
+        self.run_stop_hook()
         self.process.terminate()
         assert self.process.wait(SECONDS) == 0
 
@@ -135,16 +138,22 @@ class Pod:
         self.sandbox.wait()
 
 
-class ScaleHandler(http.server.BaseHTTPRequestHandler):
+class ApiHandler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        rule, = MANIFEST["Role", "gramme"]["rules"]
-        resource = rule["resources"][0].replace("/", f"/{rule['resourceNames'][0]}/")
-        allowed = f"/apis/{rule['apiGroups'][0]}/v1/namespaces/{NAMESPACE}/{resource}"
         owner = self.server.owner
-        owner.scale_reads += 1
-        body = json.dumps({"kind": "Scale", "spec": {"replicas": owner.replicas} if owner.replicas else {},
-                           "status": {"replicas": len(owner.pods)}}, indent=2).encode()
-        self.send_response(200 if (self.path, self.headers["Authorization"]) == (allowed, f"Bearer {TOKEN}") else 403)
+        sets = f"/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets"
+        group, resource, name = {f"{sets}/gramme/scale": ("apps", "statefulsets/scale", "gramme"),
+                                 f"{sets}/gramme": ("apps", "statefulsets", "gramme"),
+                                 f"/api/v1/namespaces/{NAMESPACE}": ("", "namespaces", NAMESPACE)}[self.path]
+        is_allowed = any(group in rule["apiGroups"] and resource in rule["resources"]
+                         and name in rule.get("resourceNames", [name]) for rule in owner.rules)
+        reply = {"metadata": {"deletionTimestamp": "2027-01-01T00:00:00Z"} if resource == owner.deleting else {}}
+        if resource == "statefulsets/scale":
+            owner.scale_reads += 1
+            reply |= {"spec": {"replicas": owner.replicas} if owner.replicas else {},
+                      "status": {"replicas": len(owner.pods)}}
+        body = json.dumps(reply, indent=2).encode()
+        self.send_response(200 if is_allowed and self.headers["Authorization"] == f"Bearer {TOKEN}" else 403)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -160,6 +169,8 @@ class StatefulSet:
         self.folder = Path(tempfile.mkdtemp(prefix="gramme-pods-"))
         self.replicas = SPEC["replicas"]
         self.scale_reads = 0
+        self.rules = MANIFEST["Role", "gramme"]["rules"]
+        self.deleting = None  # the resource that Kubernetes removes once the pods are gone
         self.pods = {}
         self.ready = set()
         files = {"secrets/cluster-secret": os.urandom(16).hex() + "\n", "secrets/password": PASSWORD, "hosts": "",
@@ -182,7 +193,7 @@ class StatefulSet:
                        check=True, capture_output=True)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(certificate, key)
-        api = http.server.HTTPServer((GATEWAY, 0), ScaleHandler)
+        api = http.server.HTTPServer((GATEWAY, 0), ApiHandler)
         api.socket = context.wrap_socket(api.socket, server_side=True)
         api.owner = self
         threading.Thread(target=api.serve_forever, daemon=True).start()
