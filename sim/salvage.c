@@ -28,7 +28,7 @@ static bool delete_if_lost(void *self, struct view leaf_key, struct view sealed)
 
 static void commit(struct node *node, struct salvage *salvage) {
     ENSURE(!node->is_up);
-    if (salvage->changes.count == 0) {
+    if (doubt_is_empty(&salvage->loss)) {
         return;
     }
     struct view stored = {0};
@@ -55,6 +55,7 @@ void salvage_damaged_records(struct node *node) {
 
 void salvage_without_partition(struct node *node, struct partition partition) {
     struct salvage salvage = {.partition = &partition};
+    (void)partition_set_add(&salvage.loss.damaged, partition);
     for (salvage.family = LEAF_OBJECTS; salvage.family <= LEAF_HINTS; salvage.family++) {
         memory_leaf_each(node->leaf, salvage.family, delete_if_lost, &salvage);
     }

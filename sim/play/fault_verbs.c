@@ -1,6 +1,7 @@
 /* The verbs that inject and end faults of nodes and of the network. */
 #include "base/codec.h"
 #include "sim/disk_size.h"
+#include "ring/slot.h"
 #include "sim/play/player.h"
 #include "sim/machine_faults.h"
 #include "sim/salvage.h"
@@ -79,8 +80,22 @@ static void damage(struct player *player, struct node *node) {
     buffer_release(&keys);
 }
 
+/* A `TableId` begins and ends with the digits of the table's id, which chooses the slot of its first bucket. */
+static struct partition take_partition_of_table(struct player *player, struct view *line) {
+    enum { FIRST_DIGITS = 8, LAST_DIGITS = 12 };
+    const struct view uuid = play_take_word(line);
+    uint64_t id = 0;
+    for (size_t at = 0; at < uuid.size; at++) {
+        id = at < FIRST_DIGITS || at + LAST_DIGITS >= uuid.size ? 10 * id + uuid.data[at] - '0' : id;
+    }
+    const struct slot slot = {(uint16_t)((id + play_take_number(player, line)) % SLOT_COUNT)};
+    return partition_of_slot(slot, ring_partition_count(player->cluster.ring));
+}
+
 static void lose_partition(struct player *player, struct view *line) {
-    const struct partition partition = ring_partition_of_key(player->cluster.ring, play_take_word(line));
+    const struct partition partition = play_take_if(line, "table")
+                                           ? take_partition_of_table(player, line)
+                                           : ring_partition_of_key(player->cluster.ring, play_take_word(line));
     const uint32_t nodes = play_take_nodes(player, line, "|");
     for (uint32_t index = 0; index < SIM_NODES_MOST; index++) {
         if ((nodes >> index & 1) != 0 && expect_up(player, &player->cluster.nodes[index], false)) {

@@ -339,6 +339,10 @@ const char *core_require_protocol(struct shard *shard, uint16_t protocol);
 /* When the internal keys last lost a majority of their replicas in their home region, or 0. Each key may then have gone
  * back to an earlier state. Every such loss raises the value, whatever the clocks say. */
 uint64_t core_majority_lost_ms(const struct shard *shard);
+/* As core_majority_lost_ms(), for the internal keys of one partition. A wide loss counts for every partition. */
+uint64_t core_partition_lost_ms(const struct shard *shard, struct partition partition);
+/* Changes whenever core_partition_lost_ms() does for any partition. */
+uint64_t core_loss_revision(const struct shard *shard);
 /* The node began with an empty store, and may so far have met only others that did. Its keyspaces may be outdated. */
 bool core_may_be_among_empty_nodes(const struct shard *shard);
 void core_count_keys(const struct shard *shard, struct key_counts *ret_counts);

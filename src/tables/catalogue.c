@@ -12,6 +12,7 @@ enum { CREATION_MS = 60 * 1000, LIST_BYTES = 4 * 1024 * 1024 };
 struct cached_table {
     struct map_node node;
     struct instant expires;
+    uint64_t spared_revision; /* the core_loss_revision() at which it needed no rebuild, or UINT64_MAX */
     struct view name;
     struct view encoded;
     uint8_t bytes[];
@@ -86,6 +87,7 @@ static void keep(struct catalogue *catalogue, struct view name, struct view enco
     if (encoded.size > 0) {
         struct cached_table *cached = heap_take(sizeof(*cached) + name.size + encoded.size);
         cached->expires = instant_after_ms(now, CACHE_MS);
+        cached->spared_revision = UINT64_MAX;
         cached->name = view_of(memcpy(cached->bytes, name.data, name.size), name.size);
         cached->encoded = view_of(memcpy(cached->bytes + name.size, encoded.data, encoded.size), encoded.size);
         map_insert(&catalogue->cached, &cached->node, hash64(name, catalogue->hash_seed));
@@ -93,12 +95,17 @@ static void keep(struct catalogue *catalogue, struct view name, struct view enco
 }
 
 struct table *catalogue_cached(const struct catalogue *catalogue, struct task *task, struct view name) {
-    const struct cached_table *cached = find(catalogue, name);
+    const struct shard *core = task->scheduler->core;
+    struct cached_table *cached = find(catalogue, name);
     if (cached == NULL || task_moment(task).now.ns >= cached->expires.ns) {
         return NULL;
     }
     struct table *table = table_decode(arena_copy(task->arena, cached->encoded), task->arena);
-    return table != NULL && !table_needs_rebuild(task->scheduler->core, table) ? table : NULL;
+    if (table == NULL || (cached->spared_revision != core_loss_revision(core) && table_needs_rebuild(core, table))) {
+        return NULL;
+    }
+    cached->spared_revision = core_loss_revision(core);
+    return table;
 }
 
 /* ---- the keyspace ---- */

@@ -4,6 +4,7 @@
 #include "ring/regions.h"
 #include "tables/history.h"
 #include "tables/jobs.h"
+#include "tables/rebuild.h"
 #include "tables/space.h"
 
 enum { SAMPLED_ROWS = 4, SAMPLED_BYTES = 4096 };
@@ -251,8 +252,9 @@ static struct split place_child(struct task *task, const struct table *table) {
     for (size_t draw = 0; draw < DRAWS_PER_MEMBER * ring_member_count(ring); draw++) {
         const struct split split = {BUCKETS_MAX + (core_random(task->scheduler->core) >> 2), pivot};
         const struct view key = child_key(index, split, task->arena);
-        const uint64_t percent =
-            percent_of_share(ring, led, key) + (has_bad_replica(task->scheduler->core, key) ? BAD_REPLICA_PERCENT : 0);
+        const bool is_bad =
+            has_bad_replica(task->scheduler->core, key) || table_predates_loss_of(task->scheduler->core, table, key);
+        const uint64_t percent = percent_of_share(ring, led, key) + (is_bad ? BAD_REPLICA_PERCENT : 0);
         if (percent < lowest) {
             best = split;
             lowest = percent;

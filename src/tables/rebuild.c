@@ -1,18 +1,54 @@
 #include "tables/rebuild.h"
 
 #include "base/numbers.h"
-#include "tables/directory.h"
+#include "tables/layout.h"
 
 uint64_t table_first_version(const struct shard *core) {
     return (core_majority_lost_ms(core) << VERSION_COUNTER_BITS) + 1;
 }
 
-uint64_t table_rebuild_version(const struct shard *core) {
-    return core_majority_lost_ms(core) > 0 ? table_first_version(core) : 0;
+bool table_predates_loss_of(const struct shard *core, const struct table *table, struct view key) {
+    const struct partition partition = ring_partition_of_key(core_cluster(core).ring, key);
+    return loss_ms_of_version(table->version) < core_partition_lost_ms(core, partition);
+}
+
+static bool has_lost_bucket(const struct shard *core, const struct table *table, const struct table_index *index,
+                            struct arena *arena) {
+    for (uint32_t bucket = 0; index->kind != INDEX_LOCAL && bucket < directory_count(table, index); bucket++) {
+        if (table_predates_loss_of(core, table, bucket_key(table, index, bucket, arena))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool table_needs_rebuild(const struct shard *core, const struct table *table) {
-    return table->version < table_rebuild_version(core) && !table->is_deleting;
+    if (loss_ms_of_version(table->version) >= core_majority_lost_ms(core) || table->is_deleting) {
+        return false;
+    }
+    /* An unfinished snapshot or rebuild also depends on buckets that are not in its directory. */
+    if (!table_is_complete(table) || table_follows_loss(table)) {
+        return true;
+    }
+    struct arena keys = {0};
+    bool is_affected = table_predates_loss_of(core, table, catalogue_key(&keys));
+    if (table->plan.id != 0) {
+        is_affected |=
+            table_predates_loss_of(core, table, child_key(&table->indexes[table->plan_index], table->plan, &keys));
+    }
+    for (uint32_t i = 0; !is_affected && i < table->index_count; i++) {
+        is_affected = has_lost_bucket(core, table, &table->indexes[i], &keys);
+    }
+    arena_release(&keys);
+    return is_affected;
+}
+
+/* The lowest bits of an id choose the slots, and those of the table's own buckets have been spared. */
+void table_place_index(const struct shard *core, const struct table *table, struct table_index *index,
+                       struct arena *arena) {
+    if (has_lost_bucket(core, table, index, arena)) {
+        index->id = index->id / SLOT_COUNT * SLOT_COUNT + table_primary(table)->id % SLOT_COUNT;
+    }
 }
 
 /* A planned child is retired with the other buckets of its index. */

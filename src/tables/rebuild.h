@@ -1,6 +1,7 @@
 /* After the loss of a majority (core_majority_lost_ms()), the catalogue and each bucket may have gone back in time,
  * each by its own amount. An index then has rows without items and ignores reused outbox numbers, and a stream reuses
- * sequence numbers. So every table gets a change of its schema, with new global indexes and a new stream.
+ * sequence numbers. So each table that has a bucket in a lost partition gets a change of its schema, with new global
+ * indexes and a new stream. If the catalogue's partition is lost, every table does: any definition may be outdated.
  *
  * The high bits of a table's version are the time of the last loss that it was rebuilt for. The new version is
  * therefore above any that a bucket has seen, even if the catalogue has forgotten that one. */
@@ -29,9 +30,12 @@ static inline uint64_t first_sequence_of_version(uint64_t version) {
 
 /* The version of a table that is created or rebuilt now. */
 uint64_t table_first_version(const struct shard *core);
-/* Tables with a lower version need a rebuild. It is 0 until every member supports rebuilds. */
-uint64_t table_rebuild_version(const struct shard *core);
 bool table_needs_rebuild(const struct shard *core, const struct table *table);
+/* A table does not record the losses that have spared it, so a new bucket in such a partition would cause a needless
+ * rebuild. These two functions keep the buckets of splits and of added indexes out of those partitions. */
+bool table_predates_loss_of(const struct shard *core, const struct table *table, struct view key);
+void table_place_index(const struct shard *core, const struct table *table, struct table_index *index,
+                       struct arena *arena);
 /* Changes the definition, which the caller must store. */
 void table_begin_rebuild(struct shard *core, struct table *table, struct arena *arena);
 

@@ -45,9 +45,9 @@ bool sweep_covers(const struct shard *core, struct view key) {
 /* Returns whether any table can have other work for this shard without a write. */
 static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *core) {
     bool has_changed =
-        schedule->rebuild_version != table_rebuild_version(core) || core_moment(core).wall.ms < schedule->wall.ms;
+        schedule->loss_revision != core_loss_revision(core) || core_moment(core).wall.ms < schedule->wall.ms;
     schedule->wall = core_moment(core).wall;
-    schedule->rebuild_version = table_rebuild_version(core);
+    schedule->loss_revision = core_loss_revision(core);
     for (uint32_t i = 0; i < ring_partition_count(core_cluster(core).ring); i++) {
         const bool is_coordinator = coordinates(core, (struct partition){(uint16_t)i});
         has_changed = has_changed || is_coordinator != schedule->is_coordinator[i];

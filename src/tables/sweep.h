@@ -20,7 +20,7 @@ struct sweep_schedule {
     /* These are what the last sweep has seen. */
     struct wall_time wall;
     bool is_coordinator[PARTITION_COUNT_MOST];
-    uint64_t rebuild_version; /* the one that tables need after a lost majority, or 0 */
+    uint64_t loss_revision; /* core_loss_revision() */
 };
 
 /* What a sweep has measured of a bucket that its shard coordinates. */

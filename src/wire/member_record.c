@@ -41,10 +41,26 @@ enum record_tag {
     RECORD_IS_CATCHING_UP = 2,
     RECORD_COPIED_MIB = 3,
     RECORD_IS_BEHIND = 4,
-    RECORD_TABLES_SPARED_MS = 7,
+    RECORD_TABLE_LOSSES = 7,
 };
 
+/* Without the field, the latest lost majority affects all tables. That is always safe, so a record with very long
+ * addresses and a full health report leaves the field out. */
+static void write_table_losses(struct buffer *buffer, const struct member_condition *condition, size_t record_start) {
+    const size_t field_start = buffer_size(buffer);
+    if (condition->table_losses.everywhere_ms < condition->majority_loss.found_ms) {
+        struct buffer losses = {0};
+        table_losses_encode(&losses, &condition->table_losses);
+        tagged_write(buffer, RECORD_TABLE_LOSSES, buffer_view(&losses));
+        buffer_release(&losses);
+    }
+    if (buffer_size(buffer) - record_start > GOSSIP_PAYLOAD_BYTES_MOST) {
+        buffer_truncate(buffer, field_start);
+    }
+}
+
 void member_record_encode(struct buffer *buffer, const struct member_record *record) {
+    const size_t start = buffer_size(buffer);
     const struct message_report *report = &record->report;
     write_u64(buffer, report->run);
     write_varint(buffer, report->drained);
@@ -73,15 +89,13 @@ void member_record_encode(struct buffer *buffer, const struct member_record *rec
         tagged_write_number(buffer, RECORD_IS_CATCHING_UP, record->condition.is_catching_up ? 1 : 0);
         buffer_release(&loss);
     }
-    if (has_majorities && record->condition.tables_spared_ms != 0) {
-        tagged_write_number(buffer, RECORD_TABLES_SPARED_MS, record->condition.tables_spared_ms);
-    }
     if (report->copied_mib != 0) {
         tagged_write_number(buffer, RECORD_COPIED_MIB, report->copied_mib);
     }
     if (record->condition.is_behind) {
         tagged_write_number(buffer, RECORD_IS_BEHIND, 1);
     }
+    write_table_losses(buffer, &record->condition, start);
 }
 
 static void read_condition(struct reader *reader, struct member_record *record) {
@@ -100,8 +114,8 @@ static void read_condition(struct reader *reader, struct member_record *record) 
             const struct view fields = read_bytes(&tail, reader_left(&tail));
             struct reader loss = reader_of(tagged_value(fields, RECORD_MAJORITY_LOSS));
             (void)loss_report_decode(&loss, &condition->majority_loss);
-            const uint64_t spared_ms = tagged_number(fields, RECORD_TABLES_SPARED_MS);
-            condition->tables_spared_ms = spared_ms <= condition->majority_loss.found_ms ? spared_ms : 0;
+            condition->table_losses =
+                table_losses_decode(tagged_value(fields, RECORD_TABLE_LOSSES), condition->majority_loss.found_ms);
             condition->is_catching_up = tagged_number(fields, RECORD_IS_CATCHING_UP) != 0;
             record->report.copied_mib = (uint32_t)tagged_number(fields, RECORD_COPIED_MIB);
             condition->is_behind = tagged_number(fields, RECORD_IS_BEHIND) != 0;

@@ -8,6 +8,7 @@
 #include "wire/gossip_message.h"
 #include "wire/health_report.h"
 #include "wire/membership_message.h"
+#include "wire/table_losses.h"
 
 enum addresses_message_kind {
     MESSAGE_ADDRESSES = 65, /* within a node, from its first shard: a list of addresses */
@@ -42,8 +43,8 @@ struct member_condition {
     bool is_behind; /* it is not ready, or may lack data of some partitions; release 0.5.0 does not report this */
     /* These three are zero in a cluster that has never had linearizable keys. */
     struct loss_report majority_loss;
-    uint64_t tables_spared_ms; /* the latest such loss that affected the internal keys is this much older */
-    bool is_catching_up;       /* some of its replicas cannot vote */
+    struct table_losses table_losses; /* those of the lost majorities that affected the internal keys */
+    bool is_catching_up;              /* some of its replicas cannot vote */
 };
 
 struct member_record {

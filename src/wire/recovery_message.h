@@ -14,12 +14,12 @@ enum recovery_message_kind {
     /* Between regions: an id (8 bytes), a partition (2 bytes), and 1 if the answering replica is lost too (1 byte). */
     MESSAGE_REFILL = 122,
     MESSAGE_REFILLED = 123,
-    /* Within a node. To its first shard: an enum majority_news (1 byte). From it: when a majority was last lost (8
-     * bytes). */
+    /* Within a node. To its first shard: an enum majority_news (1 byte), and after NEWS_MAJORITY_LOST the affected
+     * partitions (wire/table_losses.h). From it: the losses of the tables. */
     MESSAGE_MAJORITY_NEWS = 124,
 };
 
-enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST, NEWS_TABLES_LOST };
+enum majority_news { NEWS_IN_SYNC, NEWS_CATCHING_UP, NEWS_MAJORITY_LOST };
 
 enum replica_state {
     REPLICA_COMPLETE,   /* it has kept its data, or has got it back */

@@ -201,9 +201,12 @@ static void check_member_record(struct view payload) {
     struct member_record record;
     struct member_record again;
     struct buffer bytes = {0};
+    const struct table_losses losses = table_losses_decode(payload, UINT32_MAX);
+    ENSURE(table_losses_latest(&losses) <= UINT32_MAX);
     if (member_record_decode(payload, &record)) {
         member_record_encode(&bytes, &record);
         ENSURE(buffer_size(&bytes) <= GOSSIP_PAYLOAD_BYTES_MOST && buffer_size(&bytes) <= payload.size);
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): the decoder starts from a zeroed record */
         ENSURE(member_record_decode(buffer_view(&bytes), &again) && memcmp(&record, &again, sizeof(record)) == 0);
     }
     buffer_release(&bytes);

@@ -12,8 +12,8 @@
  * A second report of the same form says that linearizable keys have lost a majority of their replicas
  * (repair/majority_watch.h). One acknowledgement covers both.
  *
- * A last timestamp is that of the latest lost majority in the home region of the DynamoDB tables, which then get new
- * streams. Release 0.5.0 has no such timestamp, so every loss that it stores or gossips affects the tables. */
+ * The nodes likewise share which partitions have lost a majority in the home region of the DynamoDB tables, and when
+ * (wire/table_losses.h). Release 0.5.0 does not, so every loss that it stores or gossips affects all tables. */
 #ifndef GRAMME_CORE_MEMBERS_DATA_LOSS_H
 #define GRAMME_CORE_MEMBERS_DATA_LOSS_H
 
@@ -23,6 +23,7 @@
 struct shard;
 
 enum loss_extent { LOSS_NONE, LOSS_SPARES_TABLES, LOSS_WITH_TABLES };
+enum { LOSS_UNSTAMPED = 1 };
 
 struct data_loss {
     struct loss_report report;
@@ -32,10 +33,12 @@ struct data_loss {
 
     struct loss_report majority;
     struct loss_report stored_majority;
-    uint64_t tables_lost_ms; /* the other shards get it too */
-    uint64_t stored_tables_lost_ms;
-    enum loss_extent new_majority_loss; /* stamped at each tick, until every reachable member's record has arrived */
-    bool is_catching_up[LIMIT_SHARDS];  /* the other shards know only their own */
+    struct table_losses tables; /* the other shards get them too */
+    uint64_t tables_revision;   /* counts the changes of `tables` */
+    uint64_t stored_tables_revision;
+    bool has_new_majority_loss; /* it is stamped at each tick, until every reachable member's record has arrived */
+    struct table_losses new_table_losses; /* what that loss affects, with the time LOSS_UNSTAMPED */
+    bool is_catching_up[LIMIT_SHARDS];    /* the other shards know only their own */
 };
 
 void data_loss_init(struct shard *shard);
@@ -48,6 +51,8 @@ void data_loss_receive(struct shard *shard, struct view body);
 
 /* Any shard: some linearizable keys have lost a majority of their replicas. */
 void data_loss_majority_found(struct shard *shard, enum loss_extent extent);
+/* As data_loss_majority_found(), if only the tables in these partitions are affected. Each time is LOSS_UNSTAMPED. */
+void data_loss_majority_found_in(struct shard *shard, const struct table_losses *affected);
 /* Any shard: whether some of its replicas cannot vote. The node gossips that, for members/majorities.h. */
 void data_loss_set_catching_up(struct shard *shard, bool is_catching_up);
 /* MESSAGE_MAJORITY_NEWS. */

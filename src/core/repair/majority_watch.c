@@ -40,7 +40,9 @@ void majority_watch_adopt(struct shard *shard, struct ring *before, bool has_mis
         watch->of[i].lost_peers = 0;
         watch->of[i].has_lost_majority = watch->of[i].has_lost_majority && !has_missed_move;
     }
-    watch->has_unreported_loss = watch->has_unreported_loss && !has_missed_move;
+    if (has_missed_move) {
+        watch->unreported = (struct table_losses){0};
+    }
     watch->is_idle = false;
     const bool may_return = !has_missed_move && has_linearizable_keys(shard, HOME_ELSEWHERE);
     const enum loss_extent extent = may_return ? majorities_lost_since(shard, before) : LOSS_NONE;
@@ -79,6 +81,20 @@ static uint32_t count_lost_replicas(struct shard *shard, struct partition partit
     return lost;
 }
 
+/* A partition has nobody to report its loss if all its replicas are dead, or if it moves before they have met. A wiped
+ * node may not even know its partitions yet. In those cases, one lost majority stands for all partitions. */
+static void note_loss(struct shard *shard, struct partition partition) {
+    bool may_miss_others = shard->informed->doubt.is_total || ring_phase(shard->ring) != RING_REST;
+    for (size_t nth = 0; nth < ring_present_count(shard->ring); nth++) {
+        may_miss_others |= !ring_is_awaited(shard->ring, ring_nth_by_id(shard->ring, nth));
+    }
+    if (may_miss_others) {
+        (void)table_losses_add_everywhere(&watch_of(shard)->unreported, LOSS_UNSTAMPED);
+    } else {
+        (void)table_losses_add(&watch_of(shard)->unreported, partition, LOSS_UNSTAMPED);
+    }
+}
+
 /* Returns whether this shard has a replica of the partition that is not in sync. */
 static bool review_partition(struct shard *shard, struct partition partition) {
     struct watched_replica *own = &watch_of(shard)->of[partition.value];
@@ -86,7 +102,7 @@ static bool review_partition(struct shard *shard, struct partition partition) {
     const bool has_lost_majority =
         is_owned && 2 * count_lost_replicas(shard, partition) > ring_replica_count(shard->ring);
     if (has_lost_majority && !own->has_lost_majority) {
-        watch_of(shard)->has_unreported_loss = true;
+        note_loss(shard, partition);
     }
     own->has_lost_majority = has_lost_majority;
     if (is_owned && !replica_is_informed(shard, NULL, partition)) {
@@ -107,10 +123,14 @@ static void report_loss(struct shard *shard) {
         return;
     }
     const bool matters = has_linearizable_keys(shard, HOME_HERE);
-    if (matters) {
-        data_loss_majority_found(shard, majorities_extent_in(shard, shard->ring, ring_home(shard->ring)));
+    if (matters && majorities_extent_in(shard, shard->ring, ring_home(shard->ring)) == LOSS_WITH_TABLES) {
+        data_loss_majority_found_in(shard, &watch_of(shard)->unreported);
+    } else if (matters) {
+        data_loss_majority_found(shard, LOSS_SPARES_TABLES);
     }
-    watch_of(shard)->has_unreported_loss = !matters && !lanes_reach_all(shard);
+    if (matters || lanes_reach_all(shard)) {
+        watch_of(shard)->unreported = (struct table_losses){0};
+    }
 }
 
 void majority_watch_review(struct shard *shard) {
@@ -121,7 +141,7 @@ void majority_watch_review(struct shard *shard) {
     }
     watch->is_idle = !is_catching_up;
     data_loss_set_catching_up(shard, is_catching_up && shard->has_leaders);
-    if (watch->has_unreported_loss) {
+    if (table_losses_latest(&watch->unreported) != 0) {
         report_loss(shard);
     }
     if (watch->returns_since.ns != 0 && shipping_is_done_until(shard, watch->returns_since)) {

@@ -25,11 +25,11 @@ struct watched_replica {
 };
 
 struct majority_watch {
-    struct watched_replica *of;   /* by partition */
-    bool is_idle;                 /* all replicas are in sync, and the ring has not changed since the last review */
-    bool has_unreported_loss;     /* a node with a new disk must first learn the ring and the keyspaces */
-    struct instant returns_since; /* 0: it is not returning writes to a home */
-    enum loss_extent returned;    /* what those writes can change */
+    struct watched_replica *of;     /* by partition */
+    bool is_idle;                   /* all replicas are in sync, and the ring has not changed since the last review */
+    struct table_losses unreported; /* a node with a new disk must first learn the ring and the keyspaces */
+    struct instant returns_since;   /* 0: it is not returning writes to a home */
+    enum loss_extent returned;      /* what those writes can change */
 };
 
 void majority_watch_init(struct shard *shard);

@@ -3,6 +3,7 @@
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 #include "tables/growth.h"
+#include "tables/rebuild.h"
 
 enum { TTL_NAME_BYTES_MAX = 255 };
 
@@ -101,6 +102,7 @@ static void add_index(struct fields fields, struct definitions definitions, stru
     } else {
         read_index(fields, INDEX_GLOBAL, definitions, table);
         table->indexes[table->index_count - 1].splits = table_primary(table)->splits; /* it may be as large */
+        table_place_index(call->task.scheduler->core, table, &table->indexes[table->index_count - 1], call->arena);
         table->rebuilt_in = table->indexes[table->index_count - 1].added_in = ++table->version;
     }
 }

@@ -41,6 +41,8 @@ static void a_record_comes_back(void **state) {
     assert_same(&record, &read);
     record.condition.hints = 300;
     record.condition.loss = (struct loss_report){.found_ms = 9000, .acknowledged_ms = 8000};
+    record.condition.majority_loss.found_ms = 9000;
+    assert_true(table_losses_add(&record.condition.table_losses, (struct partition){700}, 8500));
     buffer_clear(&bytes);
     member_record_encode(&bytes, &record);
     assert_true(member_record_decode(buffer_view(&bytes), &read));
@@ -74,10 +76,13 @@ static void the_largest_fits_into_gossip(void **state) {
     const uint64_t most = UINT64_MAX >> 8;
     struct member_record record = {
         .report = {UINT64_MAX, most, most, most, 16384, 16384, most, 0},
-        .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, most, true}};
+        .condition = {UINT64_MAX, UINT64_MAX, UINT64_MAX, UINT32_MAX, {most, most}, true, {most, most}, {0}, true}};
     struct member_record read;
     struct buffer bytes = {0};
     record.report.copied_mib = UINT32_MAX;
+    for (struct partition partition = {0}; partition.value < TABLE_LOSSES_MAX; partition.value++) {
+        assert_true(table_losses_add(&record.condition.table_losses, partition, most));
+    }
     for (size_t i = 0; i < HEALTH_ENTRIES_BYTES_MAX; i++) {
         health_report_add_if(&record.health, FINDING_NODE_SLOW, true);
     }
@@ -87,6 +92,7 @@ static void the_largest_fits_into_gossip(void **state) {
     member_record_encode(&bytes, &record);
     assert_in_range(buffer_size(&bytes), 0, GOSSIP_PAYLOAD_BYTES_MOST);
     assert_true(member_record_decode(buffer_view(&bytes), &read));
+    assert_int_equal(read.condition.table_losses.everywhere_ms, most);
     buffer_release(&bytes);
 }
 
