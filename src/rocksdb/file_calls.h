@@ -6,8 +6,11 @@
  * - A table or blob file that is opened for reading gets a handle (rocksdb/descriptors.h), which works with pread(),
  *   readahead(), fdopen() and close(). RocksDB's other calls on such a file are hints, whose failure it ignores.
  * - unlink() closes a blob file. Version 7.8 does that only with Debian's patch, and an open file keeps its space.
- * - statvfs() reports unlimited space. After one ENOSPC, RocksDB would otherwise refuse every compaction until twice
- * its input is free, even if that input is all garbage. Gramme decides which compactions fit (rocksdb/room.h). */
+ * - statvfs() reports unlimited space. After one ENOSPC, RocksDB would otherwise refuse every compaction until
+ *   twice its input is free, even if that input is all garbage. Gramme decides which compactions fit (rocksdb/room.h).
+ *
+ * RocksDB must be a shared library that calls these names, and not open64() or pread64(). The unit test
+ * test_descriptors fails with any other build of it. */
 #ifndef GRAMME_ROCKSDB_FILE_CALLS_H
 #define GRAMME_ROCKSDB_FILE_CALLS_H
 

@@ -51,6 +51,20 @@ static bool is_affordable(const struct collection *collection) {
     return taken <= freed || taken - freed <= disk_space_until(&space, SPACE_LOW) / 2;
 }
 
+/* If a backup makes the plan unaffordable, the garbage of the other files may still be worth collecting. */
+static bool make_affordable_plan(struct collection *collection, struct collection_terms terms) {
+    struct store_files *files = &collection->files;
+    if (collection_plan_make(files, terms, &collection->plan) && is_affordable(collection)) {
+        return true;
+    }
+    for (struct store_file *file = files->items; file < files->items + files->count; file++) {
+        if (file->garbage_bytes > 0 && store_file_is_shared(collection->leaf, file->id)) {
+            file->garbage_bytes = 0;
+        }
+    }
+    return collection_plan_make(files, terms, &collection->plan) && is_affordable(collection);
+}
+
 /* statvfs() does not show a quota, and meeting one inside RocksDB costs a restart. Until a collection has succeeded,
  * the space is therefore tested first, or the node could restart again and again. */
 static bool fits_in_quota(const struct collection *collection) {
@@ -71,9 +85,10 @@ static int by_share_of_garbage(const void *a, const void *b) {
 }
 
 /* Rewritten values exist twice until the compactions end. So a collection takes only the best victims: as many as the
- * reserve allows, or on an ample disk up to a tenth of the store. */
+ * reserve allows, or on an ample disk up to a sixteenth of the store. The victims that look best are often those whose
+ * samples were misleading, so the budget counts the bytes that were really written. */
 static void empty_blob_files(struct collection *collection, uint64_t spare_bytes) {
-    enum { STORE_PARTS = 10 };
+    enum { STORE_PARTS = 16 };
     struct rocksdb_leaf *leaf = collection->leaf;
     const struct store_files *files = &collection->files;
     struct store_file *blobs = files->items + files->table_count;
@@ -83,14 +98,14 @@ static void empty_blob_files(struct collection *collection, uint64_t spare_bytes
     struct rewrite rewrite = {.leaf = leaf, .family = files->family};
     size_t count = 0;
     qsort(blobs, files->count - files->table_count, sizeof(*blobs), by_share_of_garbage);
-    for (uint64_t bytes = 0; count < files->count - files->table_count && !rewrite.has_failed; count++) {
-        bytes += store_file_live_bytes(&blobs[count]);
+    for (; count < files->count - files->table_count && !rewrite.has_failed; count++) {
+        const uint64_t bytes = rewrite.written_bytes + store_file_live_bytes(&blobs[count]);
         if (!collection_plan_has_victim(&collection->plan, &blobs[count]) || bytes > spare_bytes ||
             (bytes > budget && count > 0)) {
             break;
         }
         rewrite_blob_file(&rewrite, blobs[count].id);
-        atomic_store(&leaf->rewritten_bytes, bytes);
+        atomic_store(&leaf->rewritten_bytes, rewrite.written_bytes);
     }
     collection->emptied_blob_files = rewrite_finish(&rewrite) ? count : 0;
     for (size_t i = 0; i < collection->emptied_blob_files; i++) {
@@ -234,8 +249,7 @@ bool collection_run(struct rocksdb_leaf *leaf, enum leaf_family family, struct c
     bool has_succeeded = false;
     store_files_init(&collection.files, leaf, family);
     (void)garbage_estimate(&leaf->garbage, &collection.files);
-    if (collection_plan_make(&collection.files, terms, &collection.plan) && is_affordable(&collection) &&
-        fits_in_quota(&collection)) {
+    if (make_affordable_plan(&collection, terms) && fits_in_quota(&collection)) {
         rocksdb_leaf_resume_compactions(leaf);
         flush_log(leaf);
         collect(&collection);

@@ -26,30 +26,46 @@ static struct collection_plan cover_victims(const struct store_files *files, uin
     return plan;
 }
 
-/* Judges the files that `plan` touches, or all files without a plan. */
-static bool pays(const struct store_files *files, const struct collection_plan *plan, struct collection_terms terms) {
-    uint64_t gain = 0;
-    uint64_t cost = 0;
-    for (size_t i = 0; i < files->count; i++) {
-        if (plan == NULL || collection_plan_touches(plan, &files->items[i])) {
-            gain += files->items[i].garbage_bytes;
-            cost += store_file_live_bytes(&files->items[i]);
+struct balance {
+    uint64_t gain_bytes;
+    uint64_t live_table_bytes;
+    uint64_t live_blob_bytes;
+};
+
+/* Adds up the files that `plan` touches, or all files without a plan. */
+static struct balance balance_of(const struct store_files *files, const struct collection_plan *plan) {
+    struct balance sum = {0};
+    for (const struct store_file *file = files->items; file < files->items + files->count; file++) {
+        if (plan == NULL || collection_plan_touches(plan, file)) {
+            sum.gain_bytes += file->garbage_bytes;
+            *(file->id.is_blob ? &sum.live_blob_bytes : &sum.live_table_bytes) += store_file_live_bytes(file);
         }
     }
-    return gain > terms.gain_min_bytes && cost <= gain * terms.price;
+    return sum;
+}
+
+static bool pays(struct balance balance, struct collection_terms terms) {
+    return balance.gain_bytes > terms.gain_min_bytes &&
+           balance.live_table_bytes + balance.live_blob_bytes <= balance.gain_bytes * terms.price;
 }
 
 /* A file becomes cheaper to remove the longer it waits. So until the whole family is worth the price, only the files
- * that are at least half garbage are victims. */
+ * that are at least half garbage are victims. Blob files count half in that, because a collection picks the best of
+ * them, and needs extra space while it copies their values. */
+static uint32_t victim_price(struct balance family, struct collection_terms terms) {
+    family.live_blob_bytes /= 2;
+    return pays(family, terms) ? terms.price : 1;
+}
+
 bool collection_plan_make(const struct store_files *files, struct collection_terms terms,
                           struct collection_plan *ret_plan) {
     if (terms.is_forced) {
         *ret_plan = (struct collection_plan){terms.price, VIEW(""), AFTER_ALL_KEYS};
         return true;
     }
-    const bool family_pays = pays(files, NULL, terms);
-    const struct collection_plan plan = cover_victims(files, family_pays ? terms.price : 1);
-    if (!family_pays && !pays(files, &plan, terms)) {
+    const struct balance family = balance_of(files, NULL);
+    const struct collection_plan plan = cover_victims(files, victim_price(family, terms));
+    if (!pays(family, terms) && !pays(balance_of(files, &plan), terms)) {
         return false;
     }
     *ret_plan = plan;

@@ -9,6 +9,7 @@
 enum {
     YOUNG_TABLES_MAX = 16, /* each batch adds a table to level 0, where the flushes of the WAL need room */
     RECORD_OVERHEAD_BYTES = 32,
+    BATCH_MS_MAX = 1000, /* flushes wait for a batch, which fills slowly if most records are garbage */
 };
 
 /* A mutex is not fair, so a rewrite lets a flush that is under way finish first. */
@@ -23,6 +24,7 @@ static void begin_batch(struct rewrite *rewrite) {
     pthread_mutex_unlock(&leaf->flush_mutex);
     rewrite->is_locked = true;
     rewrite->batch_bytes = 0;
+    rewrite->batch_deadline = instant_after_ms(instant_now(), BATCH_MS_MAX);
     rewrite->room_bytes = room_for_tables(leaf);
 }
 
@@ -51,6 +53,7 @@ void rewrite_key(struct rewrite *rewrite, struct view key) {
     const enum leaf_status status = rocksdb_leaf_get(leaf, rewrite->family, key, &pinned);
     const char *value = status == LEAF_DONE ? rocksdb_pinnableslice_value(pinned, &size) : NULL;
     rewrite->batch_bytes += RECORD_OVERHEAD_BYTES + key.size + size;
+    rewrite->written_bytes += RECORD_OVERHEAD_BYTES + key.size + size;
     const bool may_write = goes_on(rewrite) && rewrite->batch_bytes <= rewrite->room_bytes;
     if (may_write && status == LEAF_DONE) {
         rocksdb_put_cf(leaf->database, leaf->write_unlogged, family, text_of(key), key.size, value, size, &error);
@@ -84,12 +87,11 @@ static bool is_deleted_in_stuck_log(struct rewrite *rewrite, struct view key) {
     return is_deleted;
 }
 
-/* Checking many dead records takes long, and flushes must not wait for that. */
 static void rewrite_if_held(struct rewrite *rewrite, struct file_id id, struct view key) {
-    enum { SKIPS_PER_BATCH_MAX = 200000 };
     if (store_file_may_hold(rewrite->leaf, rewrite->family, id, key)) {
         rewrite_key(rewrite, key);
-    } else if (rewrite->is_locked && ++rewrite->skipped % SKIPS_PER_BATCH_MAX == 0) {
+    }
+    if (rewrite->is_locked && instant_now().ns >= rewrite->batch_deadline.ns) {
         end_batch(rewrite, NULL);
     }
 }

@@ -14,9 +14,10 @@ struct rewrite {
     struct rocksdb_leaf *leaf;
     enum leaf_family family;
     bool is_locked;
-    bool has_failed;  /* after an error, for lack of space, or because the store is closing */
-    uint64_t skipped; /* records that were garbage */
+    bool has_failed;        /* after an error, for lack of space, or because the store is closing */
+    uint64_t written_bytes; /* by all batches */
     uint64_t batch_bytes;
+    struct instant batch_deadline;
     uint64_t room_bytes; /* for the current batch */
 };
 

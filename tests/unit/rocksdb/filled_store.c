@@ -72,6 +72,13 @@ void filled_store_compact(struct filled_store *store) {
     rocksdb_compact_range_cf(store->leaf->database, store->leaf->families[store->family], NULL, 0, NULL, 0);
 }
 
+void filled_store_survey(struct filled_store *store, struct store_files *files) {
+    store_files_init(files, store->leaf, store->family);
+    garbage_set_files(&store->leaf->garbage, files);
+    (void)garbage_survey(store->leaf, store->family, (struct instant){UINT64_MAX});
+    (void)garbage_estimate(&store->leaf->garbage, files);
+}
+
 void filled_store_tick(struct filled_store *store) {
     rocksdb_leaf_look_for_room(store->leaf, false);
     rocksdb_leaf_look_for_errors(store->leaf);

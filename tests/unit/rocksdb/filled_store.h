@@ -31,6 +31,8 @@ void filled_store_write(struct filled_store *store, struct key_series keys, uint
 void filled_store_flush(struct filled_store *store);
 /* Moves all records to the last level. */
 void filled_store_compact(struct filled_store *store);
+/* Samples all files, and lists them with their garbage. The store must not have ticked. */
+void filled_store_survey(struct filled_store *store, struct store_files *files);
 /* Does what the server does every second. */
 void filled_store_tick(struct filled_store *store);
 /* Ticks until the tables, the blob files and the WAL take at most so much. */

@@ -1,7 +1,10 @@
 /* Deleting data frees space on a real file system that has almost none left. */
 #include "filled_store.h"
 #include "rocksdb/room.h"
+#include "rocksdb/space/collection.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,6 +19,15 @@ enum { VALUE_BYTES = 8 * KIB, KEYS_PER_MIB = MIB / VALUE_BYTES };
 
 static struct filled_store store;
 static bool has_namespace;
+static _Thread_local off_t quota_bytes; /* 0: no quota */
+
+/* Stands in for a quota, which statvfs() does not show. Only room_is_available() calls this function. */
+int posix_fallocate(int fd, off_t offset, off_t len) {
+    if (quota_bytes > 0 && len > quota_bytes) {
+        return EDQUOT;
+    }
+    return fallocate(fd, 0, offset, len) == 0 ? 0 : errno;
+}
 
 static bool write_setting(const char *path, const char *text) {
     FILE *file = fopen(path, "we");
@@ -185,6 +197,51 @@ static void deleted_large_values_give_their_blocks_back(void **state) {
     end();
 }
 
+static bool collect(void) {
+    struct store_files files;
+    filled_store_flush(&store);
+    filled_store_survey(&store, &files);
+    store_files_release(&files);
+    rocksdb_leaf_look_for_room(store.leaf, false);
+    return collection_run(store.leaf, LEAF_OBJECTS, (struct collection_terms){.price = 16});
+}
+
+static void a_collection_waits_until_its_output_fits_in_the_quota(void **state) {
+    (void)state;
+    begin(MIB);
+    fill_two_levels(2, 0);
+    quota_bytes = MIB / 8;
+    filled_store_write(&store, keys_of(0, 1, 1), FILLED_DELETED);
+    assert_false(collect());
+    filled_store_write(&store, keys_of(1, 2, 1), FILLED_DELETED);
+    assert_true(collect());
+    quota_bytes = 0;
+    end();
+}
+
+static void files_that_a_backup_shares_are_neither_copied_nor_hold_up_other_garbage(void **state) {
+    enum { SHARED = 8 * MIB / LARGE_VALUE_BYTES };
+    const struct key_series later = {SHARED, SHARED + SHARED / 8, 1};
+    char path[2 * ROCKSDB_LEAF_PATH_BYTES];
+    char error[ROCKSDB_LEAF_TEXT_BYTES];
+    (void)state;
+    begin(8 * MIB);
+    filled_store_write(&store, (struct key_series){0, SHARED, 1}, LARGE_VALUE_BYTES);
+    (void)snprintf(path, sizeof(path), "%s/backup", store.folder.path);
+    assert_true(rocksdb_leaf_checkpoint(store.leaf, path, error));
+    filled_store_write(&store, (struct key_series){0, SHARED, 2}, FILLED_DELETED);
+    filled_store_write(&store, later, LARGE_VALUE_BYTES);
+    filled_store_compact(&store);
+    leave_free(8 * MIB);
+    assert_false(collect());
+    filled_store_write(&store, later, FILLED_DELETED);
+    assert_true(collect());
+    assert_in_range(rocksdb_leaf_file_bytes(store.leaf), 8 * MIB - LARGE_VALUE_BYTES, 8 * MIB + LARGE_VALUE_BYTES);
+    leave_free(256 * MIB);
+    assert_true(collect());
+    end();
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_start_needs_no_free_byte_and_flushes_do_not_wait_for_compactions),
@@ -194,6 +251,8 @@ int main(void) {
         cmocka_unit_test(compactions_go_on_after_one_has_found_no_space),
         cmocka_unit_test(a_collection_fits_in_the_reported_reserve),
         cmocka_unit_test(deleted_large_values_give_their_blocks_back),
+        cmocka_unit_test(a_collection_waits_until_its_output_fits_in_the_quota),
+        cmocka_unit_test(files_that_a_backup_shares_are_neither_copied_nor_hold_up_other_garbage),
     };
     has_namespace = enter_mount_namespace();
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,6 +1,7 @@
 /* Garbage is measured in bytes, and its space comes back (rocksdb/space/). */
 #include "filled_store.h"
 #include "rocksdb/space/collection.h"
+#include "rocksdb/space/rewrite.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -23,16 +24,9 @@ static void end(void) {
     folder_remove(&store.folder);
 }
 
-static void list_with_garbage(struct store_files *files) {
-    store_files_init(files, store.leaf, store.family);
-    garbage_set_files(&store.leaf->garbage, files);
-    (void)garbage_survey(store.leaf, store.family, (struct instant){UINT64_MAX});
-    (void)garbage_estimate(&store.leaf->garbage, files);
-}
-
 static uint64_t garbage_percent(void) {
     struct store_files files;
-    list_with_garbage(&files);
+    filled_store_survey(&store, &files);
     const uint64_t garbage = garbage_estimate(&store.leaf->garbage, &files);
     store_files_release(&files);
     return garbage * 100 / (rocksdb_leaf_file_bytes(store.leaf) + 1);
@@ -154,6 +148,59 @@ static void a_collection_runs_only_at_its_price(void **state) {
     assert_false(collection_plan_make(&files, (struct collection_terms){.price = 4}, &plan));
 }
 
+static void blob_files_are_collected_before_a_fifth_of_them_is_garbage(void **state) {
+    (void)state;
+    struct store_file items[] = {
+        {.id = {1, true}, .bytes = 100},
+        {.id = {2, true}, .bytes = 100, .garbage_bytes = 30},
+    };
+    const struct store_files files = {.items = items, .count = 2};
+    struct collection_plan plan;
+    assert_true(collection_plan_make(&files, (struct collection_terms){.price = 4}, &plan));
+    items[0].garbage_bytes = items[1].garbage_bytes = 15;
+    assert_false(collection_plan_make(&files, (struct collection_terms){.price = 4}, &plan));
+}
+
+static void a_wrong_estimate_does_not_make_a_collection_exceed_its_budget(void **state) {
+    struct store_files before;
+    struct store_files after;
+    uint64_t rewritten_bytes = 0;
+    (void)state;
+    begin(LEAF_OBJECTS, MIB / 4);
+    filled_store_write(&store, (struct key_series){0, 3 * MIB / LARGE, 1}, LARGE);
+    filled_store_flush(&store);
+    filled_store_survey(&store, &before);
+    for (size_t i = before.table_count; i < before.count; i++) {
+        garbage_note_emptied(&store.leaf->garbage, LEAF_OBJECTS, before.items[i].id);
+    }
+    (void)collection_run(store.leaf, LEAF_OBJECTS, (struct collection_terms){.price = 4});
+    store_files_init(&after, store.leaf, LEAF_OBJECTS);
+    for (size_t i = after.table_count; i < after.count; i++) {
+        rewritten_bytes += store_files_contain(&before, after.items[i].id) ? 0 : after.items[i].bytes;
+    }
+    assert_in_range(rewritten_bytes, MIB, 3 * MIB / 2);
+    store_files_release(&before);
+    store_files_release(&after);
+    end();
+}
+
+static void a_slow_rewrite_lets_flushes_through(void **state) {
+    struct store_files files;
+    (void)state;
+    begin(LEAF_OBJECTS, MIB);
+    filled_store_write(&store, (struct key_series){0, 1, 1}, LARGE);
+    filled_store_flush(&store);
+    store_files_init(&files, store.leaf, LEAF_OBJECTS);
+    struct rewrite rewrite = {.leaf = store.leaf, .family = LEAF_OBJECTS};
+    rewrite_key(&rewrite, VIEW("begins the batch"));
+    rewrite.batch_deadline = instant_now();
+    rewrite_blob_file(&rewrite, files.items[files.table_count].id);
+    assert_false(rewrite.is_locked);
+    assert_true(rewrite_finish(&rewrite));
+    store_files_release(&files);
+    end();
+}
+
 static void *collect_repeatedly(void *collections) {
     while (atomic_load((atomic_int *)collections) > 0) {
         (void)garbage_percent();
@@ -192,6 +239,9 @@ int main(void) {
         cmocka_unit_test(a_dropped_range_frees_its_space),
         cmocka_unit_test(only_blob_files_with_garbage_are_rewritten),
         cmocka_unit_test(a_collection_runs_only_at_its_price),
+        cmocka_unit_test(blob_files_are_collected_before_a_fifth_of_them_is_garbage),
+        cmocka_unit_test(a_wrong_estimate_does_not_make_a_collection_exceed_its_budget),
+        cmocka_unit_test(a_slow_rewrite_lets_flushes_through),
         cmocka_unit_test(a_rewrite_never_replaces_a_newer_value),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
