@@ -54,6 +54,9 @@ class Client:
     def live_bytes(self) -> int:
         return self.count * (NAME_BYTES + self.value_bytes)
 
+    def written_bytes(self) -> int:
+        return self.written_values * (NAME_BYTES + self.value_bytes)
+
     def name(self, index: int) -> bytes:
         return b"%02d:%012d:%04d" % (self.number, index, self.generations[index])
 

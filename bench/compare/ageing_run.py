@@ -48,6 +48,7 @@ class Sample(NamedTuple):
     open_files: int
     cpu_us: float
     written_bytes: int
+    client_bytes: int  # the names and values written since the load
     operations: int
     errors: collections.Counter[str]
 
@@ -66,6 +67,10 @@ class Result(NamedTuple):
 
 def show_progress(text: str) -> None:
     print(time.strftime("%H:%M:%S"), text, file=sys.stderr, flush=True)
+
+
+def show_figures(title: str, figures: dict[str, str]) -> None:
+    show_progress(f"{title}: " + "; ".join(f"{name} {value}" for name, value in figures.items()))
 
 
 def folder_bytes(folder: Path) -> int:
@@ -105,6 +110,7 @@ class Run:
                       resident_bytes=max(1024 * processes.proc_field(pid, "status", "VmRSS") for pid in pids),
                       open_files=max(len(os.listdir(f"/proc/{pid}/fd")) for pid in pids),
                       cpu_us=sum(self.cpu_us.values()), written_bytes=sum(self.written_bytes.values()),
+                      client_bytes=sum(client.written_bytes() for client in self.clients),
                       operations=sum(client.operations for client in self.clients),
                       errors=sum((client.errors for client in self.clients), collections.Counter[str]()))
 
@@ -131,8 +137,7 @@ class Run:
                 due += seconds / PERIODS / SAMPLES_PER_PERIOD
                 have_ended(tasks, due - time.monotonic())
                 samples.append(self.sample())
-            figures = "; ".join(f"{name} {value}" for name, value in cells(samples).items())
-            show_progress(f"{period + 1} of {PERIODS}: {figures}")
+            show_figures(f"{period + 1} of {PERIODS}", cells(samples))
             yield from samples[1:]
 
 
@@ -186,18 +191,21 @@ def summary(result: Result, reference: Result | None) -> dict[str, str]:
         return ", ".join(f"{count:,} `{code}`" for code, count in errors.most_common()) or "0"
 
     first, last = result.samples[0], result.samples[-1]
+    node_bytes = (last.written_bytes - first.written_bytes) / large_systems.SERVERS
     return {"Loading, s": f"{result.load_s:,.0f}", "Errors while loading": listed(first.errors),
             "Disk ÷ live after loading": f"{first.disk_bytes / first.live_bytes:.2f}",
             "Operations a second": f"{(last.operations - first.operations) / result.minutes / 60:,.0f}",
             "Share of the planned writes": f"{result.share_done:.0%}",
             **cells(result.samples, reference.samples if reference else None),
             "Errors": listed(last.errors - first.errors),
+            "Write amplification": f"{node_bytes / max(last.client_bytes, 1):.1f}",
             "Disk ÷ live at the end": f"{last.disk_bytes / last.live_bytes:.2f}",
             "Healthy at the end": "yes" if result.is_healthy else "no"}
 
 
 def tables(build: Path, size_gb: float, minutes: float, settings: list[str]) -> dict[str, page_tables.Table]:
     reference = measure(build, size_gb / 10, minutes / 10, settings)
+    show_figures("reference run", summary(reference, None))
     result = measure(build, size_gb, minutes, settings)
     periods = {f"{(number + 1) * minutes / PERIODS:.3g}{', node down' if number in OUTAGE else ''}":
                cells(result.period(number), reference.period(number)) for number in range(PERIODS)}
