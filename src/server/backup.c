@@ -25,6 +25,7 @@ struct backup {
     struct instant since;
     uint64_t checkpoint; /* the id of a staged one, or 0 */
     unsigned marks;
+    enum backup_place place;
     char path[PATH_SIZE];
     char partial[PATH_SIZE];
     char problem[PATH_SIZE + NODE_LEAF_TEXT_SIZE + 64]; /* an error line; empty: it was made */
@@ -77,20 +78,20 @@ static void fail(struct backup *backup, const char *what, const char *why) {
     (void)snprintf(backup->problem, sizeof(backup->problem), "ERR backup failed: %s: %s", what, why);
 }
 
-/* A copy to another disk takes long, and only one from a staged checkpoint can be cancelled. */
-static bool copy_database(const struct backup *backup, const char *path, char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
+/* Copying takes long, and only a copy from a staged checkpoint can be cancelled. */
+static bool copy_database(struct backup *backup, const char *path, char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
     struct rocksdb_leaf *leaf = node_leaf_engine(backup->loop->node->leaf);
-    const bool shares_disk = pinned_files_share_disk(leaf, backup->partial);
-    if (shares_disk && !pinned_files_admit(leaf, ret_error)) {
+    const bool is_staged = backup->checkpoint != 0;
+    backup->place = pinned_files_place(leaf, backup->partial);
+    if (!pinned_files_admit(leaf, backup->place, ret_error)) {
         return false;
     }
-    if (backup->checkpoint != 0) {
-        return staged_checkpoint_move(leaf, backup->checkpoint, path, ret_error);
+    if (backup->place == BACKUP_LINKED && !is_staged) {
+        return rocksdb_leaf_checkpoint(leaf, path, ret_error);
     }
-    const uint64_t id = backup->since.ns | 1;
-    return shares_disk
-               ? rocksdb_leaf_checkpoint(leaf, path, ret_error)
-               : staged_checkpoint_make(leaf, id, ret_error) && staged_checkpoint_move(leaf, id, path, ret_error);
+    const uint64_t id = is_staged ? backup->checkpoint : backup->since.ns | 1;
+    return (is_staged || staged_checkpoint_make(leaf, id, ret_error)) &&
+           staged_checkpoint_move(leaf, id, path, backup->place != BACKUP_ON_OTHER_DISK, ret_error);
 }
 
 static bool fill(struct backup *backup) {
@@ -181,6 +182,16 @@ static void answer_and_free(struct backup *backup) {
     heap_give(backup);
 }
 
+/* A finished backup may be all that is left of some data, so only its owner deletes it. */
+static void warn_of_growth(const struct backup *backup) {
+    const struct disk_space space = node_leaf_space(backup->loop->node->leaf);
+    const uint64_t room = disk_space_until(&space, SPACE_LOW);
+    if (backup->place == BACKUP_LINKED && space.data_bytes > room) {
+        log_event(CONFIG_LOG_WARNING, "backup-can-fill-disk", "path=\"%s\" bytes=%llu room=%llu", backup->path,
+                  (unsigned long long)space.data_bytes, (unsigned long long)room);
+    }
+}
+
 static void made(uv_work_t *work, int status) {
     struct backup *backup = work->data;
     unsigned long long ms = (loop_now(backup->loop).ns - backup->since.ns) / NS_PER_MS;
@@ -189,6 +200,7 @@ static void made(uv_work_t *work, int status) {
         log_event(CONFIG_LOG_ERROR, "backup-failed", "path=\"%s\" why=\"%s\"", backup->path, backup->problem);
     } else if (backup->path[0] != '\0') {
         log_event(CONFIG_LOG_INFO, "backup-made", "path=\"%s\" ms=%llu", backup->path, ms);
+        warn_of_growth(backup);
     }
     atomic_store(&backup->loop->node->is_backing_up, false);
     answer_and_free(backup);

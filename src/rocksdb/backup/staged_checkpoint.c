@@ -40,13 +40,22 @@ static uint64_t replaced_bytes(struct rocksdb_leaf *leaf) {
 }
 
 /* Returns whether there still is a checkpoint. */
-static bool keep_or_cancel(void *self) {
-    struct rocksdb_leaf *leaf = self;
-    if (leaf->staged.id != 0 && pinned_files_must_yield(leaf, replaced_bytes)) {
+static bool keep_unless(struct rocksdb_leaf *leaf, bool must_yield) {
+    if (must_yield) {
         leaf->staged.cancelled_id = leaf->staged.id;
         discard(leaf);
     }
-    return leaf->staged.id != 0;
+    return !must_yield;
+}
+
+static bool keep_or_cancel(void *self) {
+    struct rocksdb_leaf *leaf = self;
+    return leaf->staged.id != 0 && keep_unless(leaf, pinned_files_must_yield(leaf, replaced_bytes));
+}
+
+static bool keep_while_ample(void *self) {
+    struct rocksdb_leaf *leaf = self;
+    return keep_unless(leaf, rocksdb_leaf_space(leaf).level >= SPACE_LOW);
 }
 
 void staged_checkpoint_yield(struct rocksdb_leaf *leaf) {
@@ -56,10 +65,11 @@ void staged_checkpoint_yield(struct rocksdb_leaf *leaf) {
     }
 }
 
-bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path,
+bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path, bool is_on_data_disk,
                             char ret_error[ROCKSDB_LEAF_TEXT_BYTES]) {
     pthread_mutex_lock(&leaf->staged.mutex);
-    char *error = leaf->staged.id == id ? files_move_folder(path_of(leaf, "").text, path, keep_or_cancel, leaf) : NULL;
+    bool (*goes_on)(void *self) = is_on_data_disk ? keep_while_ample : keep_or_cancel;
+    char *error = leaf->staged.id == id ? files_move_folder(path_of(leaf, "").text, path, goes_on, leaf) : NULL;
     const bool is_moved = leaf->staged.id == id && error == NULL;
     if (leaf->staged.id == id) {
         discard(leaf);

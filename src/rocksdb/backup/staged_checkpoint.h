@@ -19,7 +19,7 @@ struct staged_checkpoint {
 
 /* Both block, and may be called from any thread. `id` is not 0, and `path` is a new folder. */
 bool staged_checkpoint_make(struct rocksdb_leaf *leaf, uint64_t id, char ret_error[ROCKSDB_LEAF_TEXT_BYTES]);
-bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path,
+bool staged_checkpoint_move(struct rocksdb_leaf *leaf, uint64_t id, const char *path, bool is_on_data_disk,
                             char ret_error[ROCKSDB_LEAF_TEXT_BYTES]);
 void staged_checkpoint_delete_if_idle(struct rocksdb_leaf *leaf);
 void staged_checkpoint_yield(struct rocksdb_leaf *leaf);

@@ -8,6 +8,7 @@
  *      full         it says that it has no room
  *      tight        it says that 1 GiB of its 10 GiB is free
  *      free N       it says that N KiB of its 10 GiB are free
+ *      free N mount ... and no link or rename leads into an unfinished backup, as if that were on another mount
  *      slow         fsync and fdatasync take 50 ms longer
  *      crawl        ... and half a second
  *
@@ -29,7 +30,7 @@ enum { SLOW_NS = 50 * 1000 * 1000, CRAWL_NS = 500 * 1000 * 1000 };
 
 #define REAL(name) ((__typeof__(&name))dlsym(RTLD_NEXT, #name))
 
-enum { STATE_BYTES = 16 };
+enum { STATE_BYTES = 32 };
 
 static void read_state(char state[STATE_BYTES]) {
     const char *path = getenv("FAILING_DISK");
@@ -119,6 +120,21 @@ ssize_t pwrite64(int file, const void *bytes, size_t size, off64_t offset) {
 
 ssize_t writev(int file, const struct iovec *parts, int count) {
     UNLESS_FULL(file, REAL(writev)(file, parts, count));
+}
+
+static bool crosses_mounts(const char *from, const char *to) {
+    char state[STATE_BYTES];
+    read_state(state);
+    errno = EXDEV;
+    return strstr(state, " mount") && strstr(to, ".partial-") && !strstr(from, ".partial-");
+}
+
+int link(const char *from, const char *to) {
+    return crosses_mounts(from, to) ? -1 : REAL(link)(from, to);
+}
+
+int rename(const char *from, const char *to) {
+    return crosses_mounts(from, to) ? -1 : REAL(rename)(from, to);
 }
 
 int statvfs(const char *path, struct statvfs *disk) {
