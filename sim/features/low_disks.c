@@ -5,24 +5,25 @@
 enum { LOW_MS_MAX = 2000, AMPLE_MS_MAX = 6000, SMALL_ROOM_BYTES_MAX = 8192 };
 
 static void make_room(struct low_disks *disks) {
-    if (disks->low != NULL) {
-        node_force_room(disks->low, UINT64_MAX);
+    for (uint32_t i = 0; disks->are_low && i < disks->cluster->options.node_count; i++) {
+        node_force_room(&disks->cluster->nodes[i], UINT64_MAX);
     }
-    disks->low = NULL;
+    disks->are_low = false;
 }
 
 static void toggle(struct world *world, struct world_event *event) {
     struct low_disks *disks = CONTAINER_OF(event, struct low_disks, next);
     struct cluster *cluster = disks->cluster;
-    if (disks->low != NULL) {
+    if (disks->are_low) {
         make_room(disks);
     } else {
-        disks->low = &cluster->nodes[rng_below(&disks->rng, cluster->options.node_count)];
-        disks->has_struck = true;
-        node_force_room(disks->low, rng_below(&disks->rng, 4) == 0 ? rng_below(&disks->rng, SMALL_ROOM_BYTES_MAX) : 0);
+        const uint64_t bytes = rng_below(&disks->rng, 4) == 0 ? rng_below(&disks->rng, SMALL_ROOM_BYTES_MAX) : 0;
+        for (uint32_t i = 0; i < cluster->options.node_count; i++) {
+            node_force_room(&cluster->nodes[i], rng_below(&disks->rng, 3) == 0 ? UINT64_MAX : bytes);
+        }
+        disks->are_low = disks->has_struck = true;
     }
-    world_schedule(world, event,
-                   rng_between(&disks->rng, 1, disks->low != NULL ? LOW_MS_MAX : AMPLE_MS_MAX) * NS_PER_MS);
+    world_schedule(world, event, rng_between(&disks->rng, 1, disks->are_low ? LOW_MS_MAX : AMPLE_MS_MAX) * NS_PER_MS);
 }
 
 bool low_disks_start(struct low_disks *disks, struct cluster *cluster, uint64_t seed) {

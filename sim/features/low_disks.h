@@ -9,7 +9,7 @@ struct low_disks {
     struct cluster *cluster; /* NULL unless it has started */
     struct rng rng;
     struct world_event next;
-    struct node *low; /* NULL while all disks have ample space */
+    bool are_low; /* about two in three, since a minority stops no copy */
     bool has_struck;
 };
 

@@ -2,6 +2,17 @@
 
 #include "base/numbers.h"
 
+/* The margin takes what a copy writes before it hears that the room is gone. */
+uint64_t copy_minority_room(const struct disk_space *space) {
+    enum { MARGIN_DIVISOR = 4 };
+    struct disk_space empty = *space;
+    empty.free_bytes = UINT64_MAX;
+    empty.level = SPACE_AMPLE;
+    const uint64_t clients_reserve = disk_space_until(&empty, SPACE_FULL) - disk_space_until(&empty, SPACE_LOW);
+    const uint64_t left = disk_space_until(space, SPACE_FULL);
+    return left - min_u64(left, clients_reserve / MARGIN_DIVISOR);
+}
+
 /* After the first blocks, a few are enough. */
 static void end_block(struct copy_sample *sample) {
     enum { FIRST_BLOCKS = 32, STRIDE = 16 };

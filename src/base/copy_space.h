@@ -5,11 +5,19 @@
  *     2. It slows down as the room shrinks, because the room is only known as it was a moment ago.
  *     3. It yields when no room is left: it is cancelled if it can be made again, and pauses otherwise.
  *
- * The last two rules protect clients even if the estimate was wrong, or two copies were admitted at once. */
+ * The last two rules protect clients even if the estimate was wrong, or two copies were admitted at once.
+ *
+ * Only a majority of each partition's replicas needs that room, because quorums hide the others from clients. A copy
+ * still fills no disk of the minority: it stops shortly before SPACE_FULL there. If such a disk is full already, it has
+ * nothing left to lose, and counts as unreachable. */
 #ifndef GRAMME_BASE_COPY_SPACE_H
 #define GRAMME_BASE_COPY_SPACE_H
 
 #include "base/compress.h"
+#include "base/disk_space.h"
+
+/* The room of a measured disk that belongs to the minority. */
+uint64_t copy_minority_room(const struct disk_space *space);
 
 /* About what the store adds to a row or a key. */
 enum { COPY_RECORD_BYTES = 24 };

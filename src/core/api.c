@@ -7,7 +7,7 @@
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
 #include "links/addresses.h"
-#include "links/copy_room.h"
+#include "links/member_space.h"
 #include "links/detection.h"
 #include "links/detector.h"
 #include "links/lane.h"
@@ -120,6 +120,8 @@ struct member_view core_member(const struct shard *shard, struct member_index me
                      (ring_is_local(ring, member) || ring_region_of(ring, member).value == region_serving(ring).value),
         .is_reachable = peer_is_alive(shard, member),
         .is_impaired = peer_is_impaired(shard, member),
+        .is_disk_full = member_space_level(shard, member) >= SPACE_FULL,
+        .is_disk_exhausted = member_space_level(shard, member) == SPACE_EXHAUSTED,
         .is_suspect = verdict == VERDICT_SUSPECT,
         .is_dead = verdict == VERDICT_DEAD,
         .is_entry_candidate = shard->entry_election->is_candidate[member.value],
@@ -128,7 +130,7 @@ struct member_view core_member(const struct shard *shard, struct member_index me
 }
 
 uint64_t core_copy_room(const struct shard *shard, struct member_index member) {
-    return copy_room_of(shard, member);
+    return member_space_copy_room(shard, member);
 }
 
 /* The first shard may have chosen a new member that this shard has not heard of yet. */

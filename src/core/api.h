@@ -299,6 +299,8 @@ struct member_view {
     bool is_nearby; /* it is present, and in this node's region or in the one that serves this node's reads */
     bool is_reachable;
     bool is_impaired;
+    bool is_disk_full;      /* it coordinates no write that grows */
+    bool is_disk_exhausted; /* it stores none as a replica either */
     bool is_suspect;
     bool is_dead;
     bool is_entry_candidate; /* it could become the entry node */
@@ -325,7 +327,7 @@ struct key_counts {
 struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
 /* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
- * disk, is unreachable or runs release 0.5.0. */
+ * disk, is unreachable, runs release 0.5.0, or belongs to a minority with full disks. */
 uint64_t core_copy_room(const struct shard *shard, struct member_index member);
 struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */

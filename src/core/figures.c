@@ -11,7 +11,7 @@
 #include "transactions/participant.h"
 #include "wire/text.h"
 #include "links/addresses.h"
-#include "links/copy_room.h"
+#include "links/member_space.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
@@ -115,12 +115,9 @@ static void describe_remote_members(const struct shard *shard, struct buffer *te
     text_append_line(text, VIEW("gramme_health_remote_members_missing"), missing);
 }
 
-/* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=...,version=...
- * heard_ms is -1 for never; protocol is that of the member's links; requests are those that it has under way, or 0 if
- * it does not report them; version is its release. */
 /* `share_ppm` is the part of all keys of which the member has a replica. */
 static void describe_room(const struct shard *shard, struct member_index member, struct buffer *text) {
-    const uint64_t room = copy_room_of(shard, member);
+    const uint64_t room = member_space_copy_room(shard, member);
     if (room == UINT64_MAX) {
         return;
     }
@@ -131,6 +128,9 @@ static void describe_room(const struct shard *shard, struct member_index member,
     text_append_number(text, UINT64_C(1000000) * ring_replica_owned_count(ring, member) / ring_partition_count(ring));
 }
 
+/* member0:id=...,address=...,state=alive,incarnation=...,since_ms=...,heard_ms=...,protocol=...,requests=...,version=...
+ * heard_ms is -1 for never; protocol is that of the member's links; requests are those that it has under way, or 0 if
+ * it does not report them; version is its release. */
 static void describe_members(struct shard *shard, struct buffer *text) {
     static const char *const states[] = {"alive", "suspect", "dead"};
     uint64_t now = shard_now(shard).ns;

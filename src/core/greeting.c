@@ -27,7 +27,7 @@
 #include "tracking/tracking.h"
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
-#include "links/copy_room.h"
+#include "links/member_space.h"
 #include "links/impairment.h"
 
 /* ---- HELLO ---- */
@@ -173,7 +173,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
         impairment_greet(shard, link);
-        copy_room_greet(shard, link);
+        member_space_greet(shard, link);
         cluster_tables_on_link_up(shard, link);
         council_link_up(shard);
         recovery_link_up(shard, link);

@@ -7,7 +7,7 @@
 #include "routing/read_batch.h"
 #include "routing/router.h"
 #include "core/steps.h"
-#include "links/copy_room.h"
+#include "links/member_space.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/notifications.h"
@@ -42,7 +42,7 @@
 #include "tracking/tracking.h"
 #include "transactions/revocation.h"
 #include "wire/catch_up_message.h"
-#include "wire/copy_room_message.h"
+#include "wire/space_message.h"
 #include "wire/eviction_message.h"
 #include "wire/fence_message.h"
 #include "wire/partition_message.h"
@@ -154,7 +154,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_USED] = {.of_one = cache_usage_on_message},
     [MESSAGE_DIAL] = {.of_one = lanes_on_dial},
     [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
-    [MESSAGE_COPY_ROOM] = {.of_one = copy_room_receive},
+    [MESSAGE_SPACE] = {.of_one = member_space_receive},
     [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
     [MESSAGE_VOTE] = {.of_one = leaders_on_vote},
     [MESSAGE_PUT] = {.of_one = replica_on_put},

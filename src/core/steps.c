@@ -15,7 +15,6 @@
 #include "core/health.h"
 #include "core/shard.h"
 #include "core/steps.h"
-#include "links/copy_room.h"
 #include "links/detection.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -105,7 +104,6 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     missed_writes_tick(shard);
     lanes_heartbeat(shard);
     impairment_tick(shard);
-    copy_room_tick(shard);
     member_space_tick(shard);
     load_beat(shard);
     hints_beat(shard);

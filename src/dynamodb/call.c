@@ -317,8 +317,12 @@ bool call_check_swap(struct api_call *call, const struct result *result) {
     return result->outcome != OUTCOME_UNCHANGED && api_check_result(call, result);
 }
 
+/* Where full disks refuse writes, a copy fails as those writes do, with an error that SDKs retry. */
 bool call_admit_copy(struct api_call *call, const struct table *table, const struct table *source) {
     const struct view problem = space_admit(call->tables, &call->task, table, source);
+    if (problem.size > 0 && space_refuses_clients(call->task.scheduler->core)) {
+        return api_fail(call, API_INTERNAL, FORMAT(call->arena, "the disk is full; nothing was written. %", problem));
+    }
     return problem.size == 0 || api_fail(call, API_LIMIT_EXCEEDED, problem);
 }
 

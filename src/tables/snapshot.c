@@ -205,7 +205,7 @@ enum outcome snapshot_discard(struct tables *tables, struct task *task, struct v
     if (table == NULL || table->snapshot_count > 0) {
         return OUTCOME_UNCHANGED;
     }
-    const bool lacks_space = task->lacks_space || space_find_low_member(task, table, &(struct member_index){0});
+    const bool lacks_space = space_is_lacking(task, table);
     const bool has_expired = backup_has_expired(table, core_plausible_wall(task->scheduler->core).ms);
     const bool has_failed =
         table_follows_loss(table) ? !table_is_complete(table) : lacks_space && yields_its_space(table);

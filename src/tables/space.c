@@ -4,6 +4,7 @@
 #include "items/text.h"
 #include "ring/regions.h"
 #include "tables/growth.h"
+#include "wire/space_message.h"
 
 /* ---- targets and their room ---- */
 
@@ -58,6 +59,16 @@ static uint64_t smallest_room(const struct shard *core) {
     return room;
 }
 
+bool space_refuses_clients(const struct shard *core) {
+    for (size_t i = 0; i < ring_member_count(core_cluster(core).ring); i++) {
+        const struct member_index member = {(uint16_t)i};
+        if (core_copy_room(core, member) == 0 && core_member(core, member).is_disk_full) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t space_room_of_key(const struct shard *core, struct view key) {
     return smallest_room_of_key(core, key, &(struct member_index){0});
 }
@@ -79,6 +90,25 @@ bool space_find_low_member(struct task *task, const struct table *table, struct 
         }
     }
     return false;
+}
+
+static bool all_members_report(const struct shard *core) {
+    for (size_t i = 0; i < ring_member_count(core_cluster(core).ring); i++) {
+        const struct member_view member = core_member(core, (struct member_index){(uint16_t)i});
+        if (member.is_reachable && member.protocol != 0 && member.protocol < PROTOCOL_WITH_SPACE) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A refused write alone proves little, because one full disk refuses some until another replica leads. It is enough
+ * while the snapshot's client still waits for an answer, and can try again. */
+bool space_is_lacking(struct task *task, const struct table *table) {
+    const struct shard *core = task->scheduler->core;
+    return space_find_low_member(task, table, &(struct member_index){0}) ||
+           (task->lacks_space &&
+            (table->origin.stage == SNAPSHOT_PLANNED || space_refuses_clients(core) || !all_members_report(core)));
 }
 
 bool space_take(struct task *task, struct view key, uint64_t bytes) {

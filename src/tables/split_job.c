@@ -52,6 +52,12 @@ static struct result read_state(struct task *task, struct view key, struct bucke
     return result;
 }
 
+/* An exhausted disk refuses what the other replicas have stored, so its member answers but never becomes equal. */
+static bool can_catch_up(const struct shard *core, struct member_index member) {
+    const struct member_view replica = core_member(core, member);
+    return replica.is_reachable && !replica.is_disk_exhausted;
+}
+
 static bool replicas_are_equal(struct task *task, struct view key, enum awaited_replicas awaited) {
     const struct ring *ring = core_cluster(task->scheduler->core).ring;
     struct member_index members[ALL_REPLICAS_MAX];
@@ -60,7 +66,7 @@ static bool replicas_are_equal(struct task *task, struct view key, enum awaited_
     size_t count = 0;
     for (uint32_t i = 0; i < member_count; i++) {
         if (ring_is_awaited(ring, members[i]) &&
-            (awaited == AWAIT_ALL || core_member(task->scheduler->core, members[i]).is_reachable)) {
+            (awaited == AWAIT_ALL || can_catch_up(task->scheduler->core, members[i]))) {
             copies[count++].operation =
                 (struct operation){.kind = OPERATION_INSPECT, .key = key, .target = ring_member(ring, members[i])->id};
         }

@@ -21,7 +21,7 @@
 #include "wire/key_delta.h"
 #include "wire/partition_message.h"
 #include "wire/cluster_version_message.h"
-#include "wire/copy_room_message.h"
+#include "wire/space_message.h"
 #include "wire/impaired_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
@@ -486,8 +486,8 @@ static void check_request(uint8_t kind, struct view body) {
         (void)message_decode_cluster_version(body, &(uint16_t){0});
         ENSURE(members_read_seek_suffix(body, &(uint16_t){0}) <= body.size);
         break;
-    case MESSAGE_COPY_ROOM:
-        (void)message_decode_copy_room(body);
+    case MESSAGE_SPACE:
+        (void)message_decode_space(body);
         break;
     case MESSAGE_IMPAIRED:
         (void)message_decode_impaired(body);

@@ -10,7 +10,7 @@
 #include "shared/shard_state.h"
 #include "transactions/drafts.h"
 #include "version/object_codec.h"
-#include "wire/copy_room_message.h"
+#include "wire/space_message.h"
 #include "wire/entry_message.h"
 #include "wire/exchange_message.h"
 #include "wire/fence_message.h"
@@ -163,7 +163,7 @@ static bool is_ignored(uint8_t kind) {
     case MESSAGE_REGION_REPORT:
     case MESSAGE_ENTRY_VOTE:
     case MESSAGE_MISSED:
-    case MESSAGE_COPY_ROOM:
+    case MESSAGE_SPACE:
         return true;
     default:
         return false;

@@ -24,7 +24,6 @@
 #ifndef GRAMME_CORE_LINKS_LANE_H
 #define GRAMME_CORE_LINKS_LANE_H
 
-#include "base/disk_space.h"
 #include "base/figure.h"
 #include "base/list.h"
 #include "links/clocks.h"
@@ -35,6 +34,7 @@
 #include "shared/origin.h"
 #include "wire/frame.h"
 #include "wire/message.h"
+#include "wire/space_message.h"
 
 enum {
     HEARTBEAT_MS = 100, /* a watched link (keepalive.h) is pinged when it was quiet for so long */
@@ -76,8 +76,7 @@ struct peer {
     uint64_t echo_ns;       /* the latest round trip */
     struct instant echoed;
     struct instant impaired_until; /* links/impairment.h; 0: it is not. This node has one too */
-    enum space_level space_level;  /* links/member_space.h */
-    uint32_t space_level_ticks;    /* since it was reported */
+    struct space_report space;     /* links/member_space.h */
     uint64_t bytes_received;
     bool has_wall_offset;
     int64_t wall_offset_ms; /* its civil clock minus ours, transit not taken off */
@@ -147,8 +146,7 @@ struct link {
     struct instant last_heard;
     struct instant last_sent;
     struct instant used_at; /* for more than pings, in either direction (keepalive.h) */
-    uint64_t room_sent;     /* these two are the latest reports of copy_room.h */
-    uint64_t room_received;
+    struct space_report space_sent;
     struct frame_reader reader;
     struct buffer output;
     size_t output_begin; /* at the last heartbeat: it moves when bytes of what is left there have gone */

@@ -1,36 +1,83 @@
 #include "links/member_space.h"
 
-/* The report that ends a level is sent only once, and may be lost with its connection. */
-enum { UNREPEATED_TICKS_MAX = 10 };
+#include "base/copy_space.h"
+#include "base/numbers.h"
+#include "ring/regions.h"
 
-static void include_in_greatest(struct shard *shard, enum space_level level) {
-    shard->load.peers_space_level = level > shard->load.peers_space_level ? level : shard->load.peers_space_level;
+/* ---- reports ---- */
+
+static struct space_report own_report(const struct shard *shard) {
+    const struct disk_space *disk = &shard->load.disk;
+    if (disk->total_bytes == 0) {
+        return (struct space_report){.level = disk->level};
+    }
+    /* An ample disk has at least one byte here, or its report would be that of no disk. */
+    const uint64_t minority_bytes = max_u64(copy_minority_room(disk), disk->level == SPACE_AMPLE ? 1 : 0);
+    return (struct space_report){disk->level, disk_space_until(disk, SPACE_LOW), minority_bytes};
 }
 
-void member_space_note(struct shard *shard, struct peer *peer, enum space_level level) {
-    peer->space_level = level;
-    peer->space_level_ticks = 0;
-    include_in_greatest(shard, level);
+static void send_report(struct shard *shard, struct link *link, struct space_report report) {
+    link_wake(shard, link);
+    message_encode_space(&link->output, report);
+    link->space_sent = report;
+}
+
+/* The measure is relative, so a disk with ample space is seldom reported. */
+static bool differ_notably(uint64_t a, uint64_t b) {
+    enum { CHANGE_DIVISOR = 32 };
+    return max_u64(a, b) - min_u64(a, b) > min_u64(a, b) / CHANGE_DIVISOR;
+}
+
+static bool is_outdated(struct space_report sent, struct space_report report) {
+    return sent.level != report.level || differ_notably(sent.room_bytes, report.room_bytes) ||
+           differ_notably(sent.minority_bytes, report.minority_bytes);
+}
+
+static void find_greatest_level(struct shard *shard) {
+    shard->load.peers_space_level = SPACE_AMPLE;
+    for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (!ring_is_present(shard->ring, peer->member)) {
+            peer->space = (struct space_report){0};
+        } else if (peer->space.level > shard->load.peers_space_level) {
+            shard->load.peers_space_level = peer->space.level;
+        }
+    }
+}
+
+void member_space_greet(struct shard *shard, struct link *link) {
+    if (link->version >= PROTOCOL_WITH_SPACE) {
+        send_report(shard, link, own_report(shard));
+    } else {
+        link->lane->peer->space = (struct space_report){0}; /* it may have been rolled back */
+    }
 }
 
 void member_space_tick(struct shard *shard) {
-    if (shard->load.peers_space_level == SPACE_AMPLE) {
-        return;
-    }
-    shard->load.peers_space_level = SPACE_AMPLE;
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        struct peer *peer = peer_of(shard, member);
-        if (peer->space_level != SPACE_AMPLE &&
-            (!ring_is_present(shard->ring, member) ||
-             (peer_is_alive(shard, member) && ++peer->space_level_ticks > UNREPEATED_TICKS_MAX))) {
-            peer->space_level = SPACE_AMPLE;
+    const struct space_report report = own_report(shard);
+    for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
+        const struct lane *lane = CONTAINER_OF(node, struct lane, all);
+        struct link *link = lane->link;
+        if (!lane->is_bulk && link != NULL && link->state == LINK_UP && link->version >= PROTOCOL_WITH_SPACE &&
+            is_outdated(link->space_sent, report) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+            send_report(shard, link, report);
         }
-        include_in_greatest(shard, peer->space_level);
+    }
+    if (shard->load.peers_space_level != SPACE_AMPLE) {
+        find_greatest_level(shard);
     }
 }
 
+void member_space_receive(struct shard *shard, const struct source *source, struct view body) {
+    if (source->lane != NULL) {
+        source->lane->peer->space = message_decode_space(body);
+        find_greatest_level(shard);
+    }
+}
+
+/* ---- levels ---- */
+
 enum space_level member_space_level(const struct shard *shard, struct member_index member) {
-    return member_index_equal(member, shard->self) ? shard->load.disk.level : shard->peers[member.value].space_level;
+    return member_index_equal(member, shard->self) ? shard->load.disk.level : shard->peers[member.value].space.level;
 }
 
 uint32_t member_space_count(const struct shard *shard, const struct member_index *members, size_t count,
@@ -40,4 +87,85 @@ uint32_t member_space_count(const struct shard *shard, const struct member_index
         reached += member_space_level(shard, members[i]) >= level ? 1 : 0;
     }
     return reached;
+}
+
+static bool majority_has_space(const struct shard *shard, struct partition partition,
+                               const struct member_index *replicas, uint32_t count) {
+    uint32_t with_space = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        with_space +=
+            peer_is_reachable(shard, replicas[i], partition) && member_space_level(shard, replicas[i]) < SPACE_FULL ? 1
+                                                                                                                    : 0;
+    }
+    return count == 0 || 2 * with_space > count;
+}
+
+/* Release 0.5.0 knows no levels, and its restores wait until every reachable replica has stored their writes. */
+bool member_space_others_suffice(const struct shard *shard, struct partition partition) {
+    const struct ring *ring = shard->ring;
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(ring); peer++) {
+        if (peer->version != 0 && peer->version < PROTOCOL_WITH_SPACE && peer_is_alive(shard, peer->member)) {
+            return false;
+        }
+    }
+    uint32_t other_count;
+    const struct member_index *others = ring_other_owners(ring, partition, &other_count);
+    return majority_has_space(shard, partition, ring_preference(ring, partition), ring_replica_count(ring)) &&
+           majority_has_space(shard, partition, others, other_count);
+}
+
+/* ---- the room for copies ---- */
+
+static struct space_report report_of(const struct shard *shard, struct member_index member) {
+    const struct space_report report =
+        member_index_equal(member, shard->self) ? own_report(shard) : shard->peers[member.value].space;
+    const bool has_disk = report.level != SPACE_AMPLE || report.minority_bytes != 0;
+    return has_disk ? report : (struct space_report){SPACE_AMPLE, UINT64_MAX, UINT64_MAX};
+}
+
+uint64_t member_space_room(const struct shard *shard, struct member_index member) {
+    return peer_is_alive(shard, member) ? report_of(shard, member).room_bytes : UINT64_MAX;
+}
+
+/* Whether all the member's partitions have a majority, in its region, of reachable replicas with more room. */
+static bool is_in_minority(const struct shard *shard, struct member_index member, uint64_t room_bytes) {
+    const struct ring *ring = shard->ring;
+    const struct region region = ring_region_of(ring, member);
+    bool is_short[LIMIT_MEMBERS] = {0};
+    uint32_t short_members = 0;
+    for (struct member_index other = {0}; other.value < (uint16_t)ring_member_count(ring); other.value++) {
+        is_short[other.value] = ring_is_present(ring, other) && ring_region_of(ring, other).value == region.value &&
+                                (!peer_is_alive(shard, other) || report_of(shard, other).room_bytes <= room_bytes);
+        short_members += is_short[other.value] ? 1 : 0;
+    }
+    for (uint32_t partition = 0; partition < ring_partition_count(ring); partition++) {
+        struct member_index replicas[ALL_REPLICAS_MAX];
+        const uint32_t count = ring_all_replicas(ring, (struct partition){(uint16_t)partition}, replicas);
+        uint32_t in_region = 0;
+        uint32_t short_replicas = 0;
+        bool has_member = false;
+        for (uint32_t i = 0; i < count; i++) {
+            in_region += ring_region_of(ring, replicas[i]).value == region.value ? 1 : 0;
+            short_replicas += is_short[replicas[i].value] ? 1 : 0;
+            has_member = has_member || member_index_equal(replicas[i], member);
+        }
+        if (has_member && 2 * short_replicas >= in_region) {
+            return false;
+        }
+        if (2 * short_members < in_region) {
+            break; /* they are too few for any partition */
+        }
+    }
+    return true;
+}
+
+uint64_t member_space_copy_room(const struct shard *shard, struct member_index member) {
+    const struct space_report report = report_of(shard, member);
+    if (member_space_room(shard, member) == UINT64_MAX) {
+        return UINT64_MAX;
+    }
+    if (!is_in_minority(shard, member, report.room_bytes)) {
+        return report.room_bytes;
+    }
+    return report.level >= SPACE_FULL ? UINT64_MAX : report.minority_bytes;
 }

@@ -1,6 +1,5 @@
 #include "members/rules.h"
 
-#include "links/copy_room.h"
 #include "links/member_space.h"
 #include "members/advance.h"
 #include "members/cluster_version.h"
@@ -106,7 +105,7 @@ static bool must_stay_within_zone(const struct shard *shard, const struct member
         const struct member_index member = ring_nth_by_id(ring, nth);
         in_zone += view_equal(view_of_string(ring_member(ring, member)->zone), view_of_string(join->member.zone));
         is_short = is_short || member_space_level(shard, member) > SPACE_AMPLE ||
-                   copy_room_of(shard, member) < shard->load.disk.data_bytes / GAIN_DIVISOR;
+                   member_space_room(shard, member) < shard->load.disk.data_bytes / GAIN_DIVISOR;
     }
     return is_short && in_zone > 0 && in_zone < ring_present_count(ring) &&
            cluster_version_has(shard, PROTOCOL_WITH_JOINS_WITHIN_ZONE);

@@ -2,6 +2,7 @@
  * durable as asked (replica/replica.h). */
 #include "base/mutant.h"
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "links/progress.h"
 #include "replica/batch_pins.h"
 #include "replica/delta_limit.h"
@@ -236,12 +237,15 @@ static bool answers_before_fsync(const struct shard *shard, const struct source 
            put_durability(shard, put) == DURABILITY_SYNC;
 }
 
-/* A committed intent holds up the epochs until it is stored, as a hint does. */
+/* A committed intent holds up the epochs until a majority has stored it, as a hint does until its replica has. An
+ * exhausted disk keeps its last reserve if the other replicas are enough. */
 static bool may_grow(struct shard *shard, const struct message_put *put, const struct keyspace *keyspace) {
     if ((put->flags & (PUT_REPAIR | PUT_HANDOFF)) != 0) {
         return repair_space_take(shard, put->key.size + put->object.size, (put->flags & PUT_HANDOFF) != 0);
     }
-    return keyspace_is_linearizable(keyspace) ? load_takes_handoff(shard) : load_takes_put(shard);
+    const bool is_needed = keyspace_is_linearizable(keyspace) && (shard->load.disk.level < SPACE_EXHAUSTED ||
+                                                                  !member_space_others_suffice(shard, put->partition));
+    return is_needed ? load_takes_handoff(shard) : load_takes_put(shard);
 }
 
 /* `is_admitted`: there is room for the group that it belongs to. */

@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import signal
 import struct
 import subprocess
@@ -182,8 +183,16 @@ def test_node_backups_give_up_the_files_that_they_pin():
         machine.add_keys()
         machine.leave_room(4 * MIB)
         beside_data = os.path.join(machine.node.cluster.folder, "copy")
-        assert "can grow to" in ask("GRAMME.BACKUP", beside_data) and not os.path.exists(beside_data)
+        assert "ERR" not in ask("GRAMME.BACKUP", beside_data + "-linked")
+        wait_until(lambda: "backup-can-fill-disk" in machine.node.log_text(), "a warning")
+        machine.disk_does(f"free {(machine.reserve + 4 * MIB) >> 10} mount")
+        assert "no hard links" in ask("GRAMME.BACKUP", beside_data)
+        machine.make_room()
+        machine.disk_does(f"free {AMPLE >> 10} mount")
+        assert "ERR" not in ask("GRAMME.BACKUP", beside_data + "-copied")
+        shutil.rmtree(beside_data + "-linked")
         machine.take_room()
+        assert "low on space" in ask("GRAMME.BACKUP", beside_data) and not os.path.exists(beside_data)
         assert gramme("backup", machine.address, "--to", machine.folder).returncode == 0
         machine.make_room()
         assert "ERR" not in snapshot("open") + ask("GRAMME.BACKUP", "STAGE", 7)
@@ -192,6 +201,23 @@ def test_node_backups_give_up_the_files_that_they_pin():
         wait_until(lambda: not staged.exists(), "the checkpoint is deleted")
         machine.make_room()
         assert "low on space" in ask("GRAMME.BACKUP", beside_data, "FROM", 7, 0)
+
+
+def test_one_full_disk_stops_no_restore_or_export():
+    with Folder() as folder, Cluster(3, start=False, dynamodb=True) as cluster:
+        machine = Machine(cluster, folder)
+        other = cluster.nodes[1]
+        machine.client.create("files", ["id"], {"id": "N"}, buckets=2)
+        machine.client.put_all("files", [item(id=i) for i in range(20)])
+        other.ask_all([("SET", i, i) for i in range(20)])
+        assert gramme("backup", "--cluster", machine.address, "--to", folder).returncode == 0
+        other.ask("DEL", 7)
+        machine.disk_does("full")
+        wait_until(lambda: other.ask("INFO", "members").count(b"copy_room") == 2, "the full disk no longer counts")
+        done = gramme("restore", folder, "--into", machine.address, "--replace")
+        assert done.returncode == 0 and other.ask("GET", 7) == b"7", done
+        done = gramme("export", folder, "--table", "files", machine.address)
+        assert "20 items of" in done.stdout and "warning" not in done.stdout, done
 
 
 if __name__ == "__main__":
