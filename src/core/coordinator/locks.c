@@ -92,14 +92,14 @@ static void lock(struct shard *shard, struct request *request, const struct copy
 
 static enum write_obstacle obstacle_of(const struct shard *shard, const struct request *request) {
     if (!participants_suffice_to_write(shard, request)) {
-        return OBSTACLE_QUORUM;
+        return WRITE_OBSTACLE_QUORUM;
     }
     if (cache_index_is_full(shard, request->operation.key) && !request_has(request, OPERATION_ALLOWS_OOM)) {
-        return OBSTACLE_BUDGET;
+        return WRITE_OBSTACLE_BUDGET;
     }
-    return participants_lack_space(shard, request) ? OBSTACLE_DISK
-           : shard->load.memory_is_short           ? OBSTACLE_MEMORY
-                                                   : OBSTACLE_NONE;
+    return participants_lack_space(shard, request) ? WRITE_OBSTACLE_DISK
+           : shard->load.memory_is_short           ? WRITE_OBSTACLE_MEMORY
+                                                   : WRITE_OBSTACLE_NONE;
 }
 
 void locks_grant(struct shard *shard, struct request *request, const struct copy *copy) {
@@ -139,7 +139,7 @@ void locks_grant(struct shard *shard, struct request *request, const struct copy
                             .judged_at_ms = request_is_linearizable(request) ? request_wall(shard, request).ms : 0,
                             .sole_holders = request->read.sole_holder,
                             .carries_floors = shard->floor.is_any,
-                            .context = view_of(&obstacle, obstacle != OBSTACLE_NONE ? 1 : 0),
+                            .context = view_of(&obstacle, obstacle != WRITE_OBSTACLE_NONE ? 1 : 0),
                             .object = arena_copy(&shard->scratch, blob_view(&request->reply.object))};
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     origin_answer(shard, &origin, &result);

@@ -12,11 +12,11 @@
     "evicted; nothing was done. Delete keys, or change either setting"
 
 enum write_obstacle {
-    OBSTACLE_NONE,
-    OBSTACLE_MEMORY, /* this and the next stop only writes that make the key larger */
-    OBSTACLE_DISK,
-    OBSTACLE_QUORUM,
-    OBSTACLE_BUDGET, /* `maxmemory`; it stops only writes that make the key larger */
+    WRITE_OBSTACLE_NONE,
+    WRITE_OBSTACLE_MEMORY, /* this and the next stop only writes that make the key larger */
+    WRITE_OBSTACLE_DISK,
+    WRITE_OBSTACLE_QUORUM,
+    WRITE_OBSTACLE_BUDGET, /* `maxmemory`; it stops only writes that make the key larger */
 };
 
 #endif

@@ -176,9 +176,9 @@ void transaction_commit_release(struct shard *shard, struct transaction *transac
 /* A transaction on linearizable keys runs at the latest time of their leaders, whatever this node's clock says. */
 void transaction_commit_note_lock(struct transaction_key *key, const struct held_message *held,
                                   const struct result *result) {
-    uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : OBSTACLE_NONE;
+    uint8_t obstacle = result->context.size == 1 ? result->context.data[0] : WRITE_OBSTACLE_NONE;
     key->commit = (struct key_commit){
-        .obstacle = obstacle <= OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : OBSTACLE_NONE,
+        .obstacle = obstacle <= WRITE_OBSTACLE_BUDGET ? (enum write_obstacle)obstacle : WRITE_OBSTACLE_NONE,
         .locked_at = held->stamp.time,
         .judged_at = {result->judged_at_ms},
     };
@@ -226,7 +226,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
                              size_t changed_bytes) {
     struct transaction_commit *commit = &transaction->commit;
     abandon_record(shard, commit);
-    commit->obstacle = OBSTACLE_NONE;
+    commit->obstacle = WRITE_OBSTACLE_NONE;
     commit->is_too_large = false;
     commit->batch = NULL;
     const struct changed_keys changed = survey_changes(transaction, changed_bytes);
@@ -252,7 +252,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
 static void note_obstacle(struct shard *shard, const struct transaction_key *key, const struct object *before,
                           const struct object *after) {
     enum write_obstacle obstacle = key->commit.obstacle;
-    if (obstacle == OBSTACLE_QUORUM || (obstacle != OBSTACLE_NONE && commit_grows(shard, before, after))) {
+    if (obstacle == WRITE_OBSTACLE_QUORUM || (obstacle != WRITE_OBSTACLE_NONE && commit_grows(shard, before, after))) {
         key->transaction->commit.obstacle = obstacle;
     }
 }
@@ -369,15 +369,15 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     enum redo_obstacle obstacle = commit->redo != NULL ? redo_obstacle(shard, commit->redo) : REDO_NO_OBSTACLE;
     if (commit->is_too_large) {
         refuse_large_slot(shard, transaction);
-    } else if (commit->obstacle == OBSTACLE_DISK || commit->obstacle == OBSTACLE_MEMORY) {
+    } else if (commit->obstacle == WRITE_OBSTACLE_DISK || commit->obstacle == WRITE_OBSTACLE_MEMORY) {
         refuse(shard, transaction, OUTCOME_REFUSED,
-               commit->obstacle == OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
-    } else if (commit->obstacle == OBSTACLE_BUDGET) {
+               commit->obstacle == WRITE_OBSTACLE_DISK ? DISK_FULL_DETAIL : MEMORY_SHORT_DETAIL);
+    } else if (commit->obstacle == WRITE_OBSTACLE_BUDGET) {
         refuse(shard, transaction, OUTCOME_REFUSED, BUDGET_FULL_DETAIL);
     } else if (obstacle == REDO_BACKLOG) {
         refuse(shard, transaction, OUTCOME_REFUSED,
                "BUSY too many earlier transactions are waiting for their replicas; nothing was written. Retry shortly");
-    } else if (commit->obstacle == OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
+    } else if (commit->obstacle == WRITE_OBSTACLE_QUORUM || obstacle != REDO_NO_OBSTACLE ||
                flush_was_under_way(shard, transaction->flush_words) ||
                (!transaction->is_linearizable && may_have_lost_locks(shard, transaction))) {
         transaction->must_restart = true;
