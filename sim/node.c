@@ -517,6 +517,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .promise = buffer_view(&birth->promise),
         .tables = birth->tables,
         .table_promises = birth->table_promises,
+        .incidents = buffer_view(&birth->incidents),
         .data_loss = buffer_view(&birth->data_loss),
         .exclusion = buffer_view(&birth->exclusion),
         .self = start->self,

@@ -70,12 +70,11 @@ static void forget(struct player *player, struct node *node) {
     buffer_release(&keys);
 }
 
-static void damage(struct player *player, struct node *node) {
+static void damage_family(struct node *node, enum leaf_family family) {
     struct buffer keys = {0};
-    (void)player;
-    memory_leaf_each(node->leaf, LEAF_OBJECTS, list_record, &keys);
+    memory_leaf_each(node->leaf, family, list_record, &keys);
     for (struct reader reader = reader_of(buffer_view(&keys)); reader_left(&reader) > 0;) {
-        memory_leaf_corrupt(node->leaf, LEAF_OBJECTS, read_sized(&reader), 0);
+        memory_leaf_corrupt(node->leaf, family, read_sized(&reader), 0);
     }
     buffer_release(&keys);
 }
@@ -90,6 +89,16 @@ static struct partition take_partition_of_table(struct player *player, struct vi
     }
     const struct slot slot = {(uint16_t)((id + play_take_number(player, line)) % SLOT_COUNT)};
     return partition_of_slot(slot, ring_partition_count(player->cluster.ring));
+}
+
+static void damage(struct player *player, struct node *node) {
+    (void)player;
+    damage_family(node, LEAF_OBJECTS);
+}
+
+static void damage_hints(struct player *player, struct node *node) {
+    (void)player;
+    damage_family(node, LEAF_HINTS);
 }
 
 static void lose_partition(struct player *player, struct view *line) {
@@ -257,6 +266,7 @@ const struct verb play_fault_verbs[] = {
     {"wipe", .on_node = wipe},
     {"forget", .on_node = forget},
     {"damage", .on_node = damage},
+    {"damage-hints", .on_node = damage_hints},
     {"lose-partition", .run = lose_partition},
     {"pause", .on_node = pause_node},
     {"resume", .on_node = resume_node},

@@ -23,6 +23,7 @@
 #include "replica/due.h"
 #include "replica/label.h"
 #include "replica/replica_answers.h"
+#include "shared/incidents.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
 #include "wire/moving_message.h"
@@ -118,7 +119,7 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
     return NULL;
 }
 
-static const char *hello_refusal(const struct shard *shard, const struct message_hello *hello,
+static const char *hello_refusal(struct shard *shard, const struct message_hello *hello,
                                  struct member_index *ret_member) {
     const char *refusal = stranger_refusal(shard, hello, ret_member);
     if (refusal != NULL) {
@@ -126,6 +127,7 @@ static const char *hello_refusal(const struct shard *shard, const struct message
     }
     if (hello->keyspaces_version == 0 && shard->options.keyspaces->version == 0 &&
         !digest_equal(hello->keyspaces, keyspace_table_digest(shard->options.keyspaces))) {
+        incidents_note(shard); /* the peer may be serving alone, with W=1 */
         return "keyspace tables differ: every node needs the same keyspaces in its configuration; use GRAMME.KEYSPACE "
                "to change them on all nodes";
     }

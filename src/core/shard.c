@@ -44,6 +44,7 @@
 #include "expiry/expiry_queue.h"
 #include "replica/redo_log.h"
 #include "replica/staging.h"
+#include "shared/incidents.h"
 #include "transactions/participant.h"
 #include "transactions/redo.h"
 #include "transactions/revocation.h"
@@ -326,6 +327,7 @@ static void requests_init(struct shard *shard) {
 }
 
 static void stored_data_init(struct shard *shard) {
+    incidents_init(shard);
     heads_init(shard);
     cleanup_init(shard);
     tree_nodes_init(shard);

@@ -60,17 +60,21 @@ void upkeep_merge_registers(struct orset *set, const struct registers *registers
     }
 }
 
-static void record_expired(struct orset *set, struct wall_time cutoff) {
-    const struct registers found = {
-        .greatest = hybrid_time_of_wall(cutoff), .expired = orset_seen_anywhere(set), .expired_before = cutoff};
+static void record_expired(struct orset *set, struct dot_set dots, struct wall_time cutoff) {
+    const struct registers found = {.greatest = hybrid_time_of_wall(cutoff), .expired = dots, .expired_before = cutoff};
     upkeep_merge_registers(set, &found);
 }
 
 void orset_drop_expired(struct orset *set, struct wall_time cutoff) {
     ENSURE(cutoff.ms <= set->hidden_before.ms);
     if (cutoff.ms != 0) {
-        record_expired(set, cutoff);
+        record_expired(set, orset_seen_anywhere(set), cutoff);
     }
+}
+
+void orset_drop_applied_expired(struct orset *set, struct wall_time cutoff) {
+    ENSURE(cutoff.ms != 0 && cutoff.ms <= set->hidden_before.ms);
+    record_expired(set, set->header.state.context, cutoff);
 }
 
 static void pass_deadlines(struct orset *set, struct wall_time now) {
@@ -90,7 +94,7 @@ static void expire_by_single_ttl(struct orset *set, struct wall_time now) {
     }
     bool has_expired = has_cells(set) && set->header.born_min.ms < cutoff.ms;
     if (has_expired || registers->expired_before.ms < cutoff.ms) {
-        record_expired(set, cutoff);
+        record_expired(set, orset_seen_anywhere(set), cutoff);
     }
 }
 

@@ -18,6 +18,8 @@ bool orset_prepare(struct orset *set, struct wall_time now);
 /* Makes the expiry of the versions born before `cutoff` final on all replicas, and lets orset_tidy() free them. Every
  * replica must have hidden them both before and after two garbage-collection epochs, or a renewal may be on its way. */
 void orset_drop_expired(struct orset *set, struct wall_time cutoff);
+/* Like orset_drop_expired(), but spares the versions that this replica has only heard of. */
+void orset_drop_applied_expired(struct orset *set, struct wall_time cutoff);
 
 /* Whether orset_tidy() has work. */
 bool orset_header_is_untidy(const struct orset_header *header, struct hybrid_time floor);

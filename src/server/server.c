@@ -426,6 +426,7 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->exclusion = buffer_view(&birth->exclusion);
     options->horizon = birth->horizon;
     options->horizon_lists = buffer_view(&birth->horizon_lists);
+    options->incidents = buffer_view(&birth->incidents);
     options->data_loss = buffer_view(&birth->data_loss);
     options->cluster_version = (uint16_t)birth->cluster_version;
 }

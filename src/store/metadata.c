@@ -195,6 +195,8 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         survey->is_damaged = survey->is_damaged || !lineage_decode(record, &survey->birth.lineage);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("hrzns"))) {
         write_sized(&survey->birth.horizon_lists, record);
+    } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("quiet"))) {
+        write_sized(&survey->birth.incidents, record);
     } else if (key.size == METADATA_SHARD_KEY_BYTES) {
         survey_number(survey, key, record);
     } else {
@@ -378,6 +380,9 @@ static bool redo_visit(void *self, struct view leaf_key, struct view sealed) {
         write_sized(&survey->birth.redo_records, piece);
     } else {
         leaf_batch_delete(&survey->changes, LEAF_HINTS, leaf_key);
+        uint8_t quiet_key[METADATA_SHARD_KEY_BYTES];
+        put_sealed(&survey->changes, metadata_shard_key(quiet_key, "quiet", 0), VIEW(""));
+        write_sized(&survey->birth.incidents, VIEW(""));
     }
     return true;
 }
@@ -505,6 +510,7 @@ void store_birth_release(struct store_birth *birth) {
     }
     buffer_release(&birth->data_loss);
     buffer_release(&birth->horizon_lists);
+    buffer_release(&birth->incidents);
     buffer_release(&birth->exclusion);
     buffer_release(&birth->redo_records);
 }

@@ -10,6 +10,7 @@
  *      "floor" | shard     the greater ones of single databases (version/floors.h)
  *      "evict" | shard     the greatest eviction horizon; "hrzns" | shard has their list (replica/horizons.h)
  *      "peers" | shard     what other members told of their stores (members/witness.h)
+ *      "quiet" | shard     when the shard's last incident ended (shared/incidents.h)
  *      "doubt" | shard     present while the shard may lack data (ring/doubt.h)
  *      "cause" | shard     beside a doubt of all data: its enum refill_cause, one byte. Without it the cause is damage
  *      "data loss"         the latest loss of all replicas, and the latest that was acknowledged (members/data_loss.h)

@@ -478,6 +478,13 @@ static enum storage_status remember_membership(void *self, enum storage_membersh
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);
 }
 
+static void remember_incidents(void *self, struct view record) {
+    struct store *store = self;
+    if (stores_metadata(store)) {
+        put_for_shard(store, "quiet", record, DURABILITY_SYNC);
+    }
+}
+
 static enum storage_status remember_witness(void *self, struct view list) {
     struct store *store = self;
     if (!stores_metadata(store)) {
@@ -624,6 +631,7 @@ struct storage store_storage(struct store *store) {
         .remember_cluster_version = remember_cluster_version,
         .remember_flush = remember_flush,
         .remember_keyspaces = remember_keyspaces,
+        .remember_incidents = remember_incidents,
         .remember_membership = remember_membership,
         .remember_witness = remember_witness,
         .remember_clock = remember_clock,

@@ -84,6 +84,7 @@ struct store_birth {
     struct keyspace_table keyspaces;   /* the latest that any shard remembered; version 0: none */
     struct floors flush_floor;         /* the greatest of each that any shard remembered (members/flush.h) */
     struct hybrid_time horizon;        /* the greatest eviction horizon of any shard (replica/horizons.h) */
+    struct buffer incidents;           /* sized records (shared/incidents.h); an empty one is a loss; owned */
     struct buffer horizon_lists;       /* the horizons by keyspace, as a sized list for each shard; owned */
     uint64_t fence_floor;              /* greatest fence that any shard remembered; 0: none */
     bool is_new;                       /* nothing was ever stored here */

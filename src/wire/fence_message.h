@@ -15,8 +15,9 @@ enum fence_message_kind {
     MESSAGE_CONFIRM = 43,   /* fence `number` has passed since: is it so still, or do you hold nothing? */
     MESSAGE_CONFIRMED = 44, /* of those, the ones of which that is so */
     MESSAGE_REAP = 45,      /* all owners confirmed these: let them go */
-    /* For repair/expired_values.h. A key's `what` is its expiry time and the hash of its TTLs, or the vote. `number` is
-     * the ring's version, and `ground` the hash of a term. */
+    /* For repair/expired_values.h. A key's `what` is its expiry time and the hash of its TTLs, or the vote and the
+     * stamp of another TTL. `number` is the ring's version. `ground` is the hash of a term in ASK, and otherwise the
+     * end of the last incident. */
     MESSAGE_EXPIRED_ASK = 211,
     MESSAGE_EXPIRED_VOTES = 212,
     MESSAGE_EXPIRED_FREE = 213,

@@ -208,7 +208,7 @@ bool message_decode_put_answer(struct view body, struct message_put_answer *ret_
     message.kept = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || informed > 1 ||
         (status != ANSWER_STORED && status != ANSWER_COUNTED && status != ANSWER_SAME && status != ANSWER_REFUSED &&
-         status != ANSWER_FAILED && status != ANSWER_OTHER)) {
+         status != ANSWER_FAILED && status != ANSWER_OTHER && status != ANSWER_DEFERRED)) {
         return false;
     }
     message.status = (enum answer_status)status;

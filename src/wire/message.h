@@ -137,7 +137,8 @@ enum answer_status {
     /* PUT of a change: what is here is not what was changed; send the whole object. PUT of a large collection's header:
      * this replica is fetching what it lacks; ask again. */
     ANSWER_OTHER = 7,
-    ANSWER_COUNTED = 8, /* PUT_TO_SENDER: stored, and the sender needs no RESULT after LEASE_RETURNED */
+    ANSWER_COUNTED = 8,  /* PUT_TO_SENDER: stored, and the sender needs no RESULT after LEASE_RETURNED */
+    ANSWER_DEFERRED = 9, /* PUT of a hint, from protocol 13 on: see replica/deferred_hints.h */
 };
 
 struct message_put_answer {

@@ -42,7 +42,7 @@ const tests = {
     },
     'each obstacle to freeing space is named'() {
         assert.deepEqual(spaceObstacles(clusterOf(3)), []);
-        const figures = {gramme_purge_blocked_by_change: 1, gramme_expired_kept_reason: 6, gramme_storage_snapshots: 1};
+        const figures = {gramme_purge_blocked_by_change: 1, gramme_expired_kept_reason: 9, gramme_storage_snapshots: 1};
         assert.match(spaceObstacles({...clusterOf(3, [2]), figures}).join(' '),
             /10.0.0.3:7001 is back .* membership change .* another region .* snapshot/);
     },

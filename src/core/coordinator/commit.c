@@ -21,6 +21,7 @@
 #include "replica/missed_writes.h"
 #include "replica/trees.h"
 #include "replica/unsynced_batches.h"
+#include "shared/renewals.h"
 
 static struct view encode(struct shard *shard, const struct object *object) {
     buffer_clear(&shard->encoded);
@@ -304,12 +305,10 @@ static bool skips_hints(const struct shard *shard, const struct request *request
 
 /* A fallback that fails at once is reached by this loop too, and is replaced in turn. */
 static void send_hints(struct shard *shard, struct request *request, struct view object) {
-    if (skips_hints(shard, request)) {
-        return;
-    }
     for (uint32_t i = 0; i < request->quorum.count; i++) {
-        struct participant *fallback =
-            needs_fallback(&request->quorum.participants[i]) ? participants_add_fallback(shard, request, i) : NULL;
+        struct participant *fallback = needs_fallback(&request->quorum.participants[i]) && !skips_hints(shard, request)
+                                           ? participants_add_fallback(shard, request, i)
+                                           : NULL;
         if (fallback != NULL) {
             send_put(shard, request, fallback, object, NULL, SEND_NOW);
         }
@@ -408,6 +407,16 @@ static struct payload pieces_payload(struct shard *shard, struct request *reques
     return (struct payload){.kind = PAYLOAD_PIECES};
 }
 
+/* The request may have found the collection alive at any time since it began. */
+static void note_renewal(const struct shard *shard, struct request *request, const struct copy *copy,
+                         const struct draft *draft) {
+    if (draft->object.collection != NULL && request->write.renewal_deadline.ms == 0) {
+        const uint64_t age_ms = (shard_now(shard).ns - request->begun.ns) / NS_PER_MS + request->write.task_ms + 1;
+        const struct wall_time begun = {max_u64(shard_wall(shard).ms, age_ms) - age_ms};
+        request->write.renewal_deadline = renewal_deadline(&copy->object, &draft->object, begun);
+    }
+}
+
 static struct payload choose_payload(struct shard *shard, struct request *request, const struct copy *copy,
                                      struct draft *draft, const struct effect *effect) {
     struct payload payload = {.kind = PAYLOAD_WHOLE};
@@ -420,7 +429,11 @@ static struct payload choose_payload(struct shard *shard, struct request *reques
     if (request_has(request, OPERATION_GIVES_WAY)) {
         raise_above(&copy->object, &draft->object, sent);
     }
-    return draft->object.collection != NULL ? pieces_payload(shard, request, draft) : payload;
+    if (draft->object.collection == NULL) {
+        return payload;
+    }
+    note_renewal(shard, request, copy, draft);
+    return pieces_payload(shard, request, draft);
 }
 
 /* `stored` is the encoded object in this node's store. */
@@ -523,6 +536,7 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
     }
     const struct element_write *elements = copy_elements(shard, effect);
     if (request->write.mode == WRITE_OPTIMISTIC) {
+        note_renewal(shard, request, copy, draft);
         optimistic_propose(shard, request, copy, draft, elements);
         return;
     }
@@ -607,6 +621,10 @@ void commit_advance(struct shard *shard, struct request *request) {
         limit_wait_for_replicas(shard, request);
         break;
     case QUORUM_SUCCEEDED:
+        if (request->write.renewal_deadline.ms != 0 && shard_wall(shard).ms >= request->write.renewal_deadline.ms) {
+            request_fail(shard, request);
+            break;
+        }
         shard->coordinator->puts++;
         request_succeed(shard, request);
         break;

@@ -831,6 +831,7 @@ static enum take_outcome take_answer(struct shard *shard, struct request *reques
         }
         break;
     case ANSWER_COUNTED:
+    case ANSWER_DEFERRED:
     case ANSWER_STORED:
     case ANSWER_REFUSED:
     case ANSWER_FAILED:

@@ -134,7 +134,8 @@ struct request_write {
     struct blob proposal;     /* the encoded delta of an optimistic write */
     struct blob removed_item; /* a list item whose lease ends when the write succeeds */
     struct write_receipts receipts;
-    bool has_no_op; /* no_ops.h */
+    struct wall_time renewal_deadline; /* shared/renewals.h */
+    bool has_no_op;                    /* no_ops.h */
 };
 
 struct request_lock {

@@ -97,7 +97,7 @@ void everyone_ask(struct shard *shard, enum question question, struct hybrid_tim
     everyone->time = time;
     everyone->missing = lanes_awaited_members(shard);
     memset(everyone->has_answered, 0, sizeof(*everyone->has_answered) * shard_member_capacity(shard));
-    for (uint16_t index = 0; index < members; index++) {
+    for (uint16_t index = 0; index < (uint16_t)members; index++) {
         struct member_index member = {index};
         bool is_other = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member);
         struct buffer *output = is_other ? lane_first_output(shard, member) : NULL;
@@ -116,6 +116,8 @@ static void all_answered(struct shard *shard) {
     struct everyone *everyone = shard->everyone;
     if (shard_now(shard).ns >= everyone->ends.ns) {
         on_deadline(shard, &everyone->deadline);
+    } else if (everyone->asking == QUESTION_AWAIT_KEYSPACES) {
+        keyspaces_on_awaited(shard);
     } else if (keyspace_switch_is_running(shard)) {
         keyspace_switch_all_answered(shard, everyone->time.value == 0);
     } else if (everyone->asking == QUESTION_KEYSPACES || everyone->asking == QUESTION_CLUSTER_VERSION) {
@@ -144,6 +146,8 @@ static void member_answered(struct shard *shard, struct member_index member, con
 static void act(struct shard *shard, const struct message_question *message, uint64_t id) {
     if (message->question == QUESTION_KEYSPACES) {
         keyspaces_asked(shard, id, message->payload);
+    } else if (message->question == QUESTION_AWAIT_KEYSPACES) {
+        keyspaces_await(shard, id, message->time.value);
     } else if (message->question == QUESTION_CLUSTER_VERSION) {
         cluster_version_on_question(shard, id, message->time.value);
     } else if (message->question >= QUESTION_SWITCH_DRAINED) {

@@ -15,23 +15,22 @@ const char *keyspace_switch_problem(const struct shard *shard) {
                  "done. Retry when that has finished";
 }
 
-static void ask(struct shard *shard, enum question question, struct buffer *payload) {
+static void begin_asking(struct shard *shard) {
     shard->keyspace_switch->is_asking = true;
     everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
-    everyone_ask(shard, question, (struct hybrid_time){0}, buffer_view(payload));
-    buffer_release(payload);
 }
 
 static void publish(struct shard *shard, const struct keyspace_table *table) {
-    struct buffer payload = {0};
-    keyspace_table_encode(&payload, table);
-    ask(shard, QUESTION_KEYSPACES, &payload);
+    begin_asking(shard);
+    keyspaces_publish(shard, table);
 }
 
 static void ask_about_version(struct shard *shard, enum question question) {
     struct buffer payload = {0};
     write_varint(&payload, shard->keyspace_switch->final_table->version);
-    ask(shard, question, &payload);
+    begin_asking(shard);
+    everyone_ask(shard, question, (struct hybrid_time){0}, buffer_view(&payload));
+    buffer_release(&payload);
 }
 
 static void begin(struct shard *shard, enum switch_step step, const struct keyspace_table *final_table,

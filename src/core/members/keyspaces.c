@@ -1,7 +1,10 @@
 #include "members/keyspaces.h"
 
+#include "links/lane.h"
 #include "members/keyspace_switch.h"
+#include "shared/incidents.h"
 #include "shared/shard_state.h"
+#include "wire/fence_message.h"
 
 static write_handler on_durable;
 
@@ -108,6 +111,56 @@ void keyspaces_asked(struct shard *shard, uint64_t id, struct view bytes) {
     }
 }
 
+/* ---- publishing ---- */
+
+static void send_table(struct shard *shard, const struct keyspace_table *table) {
+    struct buffer bytes = {0};
+    keyspace_table_encode(&bytes, table);
+    everyone_ask(shard, QUESTION_KEYSPACES, (struct hybrid_time){0}, buffer_view(&bytes));
+    buffer_release(&bytes);
+}
+
+/* While a member runs release 0.5.0, the others have an open incident anyway. */
+static bool all_can_await(const struct shard *shard) {
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (ring_is_awaited(shard->ring, member) && !member_index_equal(member, shard->self) &&
+            shard->peers[member.value].version < PROTOCOL_WITH_FREED_VALUES) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A member that alone had got a table with W=1 could acknowledge writes that the others believe impossible. */
+void keyspaces_publish(struct shard *shard, const struct keyspace_table *table) {
+    struct keyspaces *keyspaces = shard->keyspaces;
+    if (!incidents_concern_keyspaces(table) || !all_can_await(shard)) {
+        send_table(shard, table);
+        return;
+    }
+    if (keyspaces->next == NULL) {
+        keyspaces->next = ARENA_ARRAY(&shard->permanent, struct keyspace_table, 1);
+    }
+    *keyspaces->next = *table;
+    everyone_ask(shard, QUESTION_AWAIT_KEYSPACES, (struct hybrid_time){table->version}, (struct view){0});
+}
+
+static void on_await_durable(struct shard *shard, uint64_t id, bool is_durable) {
+    if (is_durable) {
+        everyone_answer(shard, QUESTION_AWAIT_KEYSPACES, id, (struct hybrid_time){0});
+    }
+}
+
+void keyspaces_await(struct shard *shard, uint64_t id, uint64_t version) {
+    incidents_await_keyspaces(shard, version);
+    write_barrier(shard, DURABILITY_SYNC, on_await_durable, id);
+}
+
+void keyspaces_on_awaited(struct shard *shard) {
+    everyone_renew(shard, instant_after_ms(shard_now(shard), shard->options.deadline_ms));
+    send_table(shard, shard->keyspaces->next);
+}
+
 /* ---- a change ---- */
 
 struct member_index keyspaces_leader(const struct shard *shard) {
@@ -188,10 +241,7 @@ void keyspaces_begin(struct shard *shard, const struct operation *operation, con
         return;
     }
     table.version = shard->options.keyspaces->version + 1;
-    struct buffer bytes = {0};
-    keyspace_table_encode(&bytes, &table);
-    everyone_ask(shard, QUESTION_KEYSPACES, (struct hybrid_time){0}, buffer_view(&bytes));
-    buffer_release(&bytes);
+    keyspaces_publish(shard, &table);
 }
 
 /* ---- for those who look ---- */

@@ -24,9 +24,10 @@ struct shard;
 
 struct keyspaces {
     uint64_t durable;
-    uint64_t wanted;            /* on its way to the disk; 0: nothing is */
-    bool is_replaced;           /* what is on its way, by another of its version */
-    struct everyone_debts done; /* their times are versions */
+    uint64_t wanted;             /* on its way to the disk; 0: nothing is */
+    bool is_replaced;            /* what is on its way, by another of its version */
+    struct keyspace_table *next; /* it is published once all shards await it; NULL until there is one */
+    struct everyone_debts done;  /* their times are versions */
 };
 
 void keyspaces_init(struct shard *shard);
@@ -35,6 +36,11 @@ struct member_index keyspaces_leader(const struct shard *shard);
 /* OPERATION_KEYSPACES, at the first member's first shard: its value is a change (ring/keyspace.h). */
 void keyspaces_begin(struct shard *shard, const struct operation *operation, const struct origin *origin);
 void keyspaces_asked(struct shard *shard, uint64_t id, struct view table);
+/* Sends the table to everyone, within a change that has begun. */
+void keyspaces_publish(struct shard *shard, const struct keyspace_table *table);
+/* QUESTION_AWAIT_KEYSPACES at each shard, and then at the asker when all have answered. */
+void keyspaces_await(struct shard *shard, uint64_t id, uint64_t version);
+void keyspaces_on_awaited(struct shard *shard);
 void keyspaces_beat(struct shard *shard);
 /* Later than this shard's: a greater version, or of the same one by its digest. (No two are made with one version; but
  * should it happen, all come to go by one.) */

@@ -8,21 +8,16 @@
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/hint_count.h"
-#include "replica/informed.h"
 #include "replica/redo_log.h"
+#include "shared/renewals.h"
 #include "shared/shard_state.h"
 #include "version/freed.h"
 #include "wire/fence_message.h"
 
-uint64_t expired_request_ms(const struct shard *shard) {
-    enum { DEADLINES_PER_REQUEST = 8 };
-    return (uint64_t)DEADLINES_PER_REQUEST * shard->options.deadline_ms;
-}
-
-/* What had expired by this time has expired on every clock, and no request that found it alive is still running. */
+/* What had expired by this time has expired on every clock, and no renewal of it can still be acknowledged. */
 static struct wall_time safe_time(const struct shard *shard) {
-    const uint64_t margin_ms = max_u64(DUE_MARGIN_MS, CLOCK_SKEW_LIMIT_MS + expired_request_ms(shard));
-    return (struct wall_time){max_u64(shard_wall(shard).ms, margin_ms) - margin_ms};
+    _Static_assert(DUE_MARGIN_MS >= CLOCK_SKEW_LIMIT_MS + RENEWAL_GRACE_MS, "the margin covers a late renewal");
+    return (struct wall_time){max_u64(shard_wall(shard).ms, DUE_MARGIN_MS) - DUE_MARGIN_MS};
 }
 
 static const struct keyspace *keyspace_of(const struct shard *shard, const struct expired_key *expired) {
@@ -89,7 +84,39 @@ struct expired_key expired_copy_describe(struct shard *shard, struct partition p
     return expired;
 }
 
+/* A claim remembers the first write of elements that have since been overwritten. */
+struct expired_history expired_copy_history(struct shard *shard, const struct expired_key *expired,
+                                            const struct object *object) {
+    if (object->collection == NULL) {
+        return (struct expired_history){0};
+    }
+    const struct registers registers = registers_of(shard, object);
+    const struct hybrid_time stamp = ttl_claims_status(registers.claims, registers.ttl, expired->until).ended.ttl.stamp;
+    uint64_t first_ms = min_u64(hybrid_time_wall(object->collection->oldest).ms, hybrid_time_wall(stamp).ms);
+    for (uint32_t i = 0; i < registers.claims.count; i++) {
+        const struct ttl_claim *claim = &registers.claims.items[i];
+        first_ms = claim->is_replaced ? first_ms : min_u64(first_ms, claim->began.ms);
+    }
+    return (struct expired_history){{first_ms}, stamp};
+}
+
 /* ---- voting ---- */
+
+/* A hint or a replica may have missed the last renewals. Its TTL then changes nothing, unless it is the longer one. */
+static bool has_only_ended_ttls(struct shard *shard, const struct expired_key *expired, const struct object *object,
+                                struct hybrid_time *ret_stamp) {
+    const struct registers registers = registers_of(shard, object);
+    struct hybrid_time stamp = registers.ttl.stamp;
+    for (uint32_t i = 0; i < registers.claims.count; i++) {
+        const struct ttl_claim *claim = &registers.claims.items[i];
+        if (!claim->is_replaced && !expiry_is_due(claim->own.ttl.cutoff, expired->until)) {
+            return false;
+        }
+        stamp = hybrid_time_max(stamp, claim->is_replaced ? claim->stamp : claim->own.ttl.stamp);
+    }
+    *ret_stamp = stamp;
+    return object->collection != NULL && object->value_count == 0;
+}
 
 static bool has_entry(struct view entries, struct view key) {
     struct reader reader = reader_of(entries);
@@ -136,25 +163,21 @@ bool expired_copy_awaits_leader(const struct shard *shard, const struct expired_
 
 static enum expired_vote vote_as_acceptor(const struct shard *shard, const struct expired_key *expired,
                                           uint64_t term_hash) {
-    if (expired_copy_awaits_leader(shard, expired) || !acceptor_is_in_sync(shard, expired->partition) ||
-        expired_term_hash(shard, expired->partition) != term_hash) {
+    if (expired_copy_awaits_leader(shard, expired) ||
+        !replica_is_informed(shard, keyspace_of(shard, expired), expired->partition) ||
+        !acceptor_is_in_sync(shard, expired->partition) || expired_term_hash(shard, expired->partition) != term_hash) {
         return EXPIRED_BY_CLOCK;
     }
     return has_intent(acceptor_of(shard, expired->partition), expired->key) ? EXPIRED_OBJECTS : EXPIRED_VOUCHES;
 }
 
-/* Whether the copy has every write that this node has acknowledged. A new replica may still have some in hints. */
-static bool is_complete(const struct shard *shard, const struct expired_key *expired, bool has_lost_hints) {
-    const bool is_in_sync = replica_is_informed(shard, keyspace_of(shard, expired), expired->partition);
-    if (replica_role(shard, expired->partition) == ROLE_HOLDER) {
-        return is_in_sync && !hint_count_may_hold(shard, expired->partition);
-    }
-    return !has_lost_hints && !partition_set_has(&shard->informed->damaged_at_start, expired->partition) &&
-           (is_in_sync || replica_uninformed_count(shard) == 0);
+/* A new replica may still have a write in a hint, which loading the key does not find. */
+static bool may_hide_writes(const struct shard *shard, struct partition partition) {
+    return replica_family(shard, partition) == STORAGE_OBJECTS && hint_count_may_hold(shard, partition);
 }
 
 enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_key *expired, uint64_t term_hash,
-                                    bool has_lost_hints) {
+                                    struct hybrid_time *ret_ttl_stamp) {
     const struct keyspace *keyspace = keyspace_of(shard, expired);
     if (!expiry_is_due(expired->until, safe_time(shard)) || keyspace->is_switching) {
         return EXPIRED_OBJECTS;
@@ -163,17 +186,16 @@ enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_ke
         return EXPIRED_BY_CLOCK;
     }
     struct copy copy;
-    const uint32_t losses = shard->replica->losses[expired->partition.value];
     const enum storage_status status = replica_load(shard, expired->partition, expired->key, &copy);
     if (status == STORAGE_PENDING) {
         return EXPIRED_NO_VOTE;
     }
-    if ((status == STORAGE_FOUND && ttl_hash_of(shard, &copy.object) != expired->ttl_hash) ||
+    if ((status == STORAGE_FOUND && ttl_hash_of(shard, &copy.object) != expired->ttl_hash &&
+         (keyspace_is_linearizable(keyspace) || !has_only_ended_ttls(shard, expired, &copy.object, ret_ttl_stamp))) ||
         shard->up.is_proposing(shard, expired->key) || has_redo_record(shard, expired->key)) {
         return EXPIRED_OBJECTS;
     }
-    if (!is_complete(shard, expired, has_lost_hints) || status == STORAGE_ERROR || shard->is_rolled_back ||
-        losses != shard->replica->losses[expired->partition.value]) {
+    if (may_hide_writes(shard, expired->partition) || status == STORAGE_ERROR || shard->is_rolled_back) {
         return EXPIRED_BY_CLOCK;
     }
     return keyspace_is_linearizable(keyspace) ? vote_as_acceptor(shard, expired, term_hash) : EXPIRED_VOUCHES;
@@ -191,13 +213,14 @@ static enum storage_status free_elements(struct shard *shard, const struct expir
     (void)orset_prepare(set, cutoff);
     const struct orset_state before = set->header.state;
     if (cutoff.ms <= set->hidden_before.ms) {
-        orset_drop_expired(set, cutoff);
+        orset_drop_applied_expired(set, cutoff);
         print_carry_over(&before, &set->header.state);
     }
     return collections_store_view(access, copy, set);
 }
 
-enum storage_status expired_copy_free(struct shard *shard, const struct expired_key *expired) {
+enum storage_status expired_copy_free(struct shard *shard, const struct expired_key *expired,
+                                      struct wall_time quiet_since) {
     struct copy copy;
     if (replica_role(shard, expired->partition) == ROLE_FORMER || !expiry_is_due(expired->until, safe_time(shard))) {
         return STORAGE_ABSENT;
@@ -207,6 +230,7 @@ enum storage_status expired_copy_free(struct shard *shard, const struct expired_
         return status;
     }
     if ((expired->ttl_hash != 0 && ttl_hash_of(shard, &copy.object) != expired->ttl_hash) ||
+        expired_copy_history(shard, expired, &copy.object).first_write.ms < quiet_since.ms ||
         due_needs_conversion(&copy.object) || shard->up.is_proposing(shard, expired->key)) {
         return STORAGE_ABSENT;
     }

@@ -14,6 +14,12 @@ struct expired_key {
     uint64_t ttl_hash;      /* of the TTLs that a proof is about; 0: the key needs no proof */
 };
 
+/* What only the member that asks needs to know about its own copy. */
+struct expired_history {
+    struct wall_time first_write; /* no renewal that matters can be older */
+    struct hybrid_time ttl_stamp; /* of the TTL that has ended */
+};
+
 /* The values are sent. */
 enum expired_vote {
     EXPIRED_NO_VOTE,
@@ -22,18 +28,21 @@ enum expired_vote {
     EXPIRED_VOUCHES,
 };
 
-/* How long a request can last. */
-uint64_t expired_request_ms(const struct shard *shard);
 /* Names the term of the partition's intent list at this replica. */
 uint64_t expired_term_hash(const struct shard *shard, struct partition partition);
 struct expired_key expired_copy_describe(struct shard *shard, struct partition partition, struct view key,
                                          const struct object *object);
+struct expired_history expired_copy_history(struct shard *shard, const struct expired_key *expired,
+                                            const struct object *object);
 /* Whether the key is linearizable, and the time of this replica's intent list has not passed its expiry. */
 bool expired_copy_awaits_leader(const struct shard *shard, const struct expired_key *expired);
-/* Returns EXPIRED_NO_VOTE if storage must first read the key. */
+/* Returns EXPIRED_NO_VOTE if storage must first read the key. A copy with another TTL that has ended too sets
+ * `ret_ttl_stamp`, and counts as an objection if that is later than the asker's. */
 enum expired_vote expired_copy_vote(struct shard *shard, const struct expired_key *expired, uint64_t term_hash,
-                                    bool has_lost_hints);
-/* Returns FOUND if it has freed something, and PENDING if the caller must park on the key and call it again. */
-enum storage_status expired_copy_free(struct shard *shard, const struct expired_key *expired);
+                                    struct hybrid_time *ret_ttl_stamp);
+/* Spares a copy that was first written before `quiet_since`. Returns FOUND if it has freed something, and PENDING if
+ * the caller must park on the key and call it again. */
+enum storage_status expired_copy_free(struct shard *shard, const struct expired_key *expired,
+                                      struct wall_time quiet_since);
 
 #endif

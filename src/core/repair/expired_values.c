@@ -2,12 +2,16 @@
 
 #include "base/numbers.h"
 #include "consensus/leader.h"
+#include "links/clocks.h"
+#include "members/cluster_version.h"
 #include "repair/expired_copy.h"
 #include "repair/reaper.h"
+#include "repair/recovery.h"
 #include "replica/due.h"
-#include "replica/hint_count.h"
+#include "replica/informed.h"
 #include "replica/replica.h"
 #include "replica/trees.h"
+#include "shared/incidents.h"
 #include "shared/shard_state.h"
 
 enum {
@@ -15,7 +19,7 @@ enum {
     VOTE_TIMEOUT_MS = 2000,
     LEADER_WAIT_MS = 100, /* for the leader to raise the time of its intent list */
     START_MS = 10000,     /* a purge is cheaper, so a short obstacle is waited out */
-    CLOCK_JUMP_MS = 5000,
+    PROVEN_COPIES = 2,    /* a greater W does not count, because raising W from 2 is no incident */
     RETRY_MS_MAX = 60 * 60 * 1000,
     /* The replica that takes over must scan the partition, which an ordinary restart should not cause. */
     TAKEOVER_MS = DUE_MARGIN_MS,
@@ -33,7 +37,9 @@ struct expired_batch {
     struct blob keys;
     uint32_t count;
     struct blob votes; /* an enum expired_vote for each member and key */
-    uint32_t awaited;  /* votes */
+    struct expired_history histories[CANDIDATES_TOGETHER];
+    struct wall_time quiet_since; /* the latest of the voters (shared/incidents.h) */
+    uint32_t awaited;             /* votes */
     bool awaits_leader;
     struct instant since;
 };
@@ -45,12 +51,18 @@ static struct expired_values *state_of(const struct shard *shard) {
 void expired_values_init(struct shard *shard) {
     struct expired_values *values = state_of(shard);
     list_init(&values->batches);
-    pool_init(&values->pool, sizeof(struct expired_batch), BATCHES_MAX);
+    pool_init(&values->pool, sizeof(struct expired_batch), 1);
     values->starts_at = instant_after_ms(shard_now(shard), START_MS);
     values->replaced_at = ARENA_ARRAY(&shard->permanent, struct instant, shard_member_capacity(shard));
     for (size_t i = 0; i < shard_member_capacity(shard); i++) {
         values->replaced_at[i] = values->starts_at;
     }
+    const bool is_new = shard->options.is_refilling && shard->options.refill_cause == REFILL_NEW_STORE;
+    if ((!is_new && (shard->options.is_refilling || !shard->incidents->is_stored)) ||
+        informed_started_with_damage(shard) || !unsynced_keys_is_empty(&shard->informed->unsynced)) {
+        incidents_note(shard);
+    }
+    values->may_be_first_store = is_new;
 }
 
 static void end_batch(struct shard *shard, struct expired_batch *batch) {
@@ -107,20 +119,21 @@ static void on_loaded(struct shard *shard, const struct parked *parked) {
 static void take_votes(struct shard *shard, struct member_index member, const struct message_proof *message);
 
 static void on_ask(struct shard *shard, const struct source *source, const struct message_proof *message) {
-    const bool has_lost_hints = shard->hint_count->lost != state_of(shard)->hints_lost;
     struct reader list = reader_of(message->list);
     struct buffer votes = {0};
     for (struct proof_key key; proof_next_key(&list, &key);) {
         const struct expired_key expired = expired_key_of(message->partition, &key);
-        enum expired_vote vote = expired_copy_vote(shard, &expired, message->ground, has_lost_hints);
+        struct hybrid_time ttl_stamp = {0};
+        enum expired_vote vote = expired_copy_vote(shard, &expired, message->ground, &ttl_stamp);
         vote = vote == EXPIRED_VOUCHES && message->number != ring_version(shard->ring) ? EXPIRED_BY_CLOCK : vote;
         if (vote == EXPIRED_NO_VOTE) {
             candidates_park(shard, source, MESSAGE_EXPIRED_ASK, message, &key, on_loaded);
         } else {
-            message_add_proof(&votes, &(struct proof_key){key.key, {.low = vote}});
+            message_add_proof(&votes, &(struct proof_key){key.key, {.low = vote, .high = ttl_stamp.value}});
         }
     }
     struct message_proof answer = *message;
+    answer.ground = incidents_quiet_since(shard).ms;
     answer.list = arena_adopt(&shard->scratch, &votes);
     if (source->lane == NULL) {
         take_votes(shard, shard->self, &answer);
@@ -136,7 +149,7 @@ static void on_free(struct shard *shard, const struct source *source, const stru
     struct reader list = reader_of(message->list);
     for (struct proof_key key; proof_next_key(&list, &key);) {
         const struct expired_key expired = expired_key_of(message->partition, &key);
-        const enum storage_status status = expired_copy_free(shard, &expired);
+        const enum storage_status status = expired_copy_free(shard, &expired, (struct wall_time){message->ground});
         if (status == STORAGE_PENDING) {
             candidates_park(shard, source, MESSAGE_EXPIRED_FREE, message, &key, on_loaded);
         } else if (status == STORAGE_FOUND) {
@@ -180,7 +193,7 @@ static enum expired_obstacle obstacle_to_proof(const struct shard *shard, const 
                                                struct region region, struct tally tally) {
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, expired->key);
     const uint32_t replicas = ring_region_replicas(shard->ring, region, expired->partition).current;
-    const uint64_t write_quorum = min_u64(keyspace->write_quorum, replicas);
+    const uint64_t write_quorum = min_u64(min_u64(keyspace->write_quorum, PROVEN_COPIES), replicas);
     if (ring_phase(shard->ring) != RING_REST) {
         return OBSTACLE_MEMBERSHIP_CHANGE;
     }
@@ -197,16 +210,21 @@ static enum expired_obstacle obstacle_to_proof(const struct shard *shard, const 
     return tally.members - tally.voted < write_quorum ? OBSTACLE_CATCHING_UP : OBSTACLE_WRITE_QUORUM_ABSENT;
 }
 
-static bool has_passed(struct shard *shard, const struct expired_batch *batch, uint32_t index,
-                       const struct expired_key *expired) {
+enum verdict { VERDICT_FREE, VERDICT_FREE_IF_RECENT /* the proof holds only since the last incident */, VERDICT_KEEP };
+
+static enum verdict judge(struct shard *shard, const struct expired_batch *batch, uint32_t index,
+                          const struct expired_key *expired) {
+    bool is_unanimous = true;
     enum expired_obstacle obstacle = OBSTACLE_NONE;
     struct tally local = {0};
     uint32_t clocks = 0;
     for (struct region region = {0}; region.value < ring_region_count(shard->ring); region.value++) {
         const struct tally tally = tally_of(shard, batch, index, region);
         if (tally.has_objection) {
-            return false;
+            report(shard, OBSTACLE_COPIES_DIFFER);
+            return VERDICT_KEEP;
         }
+        is_unanimous = is_unanimous && tally.vouched == tally.members;
         clocks += tally.voted;
         local = region.value == ring_home(shard->ring).value ? tally : local;
         if (expired->ttl_hash != 0 && obstacle == OBSTACLE_NONE) {
@@ -216,26 +234,43 @@ static bool has_passed(struct shard *shard, const struct expired_batch *batch, u
     if (clocks < 2 || local.voted <= local.members / 2) {
         obstacle = local.old > 0 ? OBSTACLE_OLD_RELEASE : OBSTACLE_NO_MAJORITY;
     }
+    const bool relies_on_quorum = expired->ttl_hash != 0 && !is_unanimous &&
+                                  !keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, expired->key));
+    if (obstacle == OBSTACLE_NONE && relies_on_quorum &&
+        batch->histories[index].first_write.ms < batch->quiet_since.ms) {
+        obstacle = cluster_version_has(shard, PROTOCOL_WITH_FREED_VALUES) ? OBSTACLE_INCIDENT : OBSTACLE_OLD_RELEASE;
+    }
     report(shard, obstacle);
-    return obstacle == OBSTACLE_NONE;
+    if (obstacle != OBSTACLE_NONE) {
+        return VERDICT_KEEP;
+    }
+    return relies_on_quorum ? VERDICT_FREE_IF_RECENT : VERDICT_FREE;
 }
 
-static void decide(struct shard *shard, struct expired_batch *batch) {
-    struct reader list = reader_of(blob_view(&batch->keys));
-    struct buffer passed = {0};
-    struct proof_key key;
-    for (uint32_t index = 0; proof_next_key(&list, &key); index++) {
-        const struct expired_key expired = expired_key_of(batch->partition, &key);
-        if (has_passed(shard, batch, index, &expired)) {
-            message_add_proof(&passed, &key);
-        }
-    }
-    const struct message_proof message = {.partition = batch->partition, .list = arena_adopt(&shard->scratch, &passed)};
-    end_batch(shard, batch);
+static void free_everywhere(struct shard *shard, struct partition partition, struct buffer *keys,
+                            struct wall_time quiet_since) {
+    const struct message_proof message = {
+        .partition = partition, .ground = quiet_since.ms, .list = arena_adopt(&shard->scratch, keys)};
     for (uint16_t i = 0; message.list.size > 0 && i < ring_member_count(shard->ring); i++) {
         (void)send_to(shard, (struct member_index){i}, MESSAGE_EXPIRED_FREE, &message);
     }
     on_free(shard, &(struct source){.shard = shard->options.shard_index}, &message);
+}
+
+static void decide(struct shard *shard, struct expired_batch *batch) {
+    struct reader list = reader_of(blob_view(&batch->keys));
+    struct buffer passed[VERDICT_KEEP] = {0};
+    struct proof_key key;
+    for (uint32_t index = 0; proof_next_key(&list, &key); index++) {
+        const struct expired_key expired = expired_key_of(batch->partition, &key);
+        const enum verdict verdict = judge(shard, batch, index, &expired);
+        if (verdict != VERDICT_KEEP) {
+            message_add_proof(&passed[verdict], &key);
+        }
+    }
+    free_everywhere(shard, batch->partition, &passed[VERDICT_FREE], (struct wall_time){0});
+    free_everywhere(shard, batch->partition, &passed[VERDICT_FREE_IF_RECENT], batch->quiet_since);
+    end_batch(shard, batch);
 }
 
 /* ---- the states ---- */
@@ -299,6 +334,7 @@ static void take_votes(struct shard *shard, struct member_index member, const st
         if (batch->attempt != message->attempt || !is_current(shard, batch)) {
             continue;
         }
+        batch->quiet_since.ms = max_u64(batch->quiet_since.ms, message->ground);
         struct reader asked = reader_of(blob_view(&batch->keys));
         struct reader votes = reader_of(message->list);
         struct proof_key key;
@@ -306,7 +342,8 @@ static void take_votes(struct shard *shard, struct member_index member, const st
         bool has_vote = member.value < ring_member_count(shard->ring) && proof_next_key(&votes, &vote);
         for (uint32_t index = 0; has_vote && batch->awaited > 0 && proof_next_key(&asked, &key); index++) {
             if (view_equal(key.key, vote.key) && *vote_of(batch, member, index) == EXPIRED_NO_VOTE) {
-                const bool agrees = vote.what.low == EXPIRED_BY_CLOCK || vote.what.low == EXPIRED_VOUCHES;
+                const bool agrees = (vote.what.low == EXPIRED_BY_CLOCK || vote.what.low == EXPIRED_VOUCHES) &&
+                                    vote.what.high <= batch->histories[index].ttl_stamp.value;
                 *vote_of(batch, member, index) = agrees ? (uint8_t)vote.what.low : (uint8_t)EXPIRED_OBJECTS;
                 batch->awaited--;
                 has_vote = proof_next_key(&votes, &vote);
@@ -345,6 +382,7 @@ static void begin_batch(struct shard *shard, struct partition partition) {
         .votes = blob_take(&shard->blobs, ring_member_count(shard->ring) * values->found_count),
         .awaits_leader = values->awaits_leader,
     };
+    memcpy(batch->histories, values->histories, values->found_count * sizeof(*batch->histories));
     memset(batch->votes.data, EXPIRED_NO_VOTE, batch->votes.size);
     list_push_back(&values->batches, &batch->link);
     values->batch_count++;
@@ -365,30 +403,30 @@ void expired_values_ask(struct shard *shard, struct partition partition) {
     advance_batches(shard);
 }
 
-bool expired_values_offer(struct shard *shard, struct partition partition, struct view key,
+void expired_values_offer(struct shard *shard, struct partition partition, struct view key,
                           const struct object *object) {
     struct expired_values *values = state_of(shard);
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
-    if (!due_may_free(shard, key, object)) {
-        return false;
+    if (!due_may_free(key, object)) {
+        values->keeps_counters = values->keeps_counters || (object_is_key(object) && due_is_reapable(shard, object));
+        return;
     }
     const struct expired_key expired = expired_copy_describe(shard, partition, key, object);
     if (expired.until.ms == 0) {
         if (object->collection != NULL && expiry_is_due(object->collection->field_expiries.first, shard_wall(shard))) {
             report(shard, OBSTACLE_FIELD_TTLS);
         }
-        return false;
+        return;
     }
     if (keyspace_is_linearizable(keyspace) && !leaders_are_local(shard, keyspace)) {
-        return false; /* the home region frees it for all regions */
+        return; /* the home region frees it for all regions */
     }
     if (values->found_count == CANDIDATES_TOGETHER || buffer_size(&values->found) >= CANDIDATES_BYTES) {
         begin_batch(shard, partition);
     }
     message_add_proof(&values->found, &(struct proof_key){key, {.low = expired.until.ms, .high = expired.ttl_hash}});
-    values->found_count++;
+    values->histories[values->found_count++] = expired_copy_history(shard, &expired, object);
     values->awaits_leader = values->awaits_leader || expired_copy_awaits_leader(shard, &expired);
-    return true;
 }
 
 bool expired_values_is_busy(const struct shard *shard) {
@@ -429,19 +467,23 @@ static void choose_partitions(struct shard *shard, bool frees) {
     }
 }
 
-static void start_no_sooner(struct shard *shard, uint64_t after_ms) {
-    struct instant *starts_at = &state_of(shard)->starts_at;
-    starts_at->ns = max_u64(starts_at->ns, instant_after_ms(shard_now(shard), after_ms).ns);
-}
-
-/* After a jump of the clock, a renewal may still be running although its key seems to have expired long ago. */
-static void watch_clock(struct shard *shard) {
+/* An empty store is no incident if the node has never had another one, which takes all members to confirm. Release
+ * 0.5.0 records no incidents and acknowledges late renewals, so an upgrade is an incident until it is finalised. */
+static void watch_incidents(struct shard *shard) {
+    enum { FOUNDING_MS = 60000 };
     struct expired_values *values = state_of(shard);
-    const int64_t offset_ms = (int64_t)shard_wall(shard).ms - (int64_t)(shard_now(shard).ns / NS_PER_MS);
-    if (values->clock_offset_ms != 0 && offset_ms > values->clock_offset_ms + CLOCK_JUMP_MS) {
-        start_no_sooner(shard, expired_request_ms(shard));
+    if (values->may_be_first_store && shard->recovery->origin != ORIGIN_FIRST) {
+        if (shard->recovery->origin == ORIGIN_UNVERIFIED && !shard_has_elapsed(shard, shard->started, FOUNDING_MS)) {
+            return;
+        }
+        values->may_be_first_store = false;
+        incidents_note(shard);
     }
-    values->clock_offset_ms = offset_ms;
+    if (cluster_version_shown(shard) < PROTOCOL_WITH_FREED_VALUES) {
+        incidents_note(shard);
+    } else if (!clocks_await_peers(shard)) {
+        incidents_close(shard);
+    }
 }
 
 void expired_values_tick(struct shard *shard, bool is_purging_blocked) {
@@ -455,10 +497,10 @@ void expired_values_tick(struct shard *shard, bool is_purging_blocked) {
         }
     }
     if (!is_purging_blocked) {
-        start_no_sooner(shard, START_MS);
-        values->hints_lost = shard->hint_count->lost;
+        values->starts_at = instant_after_ms(now, START_MS);
+        values->keeps_counters = false;
     }
-    watch_clock(shard);
+    watch_incidents(shard);
     const bool frees = now.ns >= values->starts_at.ns;
     values->steady_since = frees && reachable == values->reachable ? values->steady_since : now;
     values->reachable = reachable;
@@ -477,6 +519,7 @@ void expired_values_figures(const struct shard *shard, const struct figure_list 
     while (obstacle != OBSTACLE_NONE && shard_now(shard).ns >= values->reported_until[obstacle].ns) {
         obstacle--;
     }
+    obstacle = obstacle == OBSTACLE_NONE && values->keeps_counters ? OBSTACLE_COUNTERS : obstacle;
     figure_count(list, VIEW("gramme_expired_values_freed"), values->freed);
     figure_most(list, VIEW("gramme_expired_kept_reason"), obstacle);
 }

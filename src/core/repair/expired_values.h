@@ -12,19 +12,20 @@
  * over that tombstone (version/freed.h). Every renewal carries the value, so it brings the bytes back.
  *
  * The renewal of a collection carries no elements, and release 0.5.0 lets the tombstone of a string always win. These
- * cases need a *proof* that no renewal was acknowledged. A member *vouches* if it has lost nothing, and has the same
- * TTL or no copy. It objects if it has another TTL, or a pending write of the key. The proof holds if the
- * ring is at rest, and fewer than W members of each region have failed to vouch:
+ * cases need a *proof* that no renewal was acknowledged. A member *vouches* if it has no copy with a longer or newer
+ * TTL, and no pending write of the key. The proof holds if the ring is at rest and all members vouch. One member of
+ * each region may fail to, if W is at least 2 and the collection was first written after every voter's last incident:
  *
- * - An acknowledged renewal is on W members, each of which is or stands in for a different replica.
- * - A hint moves only to its replica, and the replicas are asked last, so a hint cannot slip between the two states.
- * - A renewal that began before the expiry has ended by now, because a request lasts eight deadlines at most.
+ * - A renewal is later than that write, so it is still on two members (shared/incidents.h). No command that takes a W
+ *   of its own can renew a collection.
+ * - Those two are or stand in for different replicas. A hint moves only to its replica, and the replicas are asked
+ *   last, so a hint cannot slip between the two states.
+ * - A renewal that is still running will not be acknowledged (shared/renewals.h).
  *
  * For a linearizable key, a majority of its replicas must vouch, with intent lists of one term whose time has passed
  * the expiry. No later leader can then find the key alive (consensus/expiry_time.h).
  *
- * Invariant: freeing loses no renewal that W members have stored. The proof knows only the present W, and trusts a node
- * that has lost hints once that node has caught up. Freeing merges like a write, so a lost EXPIRED_FREE or a crash only
+ * Invariant: freeing loses no acknowledged renewal. It merges like a write, so a lost EXPIRED_FREE or a crash only
  * costs time. models/free.pml checks the proof. */
 #ifndef GRAMME_CORE_REPAIR_EXPIRED_VALUES_H
 #define GRAMME_CORE_REPAIR_EXPIRED_VALUES_H
@@ -32,13 +33,18 @@
 #include "base/figure.h"
 #include "base/list.h"
 #include "base/pool.h"
+#include "repair/candidates.h"
+#include "repair/expired_copy.h"
 #include "shared/origin.h"
 #include "version/object.h"
 
 /* Why expired values keep their bytes. The values are those of gramme_expired_kept_reason. */
 enum expired_obstacle {
     OBSTACLE_NONE,
+    OBSTACLE_COUNTERS,
     OBSTACLE_FIELD_TTLS,
+    OBSTACLE_COPIES_DIFFER,
+    OBSTACLE_INCIDENT,
     OBSTACLE_MEMBERSHIP_CHANGE,
     OBSTACLE_CATCHING_UP,
     OBSTACLE_OLD_RELEASE,
@@ -53,14 +59,15 @@ struct expired_values {
     struct pool pool;
     uint32_t batch_count;
     struct buffer found; /* the keys of the next batch */
+    struct expired_history histories[CANDIDATES_TOGETHER];
     uint32_t found_count;
     bool awaits_leader;          /* one of those keys does */
     struct instant starts_at;    /* freeing begins then, if purging is still blocked */
     struct instant *replaced_at; /* by member: the next replica takes over then, if it is still unreachable */
     struct instant steady_since; /* `reachable` has not changed since */
     size_t reachable;
-    int64_t clock_offset_ms; /* of the wall clock from the monotonic one */
-    uint64_t hints_lost;     /* when purging last worked */
+    bool may_be_first_store; /* the store began empty, and that has not counted as an incident */
+    bool keeps_counters;     /* a pass has met an expired one since purging last worked */
     struct instant reported_until[EXPIRED_OBSTACLES];
     uint64_t freed;
 };
@@ -69,8 +76,8 @@ void expired_values_init(struct shard *shard);
 void expired_values_release(struct shard *shard);
 void expired_values_tick(struct shard *shard, bool is_purging_blocked);
 
-/* A pass offers each object that it reads. Returns whether the object has something to free. */
-bool expired_values_offer(struct shard *shard, struct partition partition, struct view key,
+/* A pass offers each object that it reads. */
+void expired_values_offer(struct shard *shard, struct partition partition, struct view key,
                           const struct object *object);
 /* Asks about the keys that have been offered. */
 void expired_values_ask(struct shard *shard, struct partition partition);

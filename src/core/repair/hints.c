@@ -17,6 +17,8 @@ struct hint_delivery {
     struct blob key;
     struct digest digest; /* of the whole object as it was sent */
     bool is_answered;     /* waits for this node's own copy */
+    bool is_old;          /* a later epoch than its own had begun when it was sent */
+    bool is_deferred;     /* replica/deferred_hints.h */
     bool is_absorbed;     /* brought to this node itself */
 };
 
@@ -26,6 +28,7 @@ static scan_handler on_scanned;
 void hints_init(struct shard *shard) {
     struct hints *hints = shard->hints;
     hints->refused_until = ARENA_ZEROED(&shard->permanent, struct instant, shard_member_capacity(shard));
+    hints->defers = ARENA_ZEROED(&shard->permanent, bool, shard_member_capacity(shard));
     map_init(&hints->deliveries, HINT_DELIVERIES_MOST);
     list_init(&hints->under_way);
     pool_init(&hints->delivery_pool, sizeof(struct hint_delivery), HINT_DELIVERIES_MOST);
@@ -64,6 +67,13 @@ static bool may_send_to(const struct shard *shard, struct member_index owner, st
            shard_now(shard).ns >= shard->hints->refused_until[owner.value].ns;
 }
 
+static bool must_be_deferred(const struct shard *shard, struct member_index owner, struct partition partition,
+                             uint64_t label) {
+    const struct hints *hints = shard->hints;
+    return hints->defers[owner.value] && label < hints->epoch && shard_now(shard).ns >= hints->defer_all_at.ns &&
+           peer_is_reachable(shard, owner, partition);
+}
+
 static struct hint_delivery *begin_delivery(struct shard *shard, struct partition partition, struct view key,
                                             struct member_index to) {
     struct hints *hints = shard->hints;
@@ -96,6 +106,7 @@ static void deliver(struct shard *shard, struct partition partition, struct view
     }
     struct hint_delivery *delivery = begin_delivery(shard, partition, key, owner);
     delivery->digest = hash128(object);
+    delivery->is_old = object_bytes_mark(object) < shard->label->now;
     struct message_put put = handoff_of(shard, delivery, key, object);
     message_encode_put(output, &put);
 }
@@ -164,6 +175,13 @@ static void strike_off(struct shard *shard, const struct hint_delivery *delivery
     }
 }
 
+static void move_to_next_epoch(struct shard *shard, const struct hint_delivery *delivery, struct copy *copy) {
+    struct object moved = copy->object;
+    moved.mark++;
+    ENSURE(moved.mark <= shard->label->now);
+    replica_write(shard, delivery->partition, blob_view(&delivery->key), copy, &moved, 0, 0);
+}
+
 /* The owner's answer, once this node's own copy is at hand. */
 static void delivery_settle(struct shard *shard, struct hint_delivery *delivery) {
     struct copy copy;
@@ -181,10 +199,12 @@ static void delivery_settle(struct shard *shard, struct hint_delivery *delivery)
         replica_park(shard, blob_view(&delivery->key), on_loaded, delivery->id);
         return;
     case STORAGE_FOUND:
-        if (digest_equal(hash128(copy.record.object_bytes), delivery->digest)) {
-            strike_off(shard, delivery, &copy);
-        } else {
+        if (!digest_equal(hash128(copy.record.object_bytes), delivery->digest)) {
             shard->hints->retried++; /* it grew since it was sent */
+        } else if (delivery->is_deferred) {
+            move_to_next_epoch(shard, delivery, &copy);
+        } else {
+            strike_off(shard, delivery, &copy);
         }
         break;
     case STORAGE_ABSENT: /* another delivery took it along */
@@ -202,13 +222,16 @@ void hints_on_answer(struct shard *shard, const struct source *source, const str
     if (delivery == NULL || delivery->is_answered || !member_index_equal(delivery->owner, source->lane->peer->member)) {
         return;
     }
-    if (answer->status == ANSWER_STORED) {
-        delivery_settle(shard, delivery);
-    } else if (answer->status == ANSWER_OTHER) {
-        delivery_end(shard, delivery); /* the replica is fetching a large collection; a later sweep asks again */
-    } else {
+    delivery->is_deferred = answer->status == ANSWER_DEFERRED;
+    /* ANSWER_OTHER: the replica is fetching a large collection, and a later sweep asks again. */
+    if (answer->status != ANSWER_STORED && answer->status != ANSWER_OTHER) {
         shard->hints->refused++;
         shard->hints->refused_until[delivery->owner.value] = instant_after_ms(shard_now(shard), HINT_REFUSED_MS);
+        shard->hints->defers[delivery->owner.value] = delivery->is_deferred;
+    }
+    if (answer->status == ANSWER_STORED || (delivery->is_deferred && delivery->is_old)) {
+        delivery_settle(shard, delivery);
+    } else {
         delivery_end(shard, delivery);
     }
     sweep_on(shard);
@@ -293,7 +316,17 @@ static void sweep_on(struct shard *shard) {
     hints->is_scanning = scan_begin(shard, &range, on_scanned, 0);
 }
 
+/* Each epoch sends and rewrites all deferred hints, so the pause grows by a millisecond for each hint. */
+static void pace_deferrals(struct shard *shard) {
+    struct hints *hints = shard->hints;
+    if (hints->epoch != shard->hint_count->expected) {
+        hints->epoch = shard->hint_count->expected;
+        hints->defer_all_at = instant_after_ms(shard_now(shard), HINT_DEFER_MS + shard->hint_count->held);
+    }
+}
+
 void hints_beat(struct shard *shard) {
+    pace_deferrals(shard);
     hint_count_beat(shard);
     shard->hints->sweeps_left = HINT_SWEEPS_A_BEAT;
     give_up_old(shard);
@@ -375,7 +408,9 @@ static void sweep_record(struct shard *shard, struct partition partition, const 
     shard->hints->found.wanted |= wanted;
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
         bool is_wanted = (wanted >> place & 1) != 0;
-        if (is_wanted && may_send_to(shard, list[place], partition) && !is_under_way(shard, record->key, list[place])) {
+        if (is_wanted &&
+            (may_send_to(shard, list[place], partition) || must_be_deferred(shard, list[place], partition, label)) &&
+            !is_under_way(shard, record->key, list[place])) {
             deliver(shard, partition, record->key, opened.object_bytes, list[place]);
         }
     }

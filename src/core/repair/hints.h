@@ -29,6 +29,7 @@ enum {
     HINT_SWEEPS_A_BEAT = 64, /* of partitions; answers go on with it, but don't hurry it */
     HINT_DELIVERY_MS = 5000, /* then it is tried again */
     HINT_REFUSED_MS = 1000,  /* an owner that refused a hint is left in peace for so long */
+    HINT_DEFER_MS = 2000,    /* the least pause before all deferred hints are sent again */
 };
 
 struct hints {
@@ -42,6 +43,9 @@ struct hints {
     struct list under_way;   /* the same, oldest first */
     struct pool delivery_pool;
     struct instant *refused_until; /* by member */
+    bool *defers;                  /* by member: its last refusal was ANSWER_DEFERRED */
+    uint64_t epoch;                /* that this shard is draining, or has drained */
+    struct instant defer_all_at;   /* from then on, all older hints go to such members without a pause */
     uint64_t delivered, refused, retried;
 };
 
@@ -54,12 +58,6 @@ void hints_on_answer(struct shard *shard, const struct source *source, const str
 /* The answer to what this node brought to itself. */
 void hints_on_absorbed(struct shard *shard, uint64_t request, enum answer_status status);
 void hints_peer_lost(struct shard *shard, struct member_index member);
-
-/* Request ids of deliveries are told from those of requests by the two lowest bits, where those have their round. */
-enum { HINT_WIRE_ROUND = 3 };
-static inline bool wire_id_is_delivery(uint64_t wire_id) {
-    return (wire_id & 3) == HINT_WIRE_ROUND;
-}
 
 /* For people and for monitoring. */
 void hints_figures(const struct shard *shard, const struct figure_list *list);

@@ -4,11 +4,13 @@
 #include "consensus/acceptor.h"
 #include "consensus/leader.h"
 #include "links/lane.h"
+#include "links/member_space.h"
 #include "members/advance.h"
 #include "regions/shipping.h"
 #include "repair/equalizing.h"
 #include "repair/fence.h"
 #include "replica/collection_work.h"
+#include "replica/deferred_hints.h"
 #include "replica/due.h"
 #include "replica/informed.h"
 #include "replica/partial_expiry.h"
@@ -405,7 +407,7 @@ static void on_confirm(struct shard *shard, const struct source *source, const s
         bool is_nothing = status == STORAGE_ABSENT && object_is_absent(&copy.object);
         if (status == STORAGE_PENDING) {
             candidates_park(shard, source, MESSAGE_CONFIRM, message, &key, on_loaded);
-        } else if (status == STORAGE_FOUND || is_nothing) {
+        } else if ((status == STORAGE_FOUND || is_nothing) && !deferred_hints_have(shard, key.key, message->number)) {
             message_add_proof(&confirmed, &key);
         } else {
             shard->reaper->changed++;
@@ -548,8 +550,8 @@ static void take_copy(struct shard *shard, struct partition partition, uint64_t 
     if (forgets) {
         due_found_part(shard, hash, key, object);
     }
-    if (shard->due->passes[DUE_REAPER].frees && expired_values_offer(shard, partition, key, object)) {
-        return;
+    if (shard->due->passes[DUE_REAPER].frees) {
+        expired_values_offer(shard, partition, key, object);
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, key);
     if (!shard->due->passes[DUE_REAPER].purges || !may_reap(shard) ||
@@ -775,6 +777,12 @@ static uint64_t reaper_under_way_ms(const struct shard *shard) {
                : (shard_now(shard).ns - CONTAINER_OF(first, struct candidates, waiting)->since.ns) / NS_PER_MS;
 }
 
+/* A replica with a full disk may lack expired values for good, and a purge needs equal replicas. */
+static bool is_purging_blocked(const struct shard *shard) {
+    return !may_reap(shard) || member_space_any_is(shard, SPACE_FULL) ||
+           (list_empty(&shard->reaper->passed) && reaper_under_way_ms(shard) > STALLED_MS);
+}
+
 void reaper_beat(struct shard *shard) {
     struct reaper *reaper = shard->reaper;
     uint64_t wanted = equalizing_wanted_epoch(shard);
@@ -788,8 +796,7 @@ void reaper_beat(struct shard *shard) {
     }
     fence_want(shard, wanted, time);
     due_tick(shard);
-    expired_values_tick(shard,
-                        !may_reap(shard) || (list_empty(&reaper->passed) && reaper_under_way_ms(shard) > STALLED_MS));
+    expired_values_tick(shard, is_purging_blocked(shard));
     if (!reaper->is_scanning && reaper->reads == 0 && !timer_is_scheduled(&reaper->rest.timer)) {
         step(shard);
     }

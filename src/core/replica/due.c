@@ -145,14 +145,12 @@ static uint64_t pass_ms(const struct shard *shard, uint64_t at_ms) {
     return now_ms(shard) + (at_ms > wall_ms + DUE_EXPIRED_MS ? at_ms - wall_ms + CLOCK_SLACK_MS : DUE_EXPIRED_MS);
 }
 
-/* A cache evicts its keys without a tombstone, and a counter is hardly larger than one. */
-bool due_may_free(const struct shard *shard, struct view key, const struct object *object) {
+bool due_may_free(struct view key, const struct object *object) {
     bool has_bytes = object->collection != NULL;
     for (uint32_t i = 0; i < object->value_count; i++) {
         has_bytes = has_bytes || (object->values[i].type == VALUE_STRING && object->values[i].expiry.at.ms != 0);
     }
-    return has_bytes && !page_is(key) && !due_needs_conversion(object) &&
-           !keyspace_is_cache(keyspace_of_key(shard->options.keyspaces, key));
+    return has_bytes && !page_is(key) && !due_needs_conversion(object);
 }
 
 /* The monotonic time at which to free what expires at that wall time. */
@@ -162,13 +160,12 @@ static uint64_t free_ms_after(const struct shard *shard, uint64_t expiry_ms) {
 }
 
 /* `expired_ms` is the key's expiry time if that has been counted, and otherwise 0. */
-static uint64_t free_ms_of(const struct shard *shard, struct view key, const struct object *object,
-                           uint64_t expired_ms) {
+static uint64_t free_ms_of(const struct shard *shard, const struct object *object, uint64_t expired_ms) {
     uint64_t at_ms = due_sooner_ms(expired_ms, partial_expiry_of(object).ms);
     if (object->collection != NULL) {
         at_ms = due_part_has_expired(object) ? 1 : due_sooner_ms(at_ms, object->collection->field_expiries.first.ms);
     }
-    return at_ms != 0 && due_may_free(shard, key, object) ? free_ms_after(shard, at_ms) : 0;
+    return at_ms != 0 ? free_ms_after(shard, at_ms) : 0;
 }
 
 /* Expiries up to this time are included in the partition's count, for a key at that place. */
@@ -187,7 +184,7 @@ static struct due_time time_for(struct shard *shard, struct view key, const stru
     uint64_t at_ms = reapable_ms(object);
     bool is_old_format = due_needs_conversion(object) || page_is(key);
     time.expiry_ms = expires_at_ms > counted_ms ? expires_at_ms : 0;
-    time.free_ms = free_ms_of(shard, key, object, time.expiry_ms == 0 ? expires_at_ms : 0);
+    time.free_ms = free_ms_of(shard, object, time.expiry_ms == 0 ? expires_at_ms : 0);
     if (at_ms == 1 || is_old_format) {
         time.at_ms = now_ms(shard) + DUE_TOMBSTONES_MS;
         time.prunes = true;
@@ -686,6 +683,8 @@ static struct due_time time_after_reading(struct shard *shard, enum due_reader r
     if (pass->frees && time.free_ms != 0) {
         const bool is_attempt = time.free_ms <= now_ms(shard) + 1;
         time.free_ms = max_u64(time.free_ms, now_ms(shard) + (is_attempt ? due->free_retry_ms : DUE_EXPIRED_MS));
+        /* A key that can never be freed is read only once, to report that. */
+        time.free_ms = is_attempt && !due_may_free(at.key, object) ? 0 : time.free_ms;
     }
     return time;
 }

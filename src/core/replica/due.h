@@ -131,8 +131,8 @@ void due_purged(struct shard *shard, struct partition partition, uint64_t place,
 
 /* Everything in the object is deleted, or has expired on every member's clock. */
 bool due_is_reapable(const struct shard *shard, const struct object *object);
-/* Whether the object has strings or elements that expire, and that repair/expired_values.h is responsible for. */
-bool due_may_free(const struct shard *shard, struct view key, const struct object *object);
+/* Whether the object has strings or elements that expire. A counter is hardly larger than a tombstone. */
+bool due_may_free(struct view key, const struct object *object);
 /* Moves the hybrid clock past an object whose purge would otherwise wait for the timestamp of a clock that was far
  * ahead and has been corrected. */
 void due_pass_timestamp(struct shard *shard, const struct object *object);

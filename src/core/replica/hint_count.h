@@ -38,6 +38,12 @@ struct hint_count {
     struct instant none_at;    /* the last heartbeat at which none was held, or the start */
 };
 
+/* Request ids of deliveries are told from those of requests by the two lowest bits, where those have their round. */
+enum { HINT_WIRE_ROUND = 3 };
+static inline bool wire_id_is_delivery(uint64_t wire_id) {
+    return (wire_id & 3) == HINT_WIRE_ROUND;
+}
+
 void hint_count_init(struct shard *shard);
 
 /* False when this node keeps as many hints as it may: it says "not stored", and the next fallback is tried. */

@@ -14,6 +14,7 @@
 #include "replica/tree_nodes.h"
 #include "replica/trees.h"
 #include "shared/cleanup.h"
+#include "shared/incidents.h"
 #include "shared/shard_state.h"
 #include "version/fold.h"
 
@@ -269,6 +270,7 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
 }
 
 void replica_lost(struct shard *shard, struct partition partition) {
+    incidents_note(shard);
     shard->replica->losses[partition.value]++;
     shard->replica->is_lost[partition.value] = true;
     heads_clear(shard);
@@ -296,6 +298,7 @@ bool replica_discard(struct shard *shard, enum storage_family family, struct par
         cache_index_remove(shard, key);
     } else {
         shard->replica->losses[partition.value]++;
+        incidents_note(shard);
     }
     replica_forget_parsed(shard, key);
     tree_nodes_note_orphans(shard, partition);

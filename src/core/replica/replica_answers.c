@@ -5,6 +5,7 @@
 #include "links/member_space.h"
 #include "links/progress.h"
 #include "replica/batch_pins.h"
+#include "replica/deferred_hints.h"
 #include "replica/delta_limit.h"
 #include "replica/hint_count.h"
 #include "replica/hint_record.h"
@@ -248,6 +249,11 @@ static bool may_grow(struct shard *shard, const struct message_put *put, const s
     return is_needed ? load_takes_handoff(shard) : load_takes_put(shard);
 }
 
+static enum answer_status refusal_of(struct shard *shard, const struct source *source, const struct message_put *put,
+                                     const struct copy *copy, const struct object *incoming) {
+    return deferred_hints_add(shard, source, put, &copy->object, incoming) ? ANSWER_DEFERRED : ANSWER_FAILED;
+}
+
 /* `is_admitted`: there is room for the group that it belongs to. */
 static void put_store(struct shard *shard, const struct source *source, const struct message_put *put,
                       struct copy *copy, const struct object *incoming, const struct collection_merge *merge,
@@ -260,11 +266,11 @@ static void put_store(struct shard *shard, const struct source *source, const st
         return;
     }
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, put->key);
-    const bool grows = !is_admitted && replica_merge_grows(copy, merge);
+    const bool grows = changes && !is_admitted && replica_merge_grows(copy, merge);
     if ((grows && !may_grow(shard, put, keyspace)) || !put_fits(shard, put, copy, &merged, is_admitted, &changes) ||
         !context_fits(&merged.context)) {
         shard->replica->refusals++;
-        turn_down(shard, source, put, ANSWER_FAILED);
+        turn_down(shard, source, put, refusal_of(shard, source, put, copy, incoming));
         return;
     }
     bool wants_answer = ((put->flags & PUT_REPAIR) == 0 || put->request != 0) && merge->progress != MERGE_BEHIND;
@@ -411,6 +417,9 @@ static void take_put(struct shard *shard, const struct source *source, const str
         turn_down(shard, source, &put, ANSWER_FAILED);
     } else if (is_old_delta || (has_part && rejects_proposal(shard, source, &put, &copy, &merge))) {
         answer_put(shard, source, put.request, ANSWER_OTHER, false, (struct view){0});
+    } else if (has_part && merge.progress == MERGE_BEHIND &&
+               deferred_hints_add(shard, source, &put, &copy.object, &incoming)) {
+        turn_down(shard, source, &put, ANSWER_DEFERRED);
     } else if (has_part) {
         shard->replica->puts++;
         put_store(shard, source, &put, &copy, &incoming, &merge, is_admitted);

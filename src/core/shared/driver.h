@@ -79,6 +79,7 @@ struct shard_options {
     enum refill_cause refill_cause; /* store_birth.refill_cause */
     bool had_earlier_store;         /* something outside the store says that this node had another one before */
     struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
+    struct view incidents;          /* store_birth.incidents: lent for shard_new() only */
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
     /* store_birth.damaged, lent for shard_new() only. NULL: none. */
     const struct partition_set *damaged;

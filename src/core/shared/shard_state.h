@@ -199,6 +199,8 @@ struct shard {
     struct long_tasks *long_tasks;
     struct unsynced_batches *unsynced_batches;
     struct label *label;
+    struct incidents *incidents;
+    struct deferred_hints *deferred_hints; /* NULL until there is one */
     struct hint_count *hint_count;
     struct redo_log *redo_log;
     struct due *due;

@@ -205,6 +205,9 @@ struct storage {
     enum storage_status (*remember_membership)(void *self, enum storage_membership which, struct view record,
                                                uint64_t token);
 
+    /* Stores the shard's record of shared/incidents.h, durably. No event follows. It may be NULL. */
+    void (*remember_incidents)(void *self, struct view record);
+
     /* Makes the floors of flushes durable, as remember_clock() does. */
     enum storage_status (*remember_flush)(void *self, const struct floors *floors, uint64_t token);
 

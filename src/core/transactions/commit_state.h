@@ -35,6 +35,7 @@ struct transaction_commit {
     enum write_obstacle obstacle;          /* that one of the changes would meet at its lock holder */
     const struct transaction_key *expired; /* a key that is written after it had expired, or NULL */
     bool is_too_large;                     /* one key's change does not fit into a message */
+    struct wall_time renewal_deadline;     /* the earliest of its keys (shared/renewals.h) */
     /* Only for linearizable keys (two_phase.h). `stage` then stays PREPARING. */
     enum two_phase_stage two_phase;
     bool has_published;

@@ -9,6 +9,7 @@
 #include "members/flush.h"
 #include "regions/shipping.h"
 #include "replica/label.h"
+#include "shared/renewals.h"
 #include "shared/shard_state.h"
 #include "transactions/protocol_12.h"
 #include "transactions/redo.h"
@@ -228,6 +229,7 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     abandon_record(shard, commit);
     commit->obstacle = WRITE_OBSTACLE_NONE;
     commit->is_too_large = false;
+    commit->renewal_deadline = (struct wall_time){0};
     commit->batch = NULL;
     const struct changed_keys changed = survey_changes(transaction, changed_bytes);
     if (transaction->is_linearizable || changed.count == 0) {
@@ -254,6 +256,13 @@ static void note_obstacle(struct shard *shard, const struct transaction_key *key
     enum write_obstacle obstacle = key->commit.obstacle;
     if (obstacle == WRITE_OBSTACLE_QUORUM || (obstacle != WRITE_OBSTACLE_NONE && commit_grows(shard, before, after))) {
         key->transaction->commit.obstacle = obstacle;
+    }
+}
+
+static void note_renewal(struct transaction *transaction, const struct object *before, const struct object *after) {
+    const struct wall_time deadline = renewal_deadline(before, after, transaction->chance.wall);
+    if (deadline.ms != 0 && !expiry_is_due(transaction->commit.renewal_deadline, deadline)) {
+        transaction->commit.renewal_deadline = deadline;
     }
 }
 
@@ -294,6 +303,7 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
         two_phase_prepare_key(shard, key, after, delta.object);
         return true;
     }
+    note_renewal(transaction, before, &after->object);
     if (transaction->commit.redo != NULL && delta.staged_tree == 0) {
         record_key(shard, key, before, after, &delta.object);
     }
@@ -448,7 +458,7 @@ static enum commit_state advance_eventual(struct shard *shard, struct transactio
     } else if (commit->redo != NULL) {
         merge_record(shard, transaction);
     } else {
-        return COMMIT_DONE;
+        return expiry_is_due(commit->renewal_deadline, shard_wall(shard)) ? COMMIT_IN_DOUBT : COMMIT_DONE;
     }
     return COMMIT_UNDER_WAY;
 }
@@ -475,6 +485,9 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     }
     if (transaction->is_linearizable) {
         return;
+    }
+    if (expiry_is_due(commit->renewal_deadline, shard_wall(shard))) {
+        transaction->must_restart = true; /* the next run finds the key expired */
     }
     if (commit->batch != NULL && !batch_fits_message(commit->batch)) {
         refuse_large_slot(shard, transaction);

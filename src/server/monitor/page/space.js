@@ -5,10 +5,13 @@ import {counted, duration, list} from './judge.js';
 // By the value of gramme_expired_kept_reason.
 const EXPIRED_REASONS = [
     '',
+    'counters are hardly larger than tombstones, and wait for all members',
     'hash fields with a TTL of their own wait for all members',
+    'the members disagree about a TTL',
+    'they are older than the last loss of data or change of the cluster',
     'a membership change is running',
     'a member is catching up',
-    'a member runs release 0.5.0',
+    'the upgrade from release 0.5.0 has not been finalised',
     'the unreachable members could have acknowledged a longer TTL',
     'another region is unreachable',
     'no majority of the region confirms the time',
