@@ -542,6 +542,15 @@ static void reclaim_fields(struct shard *shard, struct partition partition, stru
     }
 }
 
+/* A reachable replica proves nothing while it catches up, which can take hours. Only the failed purges show that. */
+static void watch_for_failing_purges(struct shard *shard, struct partition partition, const struct object *object) {
+    enum { FAILED_PURGES_MIN = 2 };
+    if (shard->due->partitions[partition.value].failed_purges >= FAILED_PURGES_MIN && object_is_key(object) &&
+        due_is_reapable(shard, object)) {
+        shard->reaper->failing_until = instant_after_ms(shard_now(shard), DUE_EXPIRED_MS);
+    }
+}
+
 static void take_copy(struct shard *shard, struct partition partition, uint64_t hash, struct view key,
                       const struct copy *copy) {
     const struct object *object = &copy->object;
@@ -550,6 +559,7 @@ static void take_copy(struct shard *shard, struct partition partition, uint64_t 
     if (forgets) {
         due_found_part(shard, hash, key, object);
     }
+    watch_for_failing_purges(shard, partition, object);
     if (shard->due->passes[DUE_REAPER].frees) {
         expired_values_offer(shard, partition, key, object);
     }
@@ -780,6 +790,7 @@ static uint64_t reaper_under_way_ms(const struct shard *shard) {
 /* A replica with a full disk may lack expired values for good, and a purge needs equal replicas. */
 static bool is_purging_blocked(const struct shard *shard) {
     return !may_reap(shard) || member_space_any_is(shard, SPACE_FULL) ||
+           shard_now(shard).ns < shard->reaper->failing_until.ns ||
            (list_empty(&shard->reaper->passed) && reaper_under_way_ms(shard) > STALLED_MS);
 }
 

@@ -73,13 +73,14 @@ struct reaper {
     struct found found[PROOF_AIMS];
     struct alarm rest;
     uint64_t next_hash;
-    uint64_t last_hash;        /* of the range that is being scanned */
-    uint64_t unconverted_root; /* the hash of its key, so that a scan need not decode a root for each of its pages */
-    bool is_midway;            /* of the partition of the reaper's pass (replica/due.h) */
-    bool has_range;            /* that pass has not scanned all its segments yet */
-    uint32_t reads;            /* of listed keys, that storage has not answered */
-    uint64_t ground;           /* of this replica before it read the keys in `found` */
-    bool is_scanning;          /* storage owes an answer */
+    uint64_t last_hash;           /* of the range that is being scanned */
+    uint64_t unconverted_root;    /* the hash of its key, so that a scan need not decode a root for each of its pages */
+    bool is_midway;               /* of the partition of the reaper's pass (replica/due.h) */
+    bool has_range;               /* that pass has not scanned all its segments yet */
+    uint32_t reads;               /* of listed keys, that storage has not answered */
+    uint64_t ground;              /* of this replica before it read the keys in `found` */
+    bool is_scanning;             /* storage owes an answer */
+    struct instant failing_until; /* purging counts as blocked until then, because purges keep failing */
     uint64_t proofs, reaped, pruned, changed;
     struct expired_values expired_values;
 };
