@@ -1,5 +1,6 @@
 #include "admin/auto_join.h"
 
+#include "admin/zone_joins.h"
 #include "links/addresses.h"
 #include "links/lane.h"
 #include "members/advance.h"
@@ -60,6 +61,7 @@ void auto_join_tick(struct shard *shard) {
         }
     }
     if (is_due) {
+        zone_joins_mark(shard, entry, count);
         entry[count++] = (struct membership_event){.kind = MEMBERSHIP_MOVE};
         (void)council_propose(shard, entry, count); /* a later tick tries again */
     }

@@ -1,5 +1,6 @@
 #include "admin/operator.h"
 
+#include "admin/zone_joins.h"
 #include "base/ascii.h"
 #include "http/json.h"
 #include "links/addresses.h"
@@ -390,6 +391,17 @@ static void commit(struct shard *shard, struct reader *reader, const struct orig
     stage_commit(shard, has_digest ? &digest : NULL, origin);
 }
 
+static void ask_for_change(struct shard *shard, struct view events, uint32_t deadline_ms, const struct origin *origin) {
+    struct membership asked = {0};
+    struct buffer marked = {0};
+    const bool is_valid = membership_decode(events, &asked);
+    zone_joins_mark(shard, asked.events, asked.count);
+    membership_encode(&marked, &asked, 0);
+    council_asked(shard, is_valid ? buffer_view(&marked) : events, deadline_ms, origin);
+    buffer_release(&marked);
+    membership_release(&asked);
+}
+
 void members_asked(struct shard *shard, const struct operation *operation, const struct origin *origin) {
     struct reader reader = reader_of(operation->value);
     struct buffer text = {0};
@@ -401,7 +413,7 @@ void members_asked(struct shard *shard, const struct operation *operation, const
         membership_encode(&text, &shard->roster->log, read_u64(&reader));
         answer_text(shard, origin, &text);
     } else if (question == MEMBERS_CHANGE) {
-        council_asked(shard, read_bytes(&reader, reader_left(&reader)), operation->deadline_ms, origin);
+        ask_for_change(shard, read_bytes(&reader, reader_left(&reader)), operation->deadline_ms, origin);
     } else if (question == MEMBERS_FORCE) {
         origin_answer_problem(shard, origin, forced_removal_begin(shard, read_bytes(&reader, reader_left(&reader))));
     } else if (question == MEMBERS_STAGE) {

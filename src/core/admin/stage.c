@@ -1,5 +1,6 @@
 #include "admin/stage.h"
 
+#include "admin/zone_joins.h"
 #include "links/lane.h"
 #include "members/council.h"
 #include "members/region_rules.h"
@@ -177,6 +178,7 @@ static const char *add_events(struct shard *shard, struct membership *asked) {
     struct membership list = {0};
     const char *problem = NULL;
     (void)membership_merge(&list, &shard->stage->list);
+    zone_joins_mark(shard, asked->events, asked->count);
     for (struct membership_event *event = asked->events; event < asked->events + asked->count; event++) {
         rules_complete_event(shard, event);
         drop(&list, event->member.id, event);

@@ -1,8 +1,6 @@
 #include "members/rules.h"
 
-#include "links/member_space.h"
 #include "members/advance.h"
-#include "members/cluster_version.h"
 #include "members/region_rules.h"
 #include "members/roster.h"
 #include "shared/shard_state.h"
@@ -94,28 +92,8 @@ static bool keeps_too_many_dead(const struct shard *shard, const struct membersh
     return false;
 }
 
-/* In a cluster with zones, joins can give an old member up to a third of its data in new partitions, before it may
- * delete any. This node's data stands for that of the others. */
-static bool must_stay_within_zone(const struct shard *shard, const struct membership_event *join) {
-    enum { GAIN_DIVISOR = 3 };
-    const struct ring *ring = shard->ring;
-    size_t in_zone = 0;
-    bool is_short = false;
-    for (size_t nth = 0; nth < ring_present_count(ring); nth++) {
-        const struct member_index member = ring_nth_by_id(ring, nth);
-        in_zone += view_equal(view_of_string(ring_member(ring, member)->zone), view_of_string(join->member.zone));
-        is_short = is_short || member_space_level(shard, member) > SPACE_AMPLE ||
-                   member_space_room(shard, member) < shard->load.disk.data_bytes / GAIN_DIVISOR;
-    }
-    return is_short && in_zone > 0 && in_zone < ring_present_count(ring) &&
-           cluster_version_has(shard, PROTOCOL_WITH_JOINS_WITHIN_ZONE);
-}
-
 void rules_complete_event(const struct shard *shard, struct membership_event *event) {
     struct member_index member;
-    if (event->kind == MEMBERSHIP_JOIN && !membership_changes_zone(event) && must_stay_within_zone(shard, event)) {
-        event->is_within_zone = true;
-    }
     if (membership_changes_zone(event) && ring_find_member(shard->ring, event->member.id, &member)) {
         struct member record = *ring_member(shard->ring, member);
         memcpy(record.zone, event->member.zone, sizeof(record.zone));

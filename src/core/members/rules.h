@@ -9,8 +9,7 @@ struct shard;
 /* Why these events may not be the next entry; NULL: they may. */
 const char *rules_problem(const struct shard *shard, const struct membership *asked);
 
-/* If the event changes a zone, fills in the rest of the member's current record. If it adds a member while space is
- * short, keeps the move within that member's zone. */
+/* If the event changes a zone, fills in the rest of the member's current record. */
 void rules_complete_event(const struct shard *shard, struct membership_event *event);
 
 #endif
