@@ -32,8 +32,7 @@ static void lists_free(struct fold_lists *lists) {
 }
 
 static void region_init(const struct fold *fold, struct fold_region *region, uint32_t replicas, size_t seats) {
-    *region = (struct fold_region){
-        .read_owners = lists_new(fold), .other_owners = lists_new(fold), .former_owners = lists_new(fold)};
+    *region = (struct fold_region){.read_owners = lists_new(fold), .other_owners = lists_new(fold)};
     placement_init(&region->read, fold->options.partition_count, replicas, seats);
 }
 
@@ -64,7 +63,6 @@ void fold_copy(struct fold *to, const struct fold *from) {
         const struct fold_region *region = &from->regions[i];
         to->regions[i].read_owners = lists_copy(from, &region->read_owners);
         to->regions[i].other_owners = lists_copy(from, &region->other_owners);
-        to->regions[i].former_owners = lists_copy(from, &region->former_owners);
         placement_copy(&to->regions[i].read, &region->read);
         if (is_moving(from)) {
             placement_copy(&to->regions[i].other, &region->other);
@@ -100,7 +98,6 @@ void fold_release(struct fold *fold) {
         placement_release(&fold->regions[i].other);
         lists_free(&fold->regions[i].read_owners);
         lists_free(&fold->regions[i].other_owners);
-        lists_free(&fold->regions[i].former_owners);
     }
     free(fold->leaving);
     free(fold->excused);
@@ -325,9 +322,7 @@ static bool begin_move(struct fold *fold, const struct entry *entry) {
 static void end_move(struct fold *fold) {
     fold->leaving_count = 0;
     for (uint8_t index = 0; index < fold->region_count; index++) {
-        struct fold_region *region = &fold->regions[index];
-        lists_free(&region->former_owners);
-        region->former_owners = lists_copy(fold, &region->other_owners);
+        const struct fold_region *region = &fold->regions[index];
         for (size_t i = 0; i < region->other.member_count; i++) {
             const struct member *member = &region->other.seats[region->other.by_id[i]].member;
             if (!placement_has(&region->read, member->id)) {

@@ -19,8 +19,7 @@ struct fold_region {
     struct placement read;       /* the replicas that reads ask */
     struct placement other;      /* GATHERING, JOINT: the new replicas; COMMITTED: the old ones; otherwise all zeros */
     struct fold_lists read_owners;
-    struct fold_lists other_owners;  /* only where they differ */
-    struct fold_lists former_owners; /* `other_owners` when the last move ended */
+    struct fold_lists other_owners; /* only where they differ */
 };
 
 struct fold_leaver {

@@ -194,7 +194,7 @@ static enum expired_obstacle obstacle_to_proof(const struct shard *shard, const 
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, expired->key);
     const uint32_t replicas = ring_region_replicas(shard->ring, region, expired->partition).current;
     const uint64_t write_quorum = min_u64(min_u64(keyspace->write_quorum, PROVEN_COPIES), replicas);
-    if (ring_phase(shard->ring) != RING_REST) {
+    if (ring_phase(shard->ring) != RING_REST && (tally.vouched < tally.members || keyspace_is_linearizable(keyspace))) {
         return OBSTACLE_MEMBERSHIP_CHANGE;
     }
     const bool is_proven =
@@ -276,9 +276,10 @@ static void decide(struct shard *shard, struct expired_batch *batch) {
 /* ---- the states ---- */
 
 static bool is_replica(const struct shard *shard, struct partition partition, struct member_index member) {
-    struct member_index replicas[ALL_REPLICAS_MAX];
-    uint32_t count = ring_all_replicas(shard->ring, partition, replicas);
-    while (count > 0 && !member_index_equal(replicas[count - 1], member)) {
+    const struct region_replicas replicas =
+        ring_region_replicas(shard->ring, ring_region_of(shard->ring, member), partition);
+    uint32_t count = replicas.count;
+    while (count > 0 && !member_index_equal(replicas.members[count - 1], member)) {
         count--;
     }
     return count > 0 || member_index_equal(member, shard->self);
@@ -295,7 +296,8 @@ static void enter(struct shard *shard, struct expired_batch *batch, enum batch_s
                                           .ground = expired_term_hash(shard, batch->partition),
                                           .list = blob_view(&batch->keys)};
     for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
-        if (is_replica(shard, batch->partition, member) == (state == ASKING_REPLICAS) &&
+        if (ring_is_awaited(shard->ring, member) &&
+            is_replica(shard, batch->partition, member) == (state == ASKING_REPLICAS) &&
             send_to(shard, member, MESSAGE_EXPIRED_ASK, &message)) {
             batch->awaited += batch->count;
         }

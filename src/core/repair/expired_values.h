@@ -13,8 +13,9 @@
  *
  * The renewal of a collection carries no elements, and release 0.5.0 lets the tombstone of a string always win. These
  * cases need a *proof* that no renewal was acknowledged. A member *vouches* if it has no copy with a longer or newer
- * TTL, and no pending write of the key. The proof holds if the ring is at rest and all members vouch. One member of
- * each region may fail to, if W is at least 2 and the collection was first written after every voter's last incident:
+ * TTL, and no pending write of the key. The proof holds if all members vouch; in a move, a former replica's copy is
+ * like a hint. If the ring is at rest, one member of each region may fail to vouch, provided that W is at least 2 and
+ * the collection was first written after every voter's last incident:
  *
  * - A renewal is later than that write, so it is still on two members (shared/incidents.h). No command that takes a W
  *   of its own can renew a collection.

@@ -4,7 +4,6 @@
 #include "links/lane.h"
 #include "members/advance.h"
 #include "repair/filling.h"
-#include "repair/moves.h"
 #include "replica/cache_index.h"
 #include "replica/catch_ups.h"
 #include "replica/hint_count.h"
@@ -100,13 +99,12 @@ static bool needs_proof(const struct shard *shard, struct partition partition) {
            !MUTANT(FAREWELL_UNPROVEN);
 }
 
-/* A bit for each replica that must get the data. Without any, this shard has the last copy and keeps it. */
+/* A bit for each replica that was not declared dead. Without any, this shard has the last copy and keeps it. */
 static uint32_t sync_targets(struct shard *shard, struct partition partition) {
     const struct member_index *list = ring_preference(shard->ring, partition);
     uint32_t targets = 0;
     for (uint32_t place = 0; place < ring_replica_count(shard->ring); place++) {
-        targets |=
-            ring_is_awaited(shard->ring, list[place]) && !moves_skips(shard, partition, list[place]) ? 1U << place : 0;
+        targets |= ring_is_awaited(shard->ring, list[place]) ? 1U << place : 0;
     }
     return targets;
 }

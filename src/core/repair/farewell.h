@@ -10,8 +10,8 @@
  *
  * After any failure a partition starts again, with less to send.
  *
- * Invariant: a copy is deleted only when all replicas that reads ask have fsynced the same data or newer, except
- * those that were declared dead or that moves_skips() names. */
+ * Invariant: a copy is deleted only when all replicas that reads ask, except those declared dead, have fsynced the same
+ * data or newer. */
 #ifndef GRAMME_CORE_REPAIR_FAREWELL_H
 #define GRAMME_CORE_REPAIR_FAREWELL_H
 
