@@ -2,10 +2,12 @@
  * faults. The seed then chooses one of the manual's remedies, and nobody restarts a node. It checks G34:
  *
  * - No node ever stores more than its disk holds.
- * - A membership change that adds large machines ends, however full the old ones are.
+ * - A membership change that adds large machines is committed, however full the old ones are. It ends if their new
+ *   shares fit.
  * - Once the live data fits, every disk has room again, the replicas become equal, and every write succeeds.
  * - The acknowledged keys that were not deleted are still there (G1). */
 #include "sim/disk_size.h"
+#include "base/numbers.h"
 #include "core/api.h"
 #include "sim/features/feature_run.h"
 #include "sim/line_client.h"
@@ -40,10 +42,13 @@ static bool is_kept(const struct small_disks *disks, uint32_t key) {
 
 /* ---- requests ---- */
 
+static const char *prefix_of(uint32_t key) {
+    return key % KINDS == KIND_LINEARIZABLE ? "ledger:" : "bulk:";
+}
+
 static void add_command(struct buffer *request, const char *command, uint32_t key, const char *rest) {
     char text[TEXT_SIZE];
-    (void)snprintf(text, sizeof(text), "%s %s%u%s", command,
-                   key % KINDS == KIND_LINEARIZABLE ? "ledger:" : "bulk:", key, rest);
+    (void)snprintf(text, sizeof(text), "%s %s%u%s", command, prefix_of(key), key, rest);
     buffer_append_view(request, view_of_string(text));
 }
 
@@ -223,6 +228,29 @@ static bool move_has_ended(const struct small_disks *disks) {
     return steward_is_done(&disks->run->nemesis.steward);
 }
 
+static bool move_is_committed(const struct small_disks *disks) {
+    const enum ring_phase phase = ring_phase(disks->run->cluster.ring);
+    return phase == RING_SETTLING || phase == RING_REST;
+}
+
+/* Each key counts with the largest size, which leaves a margin for the records' overhead. */
+static bool share_fits(const struct small_disks *disks, const struct node *node) {
+    struct cluster *cluster = &disks->run->cluster;
+    struct disk_space space = node->disk_space;
+    space.data_bytes = 0;
+    for (uint32_t key = 0; key < KEYS; key++) {
+        char name[TEXT_SIZE];
+        (void)snprintf(name, sizeof(name), "%s%u", prefix_of(key), key);
+        const struct partition partition = ring_partition_of_key(cluster->ring, view_of_string(name));
+        for (uint32_t i = 0; disks->was_acknowledged[key] && i < ring_replica_count(cluster->ring); i++) {
+            const struct member_index replica = ring_preference(cluster->ring, partition)[i];
+            space.data_bytes += cluster_node_of_member(cluster, replica) == node ? VALUE_BYTES_MAX : 0;
+        }
+    }
+    space.free_bytes = space.total_bytes - min_u64(space.total_bytes, space.data_bytes);
+    return disk_space_takes_handoffs(&space);
+}
+
 static void add_machines(struct small_disks *disks) {
     struct feature_run *run = disks->run;
     const uint32_t count = (uint32_t)rng_between(&run->rng, 1, run->cluster.options.spare_count);
@@ -233,7 +261,15 @@ static void add_machines(struct small_disks *disks) {
         feature_run_pass_s(run, 1);
     }
     feature_run_fail(run, ring_has_moved(run->cluster.ring) ? NULL : "G34: no machine can be added");
-    await(disks, move_has_ended, "G34: adding machines does not end");
+    await(disks, move_is_committed, "G34: adding machines is never committed");
+    bool fits = true;
+    for (uint32_t i = 0; i < run->cluster.options.node_count; i++) {
+        fits = fits && share_fits(disks, &run->cluster.nodes[i]);
+    }
+    feature_run_describe(run, fits ? " shares-fit" : " shares-too-large");
+    if (fits) {
+        await(disks, move_has_ended, "G34: adding machines does not end");
+    }
     steward_tell(&run->nemesis.steward);
 }
 
@@ -283,6 +319,7 @@ static void check(struct feature_run *run, void *state) {
     feature_run_describe(run, " full=%u exhausted=%u", count_disks(disks, SPACE_FULL),
                          count_disks(disks, SPACE_EXHAUSTED));
     apply_remedy(disks);
+    await(disks, move_has_ended, "G34: a move does not end although the live data fits");
     await(disks, all_have_room, "G34: a disk stays full although the live data fits");
     feature_run_await_equal_replicas(run);
     await(disks, all_have_room, "G34: a disk stays full after its repair");

@@ -523,26 +523,6 @@ uint8_t ring_replica_bit(const struct ring *ring, struct partition partition, st
     return 0;
 }
 
-bool ring_is_bystander(const struct ring *ring, struct partition partition, struct member_index member) {
-    const struct fold *fold = &ring->fold;
-    const struct fold_region *region = &fold->regions[ring->home];
-    const bool is_joint = fold->phase == RING_JOINT;
-    const struct fold_lists *other = is_joint ? &region->other_owners : &region->former_owners;
-    const uint32_t other_count = other->counts[partition.value];
-    const uint32_t count = region->read_owners.counts[partition.value];
-    if ((!is_joint && fold->phase != RING_SETTLING) || (is_joint ? other_count < count : count < other_count) ||
-        !ring_is_owner(ring, partition, member)) {
-        return false;
-    }
-    for (uint32_t i = 0; i < other_count; i++) {
-        const struct node_id id = fold->names[other->names[(size_t)partition.value * LIMIT_REPLICAS + i]];
-        if (node_id_equal(id, ring_member(ring, member)->id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 uint8_t ring_other_replica_bits(const struct ring *ring, struct partition partition, struct member_index self) {
     const struct member_index *replicas = ring_preference(ring, partition);
     unsigned bits = 0;

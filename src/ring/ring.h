@@ -122,9 +122,6 @@ uint8_t ring_other_replica_bits(const struct ring *ring, struct partition partit
 const struct member_index *ring_other_owners(const struct ring *ring, struct partition partition, uint32_t *ret_count);
 /* An owner in either placement. */
 bool ring_is_holder(const struct ring *ring, struct partition partition, struct member_index member);
-/* Whether the member is a replica in both placements of a partition that is JOINT or SETTLING, and a new replica takes
- * the place of each one that goes. Such a member need not get any data for every write to keep its number of copies. */
-bool ring_is_bystander(const struct ring *ring, struct partition partition, struct member_index member);
 /* The most replicas that a partition can have in both placements together. */
 enum { HOLDERS_MOST = 2 * LIMIT_REPLICAS };
 

@@ -2,7 +2,6 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
-#include "links/member_space.h"
 #include "members/advance.h"
 #include "members/roster.h"
 #include "regions/shipping.h"
@@ -61,25 +60,24 @@ static bool meets_nobody(const struct shard *shard, struct member_index owner) {
            !ring_is_local(shard->ring, owner);
 }
 
-static bool all_are_awaited(const struct ring *ring, const struct member_index *members, uint32_t count) {
-    bool are_awaited = true;
-    for (uint32_t i = 0; i < count; i++) {
-        are_awaited = are_awaited && ring_is_awaited(ring, members[i]);
-    }
-    return are_awaited;
-}
-
-/* A new replica that was declared dead takes nobody's place. */
-bool moves_skips(const struct shard *shard, struct partition partition, struct member_index replica) {
+/* An exhausted disk gets room only after the move is committed, so a partition that it keeps may stay as stale as it
+ * was. Every write keeps its number of copies if a living new replica takes the place of each one that goes. */
+static bool may_stay_stale(const struct shard *shard, struct partition partition) {
     const struct ring *ring = shard->ring;
-    if (member_space_level(shard, replica) < SPACE_EXHAUSTED || !ring_is_bystander(ring, partition, replica) ||
-        MUTANT(MOVE_AWAITS_FULL_DISK)) {
+    if (shard->load.disk.level < SPACE_EXHAUSTED || ring_phase(ring) != RING_JOINT ||
+        !ring_is_owner(ring, partition, shard->self) || MUTANT(MOVE_AWAITS_FULL_DISK)) {
         return false;
     }
-    uint32_t count = ring_replica_count(ring);
-    const struct member_index *next =
-        ring_phase(ring) == RING_JOINT ? ring_other_owners(ring, partition, &count) : ring_preference(ring, partition);
-    return all_are_awaited(ring, next, count);
+    uint32_t count;
+    const struct member_index *next = ring_other_owners(ring, partition, &count);
+    bool keeps_partition = false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!ring_is_awaited(ring, next[i])) {
+            return false;
+        }
+        keeps_partition = keeps_partition || member_index_equal(next[i], shard->self);
+    }
+    return keeps_partition && count >= ring_replica_count(ring);
 }
 
 static void check_filled(struct shard *shard, struct partition partition) {
@@ -90,7 +88,7 @@ static void check_filled(struct shard *shard, struct partition partition) {
         bool has_met = (moves->met_with[partition.value] >> place & 1) != 0;
         has_all = has_all && (has_met || meets_nobody(shard, list[place]));
     }
-    if (!moves->is_filled[partition.value] && (has_all || moves_skips(shard, partition, shard->self))) {
+    if (!moves->is_filled[partition.value] && (has_all || may_stay_stale(shard, partition))) {
         moves->is_filled[partition.value] = true;
         moves->filled++;
     }

@@ -52,9 +52,6 @@ void moves_met(struct shard *shard, struct partition partition, struct member_in
 bool moves_must_meet(const struct shard *shard, struct partition partition);
 /* Whether it still waits for the data of that one. */
 bool moves_lacks(const struct shard *shard, struct partition partition, struct member_index peer);
-/* Whether the move goes on without sending the partition's data to this replica: its disk is exhausted, and it gets
- * room only when the move has ended. It is as stale afterwards as it was before. */
-bool moves_skips(const struct shard *shard, struct partition partition, struct member_index replica);
 /* This replica lost some of it: it is to be filled anew. */
 void moves_lost(struct shard *shard, struct partition partition);
 /* A new owner compares itself with the owners of the old placement alone. */
