@@ -2,8 +2,7 @@
 
 #include "base/numbers.h"
 #include "shared/shard_state.h"
-
-enum { RECORD_FORMAT = 1 };
+#include "wire/incident_record.h"
 
 bool incidents_concern_keyspaces(const struct keyspace_table *table) {
     for (size_t i = 0; i < table->count; i++) {
@@ -25,12 +24,11 @@ static void store(struct shard *shard) {
     struct incidents *incidents = shard->incidents;
     const struct storage *storage = &shard->options.storage;
     struct buffer record = {0};
-    write_u8(&record, RECORD_FORMAT);
-    write_varint(&record, shard->options.shard_index);
-    write_u8(&record, incidents->is_open ? 1 : 0);
-    write_varint(&record, incidents->quiet_since.ms);
-    write_u64(&record, incidents->configuration);
-    write_varint(&record, incidents->awaited_keyspaces);
+    incident_record_encode(&record, &(struct incident_record){.shard = shard->options.shard_index,
+                                                              .is_open = incidents->is_open,
+                                                              .quiet_since_ms = incidents->quiet_since.ms,
+                                                              .configuration = incidents->configuration,
+                                                              .awaited_keyspaces = incidents->awaited_keyspaces});
     if (storage->remember_incidents != NULL) {
         storage->remember_incidents(storage->self, buffer_view(&record));
     }
@@ -39,22 +37,17 @@ static void store(struct shard *shard) {
 }
 
 /* The number of shards may have changed and changed back, so the records of all shards count. */
-static bool load(struct shard *shard, struct view record) {
+static bool load(struct shard *shard, struct view bytes) {
     struct incidents *incidents = shard->incidents;
-    struct reader reader = reader_of(record);
-    reader_require(&reader, read_u8(&reader) == RECORD_FORMAT);
-    const uint64_t index = read_varint(&reader);
-    const bool is_open = read_u8(&reader) != 0;
-    const uint64_t quiet_since_ms = read_varint(&reader);
-    const uint64_t configuration = read_u64(&reader);
-    const uint64_t awaited_keyspaces = read_varint(&reader);
-    if (!reader_finished(&reader)) {
+    struct incident_record record;
+    if (!incident_record_decode(bytes, &record)) {
         return false;
     }
-    incidents->is_stored = incidents->is_stored || index == shard->options.shard_index;
-    incidents->quiet_since.ms = max_u64(incidents->quiet_since.ms, quiet_since_ms);
-    incidents->awaited_keyspaces = max_u64(incidents->awaited_keyspaces, awaited_keyspaces);
-    return index >= shard->options.shard_count || (!is_open && configuration == incidents->configuration);
+    incidents->is_stored = incidents->is_stored || record.shard == shard->options.shard_index;
+    incidents->quiet_since.ms = max_u64(incidents->quiet_since.ms, record.quiet_since_ms);
+    incidents->awaited_keyspaces = max_u64(incidents->awaited_keyspaces, record.awaited_keyspaces);
+    return record.shard >= shard->options.shard_count ||
+           (!record.is_open && record.configuration == incidents->configuration);
 }
 
 void incidents_init(struct shard *shard) {

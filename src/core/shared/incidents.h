@@ -6,8 +6,6 @@
  *
  * The end is dated separately, because some incidents last, and a node that has just started may have a wrong clock.
  *
- *      record = u8 format (1), varint shard, u8 open, varint quiet since, u64 configuration, varint awaited keyspaces
- *
  * Invariant: an incident is on disk no later than any write that the shard makes after noting it. */
 #ifndef GRAMME_CORE_SHARED_INCIDENTS_H
 #define GRAMME_CORE_SHARED_INCIDENTS_H
