@@ -3,6 +3,7 @@
 #include "coordinator/region_choice.h"
 #include "handover/router_choice.h"
 #include "links/lane.h"
+#include "replica/redo_log.h"
 #include "shared/shard_state.h"
 #include "sim/recent_faults.h"
 
@@ -124,8 +125,26 @@ void isolation_look_again(struct isolation *isolation) {
     }
 }
 
-void isolation_watch(struct isolation *isolation, const struct trace_record *record) {
+static void note_takeover(struct isolation *isolation, const struct kept_redo *record) {
+    for (uint32_t i = 0; i < record->piece_count; i++) {
+        struct reader entries = reader_of(redo_log_piece(record, i).entries);
+        for (struct redo_entry entry; redo_entry_read(&entries, &entry);) {
+            struct key_record *key = history_find_key(isolation->history, entry.key);
+            if (key != NULL && (key->windows.open & EXCUSE_BIT(COORDINATOR_CHANGE)) == 0) {
+                excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
+                excuse_close(key, EXCUSE_BIT(COORDINATOR_CHANGE), isolation->cluster->world->now);
+            }
+        }
+    }
+}
+
+void isolation_watch(struct isolation *isolation, const struct shard *shard, const struct trace_record *record) {
     switch (record->kind) {
+    case TRACE_REDO_REPLAYED:
+        if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history)) {
+            note_takeover(isolation, redo_log_find(shard, (struct redo_id){record->dot.actor, record->dot.n}));
+        }
+        break;
     case TRACE_LINK_UP:
     case TRACE_LINK_DOWN:
     case TRACE_PEER_SILENT:

@@ -3,6 +3,8 @@
  * (sim/client_transactions.c). At the end of the run a suspect is a violation, unless it or an operation that
  * overlapped it ran in a window.
  *
+ * A commit that stalls until a keeper takes it over can outlast its locks. Its keys get a window for that one instant.
+ *
  * A window also needs a recent fault (sim/recent_faults.h), so that a routing bug cannot excuse itself. */
 #ifndef GRAMME_SIM_ISOLATION_H
 #define GRAMME_SIM_ISOLATION_H
@@ -21,7 +23,7 @@ struct isolation {
 
 void isolation_init(struct isolation *isolation, struct cluster *cluster, struct history *history);
 void isolation_release(struct isolation *isolation);
-void isolation_watch(struct isolation *isolation, const struct trace_record *record);
+void isolation_watch(struct isolation *isolation, const struct shard *shard, const struct trace_record *record);
 /* Somebody started or ended: whom the nodes have in reach is looked at when this step is over. */
 void isolation_look_again(struct isolation *isolation);
 /* The excuse for a breach of isolation that involves the operation's keys from `since` to the operation's end. */

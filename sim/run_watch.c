@@ -235,7 +235,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
                          sizeof(workload->violation))) {
         run->world.failed = true;
     }
-    isolation_watch(&run->isolation, record);
+    isolation_watch(&run->isolation, shard->shard, record);
     ambush_watch(&run->ambush, node, record);
     run_check_redo(run, redo_check_watch(&run->redo_check, record));
     if (shard->index == 0) {
