@@ -93,9 +93,8 @@ static bool majority_has_space(const struct shard *shard, struct partition parti
                                const struct member_index *replicas, uint32_t count) {
     uint32_t with_space = 0;
     for (uint32_t i = 0; i < count; i++) {
-        with_space +=
-            peer_is_reachable(shard, replicas[i], partition) && member_space_level(shard, replicas[i]) < SPACE_FULL ? 1
-                                                                                                                    : 0;
+        const bool has_space = member_space_level(shard, replicas[i]) < SPACE_FULL;
+        with_space += has_space && peer_is_reachable(shard, replicas[i], partition) ? 1 : 0;
     }
     return count == 0 || 2 * with_space > count;
 }

@@ -1,5 +1,5 @@
 /* The space on each member's disk (base/disk_space.h). A coordinator refuses a write while the replicas still have
- * their reserves, a move does not wait for a replica that has none, and a copy stays within the room of its replicas.
+ * their reserves, and a copy stays within the room of its replicas.
  *
  * A member reports on each connection when it comes up, and after every notable change. Its level stays while it is
  * unreachable, because a restart frees no space. A member on release 0.5.0 counts as having no disk. No safety rule
