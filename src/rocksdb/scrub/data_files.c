@@ -19,6 +19,7 @@ struct inspection {
     struct file_name name;
     struct disk_file disk;
     struct file_layout layout;
+    bool has_restored_data;
 };
 
 void scrub_list_data_files(const struct rocksdb_leaf *leaf, struct buffer *files) {
@@ -138,8 +139,8 @@ static bool read_page(void *self, struct view key, struct view value) {
 }
 
 /* Only RocksDB knows whether a key still refers to a damaged blob, so the records after the last intact one are read.
- * That scan notes the damage if it meets any. Otherwise the blob is garbage, and the node has lost nothing. */
-static void note_blob(const struct inspection *inspection, struct buffer *from) {
+ * That scan notes the damage if it meets any. Otherwise the blob is garbage, and the result is true. */
+static bool note_blob(const struct inspection *inspection, struct buffer *from) {
     struct rocksdb_leaf *leaf = inspection->scrub->leaf;
     struct page page = {.bytes = PIECE_BYTES};
     enum leaf_status status = LEAF_DONE;
@@ -150,28 +151,54 @@ static void note_blob(const struct inspection *inspection, struct buffer *from) 
         buffer_swap(from, &page.next_key);
     }
     buffer_release(&page.next_key);
-    if ((status != LEAF_DONE || inspection->disk.error != 0) && !rocksdb_leaf_is_damaged(leaf)) {
+    const bool is_garbage = status == LEAF_DONE && inspection->disk.error == 0;
+    if (!is_garbage && !rocksdb_leaf_is_damaged(leaf)) {
         report(inspection, SCRUB_UNREPAIRED);
     }
+    return is_garbage;
+}
+
+/* Reads on, and repairs what it can from the page cache. Returns true if it has stopped at other damage. */
+static bool find_lasting_damage(struct inspection *inspection, struct file_position *position,
+                                struct extent *ret_damage) {
+    uint64_t restored_offset = UINT64_MAX;
+    for (;;) {
+        const bool is_damaged = file_find_damage(inspection->file, disk_file_source(&inspection->disk),
+                                                 &inspection->layout, position, ret_damage);
+        if (is_damaged && ret_damage->offset == restored_offset) {
+            return true;
+        }
+        inspection->has_restored_data |= restored_offset != UINT64_MAX;
+        if (!is_damaged || is_cancelled(inspection) || !restore_from_cache(inspection, *ret_damage)) {
+            return is_damaged;
+        }
+        restored_offset = ret_damage->offset;
+    }
+}
+
+/* A damaged blob that is garbage stays in its file, and must not hide the blobs after it from the scrub. */
+static void check_blobs_after(struct inspection *inspection, struct extent damage) {
+    struct file_position position = {0};
+    do {
+        position.next = damage.offset + damage.bytes - inspection->layout.data.offset;
+    } while (find_lasting_damage(inspection, &position, &damage) && !is_cancelled(inspection));
+    buffer_release(&position.last_key);
 }
 
 static void check_data(struct inspection *inspection) {
     struct file_position position = {0};
     struct extent damage;
-    uint64_t restored_offset = UINT64_MAX;
-    bool is_damaged = false;
-    while (!is_damaged && file_find_damage(inspection->file, disk_file_source(&inspection->disk), &inspection->layout,
-                                           &position, &damage)) {
-        is_damaged =
-            is_cancelled(inspection) || damage.offset == restored_offset || !restore_from_cache(inspection, damage);
-        restored_offset = damage.offset;
+    bool is_usable = !find_lasting_damage(inspection, &position, &damage);
+    if (!is_usable && !is_cancelled(inspection)) {
+        if (inspection->file->is_blob) {
+            check_blobs_after(inspection, damage);
+            is_usable = !is_cancelled(inspection) && note_blob(inspection, &position.last_key);
+        } else {
+            note_table(inspection, damage);
+        }
     }
-    if (!is_damaged) {
-        report(inspection, restored_offset == UINT64_MAX ? SCRUB_INTACT : SCRUB_REPAIRED);
-    } else if (!is_cancelled(inspection) && inspection->file->is_blob) {
-        note_blob(inspection, &position.last_key);
-    } else if (!is_cancelled(inspection)) {
-        note_table(inspection, damage);
+    if (is_usable && inspection->has_restored_data) {
+        report(inspection, SCRUB_REPAIRED);
     }
     buffer_release(&position.last_key);
 }

@@ -23,15 +23,15 @@ enum { RECORDS = 600, SHORT_PERIOD_MS = 20, PATIENCE_MS = 60000, FILES_MAX = 16 
 
 /* The disk, but not the page cache, has a wrong byte in this file until the file is written to. */
 static atomic_uint_fast64_t rotten_inode;
-enum { ROTTEN_OFFSET = 100 };
+static off_t rotten_offset;
 
 ssize_t preadv(int file, const struct iovec *vectors, int count, off_t offset) {
     const ssize_t got = preadv2(file, vectors, count, offset, 0);
     const uint64_t inode = atomic_load(&rotten_inode);
     struct stat status;
-    if (inode != 0 && offset == 0 && got > ROTTEN_OFFSET && fstat(file, &status) == 0 && status.st_ino == inode &&
-        status.st_mtime == 0 && (fcntl(file, F_GETFL) & O_DIRECT) != 0) {
-        ((uint8_t *)vectors[0].iov_base)[ROTTEN_OFFSET] ^= 1;
+    if (inode != 0 && offset <= rotten_offset && offset + got > rotten_offset && fstat(file, &status) == 0 &&
+        status.st_ino == inode && status.st_mtime == 0 && (fcntl(file, F_GETFL) & O_DIRECT) != 0) {
+        ((uint8_t *)vectors[0].iov_base)[rotten_offset - offset] ^= 1;
     }
     return got;
 }
@@ -259,27 +259,51 @@ static void a_table_without_a_spare_is_rewritten_from_memory(void **state) {
     finish_without_loss(&rig);
 }
 
-static void damage_behind_the_page_cache_is_repaired_from_it(void **state) {
-    (void)state;
-    struct rig rig;
+/* Opens the leaf, waits for the repair, and ends the test. */
+static void rot_behind_page_cache(struct rig *rig, const char *name, uint64_t offset) {
     struct disk_file file;
     struct stat status;
-    folder_make(&rig.folder);
-    fill(&rig, 0);
-    assert_true(disk_file_open(&file, rig.folder.database, live_file_name(&rig.files[0]).text, READ_FROM_CACHE));
+    assert_true(disk_file_open(&file, rig->folder.database, name, READ_FROM_CACHE));
     assert_int_equal(futimens(file.descriptor, (struct timespec[2]){{0}}), 0);
     assert_int_equal(fstat(file.descriptor, &status), 0);
     const bool has_direct_reads = fcntl(file.descriptor, F_SETFL, O_DIRECT) == 0;
     disk_file_close(&file);
     if (!has_direct_reads) {
-        folder_remove(&rig.folder);
+        folder_remove(&rig->folder);
         skip();
     }
+    rotten_offset = (off_t)offset;
     atomic_store(&rotten_inode, status.st_ino);
-    open_leaf(&rig, SHORT_PERIOD_MS);
-    await_finding(&rig, live_file_name(&rig.files[0]).text, true);
-    finish_without_loss(&rig);
+    open_leaf(rig, SHORT_PERIOD_MS);
+    await_finding(rig, name, true);
+    finish_without_loss(rig);
     atomic_store(&rotten_inode, 0);
+}
+
+static void damage_behind_the_page_cache_is_repaired_from_it(void **state) {
+    (void)state;
+    struct rig rig;
+    folder_make(&rig.folder);
+    fill(&rig, 0);
+    rot_behind_page_cache(&rig, live_file_name(&rig.files[0]).text, 100);
+}
+
+static void the_disk_is_read_beyond_a_damaged_blob_that_is_garbage(void **state) {
+    (void)state;
+    struct rig rig;
+    char text[ROCKSDB_LEAF_TEXT_BYTES];
+    folder_make(&rig.folder);
+    fill(&rig, 0);
+    const struct live_file *file = rig.files;
+    while (!file->is_blob) {
+        file++;
+    }
+    open_leaf(&rig, 0);
+    write_records(&rig, LEAF_OBJECTS, RECORDS / 2); /* replaces the first of the file's two blobs */
+    assert_true(rocksdb_leaf_drain(rig.leaf, text));
+    assert_true(rocksdb_leaf_close(rig.leaf));
+    flip(&rig, live_file_name(file).text, 1000);
+    rot_behind_page_cache(&rig, live_file_name(file).text, file->bytes - 1000);
 }
 
 /* The period is a year, so only the stored position can make the files due. */
@@ -379,6 +403,7 @@ int main(void) {
         cmocka_unit_test(a_start_restores_files_from_their_spares),
         cmocka_unit_test(a_table_without_a_spare_is_rewritten_from_memory),
         cmocka_unit_test(damage_behind_the_page_cache_is_repaired_from_it),
+        cmocka_unit_test(the_disk_is_read_beyond_a_damaged_blob_that_is_garbage),
         cmocka_unit_test(damaged_data_is_noted_in_turns_that_a_stop_has_missed),
         cmocka_unit_test(a_missing_file_is_reported),
         cmocka_unit_test(a_missing_segment_is_reported_and_flushed),
