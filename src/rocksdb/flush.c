@@ -6,6 +6,7 @@
 #include "rocksdb/room.h"
 #include "rocksdb/space/compaction.h"
 #include "rocksdb/space/leftovers.h"
+#include "rocksdb/space/slices.h"
 #include "store/patch.h"
 #include "store/seal.h"
 
@@ -219,7 +220,9 @@ static char *flush_small(struct rocksdb_leaf *leaf, enum leaf_family family, con
     /* After a crash it may be another name of a table that is in use, which must not be written over. */
     (void)unlink(path);
     char *error = write_table(leaf, path, list, &has_any);
-    if (error == NULL && has_any && compaction_could_span_store(leaf, family) &&
+    /* A table that sinks during a rebuild would keep RocksDB from deleting the tables above it. */
+    const bool is_rebuilding = leaf->slice_ends[family].size > 0;
+    if (error == NULL && has_any && (is_rebuilding || compaction_could_span_store(leaf, family)) &&
         room_for_tables(leaf) > LARGE_VALUE_BYTES) {
         error = anchor_in_level_0(leaf, family, list);
     }
@@ -275,15 +278,31 @@ static uint32_t leave_out_replaced(const struct flush_group *group, uint64_t *of
     return kept;
 }
 
+/* Shortens the list to the entries that are in the same slice as its first one. */
+static void keep_first_slice(struct sorted_list *list, struct view ends) {
+    const uint32_t slice = slices_find(ends, generation_entry(list->generation, list->offsets[0]).key);
+    for (uint32_t i = 1; ends.size > 0 && i < list->count; i++) {
+        if (slices_find(ends, next_entry(list, i).key) != slice) {
+            list->count = i;
+        }
+    }
+}
+
 static char *flush_family(struct rocksdb_leaf *leaf, enum leaf_family family, const struct flush_group *group,
                           struct pace *pace) {
     const struct generation *generation = &group->current->generation;
     uint64_t *offsets = heap_take((generation->key_count + 1) * sizeof(*offsets));
     uint32_t count = generation_sort(generation, family, pace, offsets);
     count = group->current == group->newest ? count : leave_out_replaced(group, offsets, count);
-    const struct sorted_list list = {generation, offsets, count, pace, .is_recovered = group->current->filled_ms == 0};
-    char *error = count == 0 ? NULL : flush_large(leaf, family, &list);
-    error = count == 0 || error != NULL ? error : flush_small(leaf, family, &list);
+    char *error = NULL;
+    for (uint32_t done = 0; done < count && error == NULL;) {
+        struct sorted_list list = {generation, offsets + done, count - done, pace,
+                                   .is_recovered = group->current->filled_ms == 0};
+        keep_first_slice(&list, leaf->slice_ends[family]);
+        error = flush_large(leaf, family, &list);
+        error = error != NULL ? error : flush_small(leaf, family, &list);
+        done += list.count;
+    }
     heap_give(offsets);
     return error;
 }

@@ -48,6 +48,8 @@ struct rocksdb_leaf {
     atomic_bool is_squeezing;             /* see compaction_squeeze() */
     atomic_uint_fast64_t rewritten_bytes; /* large values that exist twice until the current collection ends */
     struct scrub *scrub;                  /* NULL if there is none */
+    /* Empty except during a rebuild (space/rebuild.h). The collector sets them under `flush_mutex`. */
+    struct view slice_ends[LEAF_FAMILY_COUNT];
     struct snapshots snapshots;
     struct staged_checkpoint staged;
     struct work_queue writes;

@@ -3,10 +3,9 @@
 #include "base/numbers.h"
 #include "rocksdb/room.h"
 #include "rocksdb/space/compaction.h"
+#include "rocksdb/space/rebuild.h"
 #include "rocksdb/space/rewrite.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 struct collection {
@@ -144,36 +143,20 @@ static uint64_t spare_bytes(const struct collection *collection) {
     return room - min_u64(room, needed);
 }
 
-/* RocksDB deletes the table only if no older table can have its keys. It would not notice that the table's references
- * to blob files are gone, and would keep those files. */
-static bool move_to_level_0(struct collection *collection, const struct store_file *table) {
-    struct rewrite rewrite = {.leaf = collection->leaf, .family = collection->files.family};
-    char name[sizeof("/18446744073709551615.sst")];
-    if (table->refers_to_blobs || store_file_live_bytes(table) > room_for_tables(collection->leaf)) {
-        return false;
-    }
-    rewrite_table(&rewrite, table);
-    if (!rewrite_finish(&rewrite)) {
-        return false;
-    }
-    garbage_note_emptied(&collection->leaf->garbage, rewrite.family, table->id);
-    (void)snprintf(name, sizeof(name), "/%06" PRIu64 ".sst", table->id.number);
-    rocksdb_delete_file(collection->leaf->database, name);
-    return true;
-}
-
 static bool is_in_last_level(const struct store_files *files, const struct store_file *table) {
     return table->level > 0 && table->level == files->items[files->table_count - 1].level;
 }
 
-/* This needs no space at all. */
+/* This needs no space at all. RocksDB would not notice that a table's references to blob files are gone, and would
+ * keep those files. */
 static bool delete_empty_table(struct collection *collection) {
     const struct store_files *files = &collection->files;
     bool has_deleted = false;
     for (size_t i = 0; i < files->table_count && !has_deleted && goes_on(collection); i++) {
         const struct store_file *table = &files->items[i];
         has_deleted = (is_in_last_level(files, table) || i + 1 == files->table_count) &&
-                      store_file_live_bytes(table) == 0 && move_to_level_0(collection, table);
+                      store_file_live_bytes(table) == 0 && !table->refers_to_blobs &&
+                      rebuild_move_table(collection->leaf, files->family, table);
     }
     return has_deleted;
 }
@@ -195,24 +178,6 @@ static bool squeeze_last_level(struct collection *collection) {
     return has_squeezed;
 }
 
-/* The garbage of higher levels can be reached only by moving all older tables. That makes level 0 larger, so it helps
- * only if all live records will then fit on the disk twice. */
-static void move_oldest_tables(struct collection *collection) {
-    const struct store_files *files = &collection->files;
-    uint64_t room = room_for_tables(collection->leaf);
-    uint64_t live = 0;
-    for (size_t i = 0; i < files->table_count; i++) {
-        live += store_file_live_bytes(&files->items[i]);
-    }
-    for (size_t i = files->table_count; i > 0 && !files->items[i - 1].refers_to_blobs; i--) {
-        room += files->items[i - 1].garbage_bytes;
-    }
-    bool is_useful = live < room;
-    for (size_t i = files->table_count; i > 0 && is_useful && goes_on(collection); i--) {
-        is_useful = move_to_level_0(collection, &files->items[i - 1]) && spare_bytes(collection) == 0;
-    }
-}
-
 static void collect(struct collection *collection) {
     const uint64_t spare = spare_bytes(collection);
     if ((spare == 0 || atomic_load(&collection->leaf->flush_lacks_room)) && delete_empty_table(collection)) {
@@ -220,7 +185,7 @@ static void collect(struct collection *collection) {
     }
     if (spare == 0) {
         if (!squeeze_last_level(collection)) {
-            move_oldest_tables(collection);
+            rebuild_run(collection->leaf, collection->files.family);
         }
         return;
     }

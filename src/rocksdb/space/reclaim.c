@@ -6,6 +6,7 @@
 #include "rocksdb/space/collection.h"
 #include "rocksdb/space/compaction.h"
 #include "rocksdb/space/leftovers.h"
+#include "rocksdb/space/rebuild.h"
 
 /* The bytes that a collection may write for each byte that it frees. */
 enum { PRICE_WHILE_GROWING = 4, PRICE_WHEN_STEADY = 16, PRICE_WHEN_FULL = 64 };
@@ -65,7 +66,8 @@ static void start_collection(struct rocksdb_leaf *leaf) {
     for (int turn = 0; turn < LEAF_FAMILY_COUNT && !reclaim->has_collector; turn++) {
         reclaim->family = (enum leaf_family)((reclaim->family + 1) % LEAF_FAMILY_COUNT);
         reclaim->terms.is_forced =
-            reclaim->family == LEAF_OBJECTS && errors >= reclaim->errors_answered + ERRORS_TO_FORCE;
+            (reclaim->family == LEAF_OBJECTS && errors >= reclaim->errors_answered + ERRORS_TO_FORCE) ||
+            rebuild_is_useful(leaf, &reclaim->files[reclaim->family]);
         reclaim->has_collector = instant_now().ns >= reclaim->retry_at[reclaim->family].ns &&
                                  collection_plan_make(&reclaim->files[reclaim->family], reclaim->terms, &plan) &&
                                  pthread_create(&reclaim->collector, NULL, collector_main, leaf) == 0;

@@ -5,6 +5,7 @@
 #include "rocksdb/flush.h"
 #include "rocksdb/room.h"
 #include "rocksdb/space/file_keys.h"
+#include "rocksdb/space/slices.h"
 
 enum {
     YOUNG_TABLES_MAX = 16, /* each batch adds a table to level 0, where the flushes of the WAL need room */
@@ -47,6 +48,11 @@ void rewrite_key(struct rewrite *rewrite, struct view key) {
     rocksdb_pinnableslice_t *pinned = NULL;
     char *error = NULL;
     size_t size = 0;
+    const uint32_t slice = slices_find(rewrite->slice_ends, key);
+    if (rewrite->is_locked && slice != rewrite->slice) {
+        end_batch(rewrite, NULL);
+    }
+    rewrite->slice = slice;
     if (!rewrite->is_locked) {
         begin_batch(rewrite);
     }

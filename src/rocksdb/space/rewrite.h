@@ -9,10 +9,12 @@
 
 #include "rocksdb/space/store_files.h"
 
-/* Zeroed except for the first two fields. Records of several files share a new file. */
+/* Zeroed except for the first three fields. Records of several files share a new file. */
 struct rewrite {
     struct rocksdb_leaf *leaf;
     enum leaf_family family;
+    struct view slice_ends; /* no new table spans two slices (slices.h); may be empty */
+    uint32_t slice;         /* of the current batch */
     bool is_locked;
     bool has_failed;        /* after an error, for lack of space, or because the store is closing */
     uint64_t written_bytes; /* by all batches */

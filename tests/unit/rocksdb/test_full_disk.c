@@ -126,6 +126,49 @@ static void garbage_in_level_0_is_freed_one_table_at_a_time(void **state) {
     end();
 }
 
+/* The first ticks also flush a few deletions that lie far apart. */
+static void await_compactions(void) {
+    enum { TICKS_MAX = 600, FLUSHES = 12, DELETIONS = 4 };
+    filled_store_tick(&store);
+    assert_true(room_pauses_compactions(store.leaf));
+    for (uint32_t tick = 0; room_pauses_compactions(store.leaf); tick++) {
+        assert_true(tick < TICKS_MAX);
+        if (tick < FLUSHES) {
+            filled_store_write(&store, (struct key_series){tick, FLUSHES * DELETIONS, FLUSHES}, FILLED_DELETED);
+            filled_store_flush(&store);
+        }
+        room_pause();
+        filled_store_tick(&store);
+    }
+    assert_int_equal(rocksdb_leaf_error_count(store.leaf), 0);
+}
+
+static void level_0_is_compacted_although_its_live_records_never_fit_twice(void **state) {
+    (void)state;
+    begin(MIB);
+    filled_store_write(&store, (struct key_series){FILLED_KEYS_MAX - 4, FILLED_KEYS_MAX, 1}, LARGE_VALUE_BYTES);
+    fill_two_levels(2, 12);
+    store.segment_bytes = MIB / 8;
+    restart_with_free(3 * MIB / 2);
+    filled_store_write(&store, keys_of(0, 14, 4), FILLED_DELETED);
+    await_compactions();
+    filled_store_await_size(&store, 11 * MIB);
+    restart_with_free(MIB);
+    end();
+}
+
+/* An interrupted rebuild can leave a store without garbage too. */
+static void a_rebuild_needs_no_garbage_and_keeps_records_compressed(void **state) {
+    (void)state;
+    begin(MIB);
+    store.is_compressible = true;
+    fill_two_levels(8, 4);
+    store.segment_bytes = MIB / 8;
+    restart_with_free(3 * MIB);
+    await_compactions();
+    end();
+}
+
 static void a_segment_that_does_not_fit_is_flushed_with_later_deletions(void **state) {
     (void)state;
     begin(8 * MIB);
@@ -247,6 +290,8 @@ int main(void) {
         cmocka_unit_test(a_start_needs_no_free_byte_and_flushes_do_not_wait_for_compactions),
         cmocka_unit_test(the_last_level_is_squeezed_until_level_0_fits),
         cmocka_unit_test(garbage_in_level_0_is_freed_one_table_at_a_time),
+        cmocka_unit_test(level_0_is_compacted_although_its_live_records_never_fit_twice),
+        cmocka_unit_test(a_rebuild_needs_no_garbage_and_keeps_records_compressed),
         cmocka_unit_test(a_segment_that_does_not_fit_is_flushed_with_later_deletions),
         cmocka_unit_test(compactions_go_on_after_one_has_found_no_space),
         cmocka_unit_test(a_collection_fits_in_the_reported_reserve),
