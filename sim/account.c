@@ -3,6 +3,7 @@
 #include "sim/network.h"
 #include "version/counter.h"
 #include "version/fold.h"
+#include "version/freed.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -172,7 +173,8 @@ static void hold(struct account *account, struct account_key *key, uint32_t plac
             account_violate(account, "a stored value has a dot that nobody stamped", "G4", key, value->dot, 0);
             return;
         }
-        if (!digest_equal(stamp->hash, value->hash) && !counter_is_known_fold(stamp, value)) {
+        if (!digest_equal(stamp->hash, value->hash) && !counter_is_known_fold(stamp, value) &&
+            !(value_is_freed(value) && !stamp->is_addition)) {
             account_violate(account, "one dot names two values", "G4", key, value->dot, stamp->value_id);
             return;
         }

@@ -8,6 +8,7 @@
 #include "sim/parts.h"
 #include "tree/cursor.h"
 #include "version/counter.h"
+#include "version/freed.h"
 
 static struct held_version version_of(const struct object *object, const struct value *value) {
     const bool is_element = value_is_element(value);
@@ -20,6 +21,7 @@ static struct held_version version_of(const struct object *object, const struct 
                     .role = is_counter ? VERSION_TOTAL : VERSION_VALUE,
                     .bytes = is_element ? element_bytes(value) : value->bytes,
                     .amount = {is_counter && object != NULL ? (int64_t)counter_part(object, value) : 0, 0}},
+        .is_freed = value_is_freed(value),
     };
 }
 
@@ -53,7 +55,8 @@ static void add_tree(struct contents *ret, struct orset *set, enum orset_tree tr
         const struct cell cell = orset_decode_cell(set, tree, element, cursor.value);
         for (uint32_t i = 0; i < cell.count; i++) {
             add(ret,
-                (struct held_version){element_key_kind(element), element_key_name(element), cell.versions[i], true},
+                (struct held_version){element_key_kind(element), element_key_name(element), cell.versions[i], true,
+                                      false},
                 arena);
         }
     }

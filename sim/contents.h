@@ -12,6 +12,7 @@ struct held_version {
     struct view name;
     struct version version;
     bool is_in_part;
+    bool is_freed; /* version/freed.h; sim/run_watch.c checks that it had expired */
 };
 
 struct contents {

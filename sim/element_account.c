@@ -273,7 +273,7 @@ static bool has_applied(const struct contents *contents, const struct version_re
 
 static void check_held(struct element_account *elements, const struct change_of_copy *change,
                        const struct version_record *version, const struct held_version *held) {
-    if (version->hash != hash_of_version(held)) {
+    if (version->hash != hash_of_version(held) && !(held->is_freed && version->held.kind == VALUE_STRING)) {
         element_violate(elements, change->key, "G4", version, "one dot names two values");
     }
     if (version->is_purged && change->trust != RECORD_RECALLED) {

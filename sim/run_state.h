@@ -40,10 +40,11 @@ struct run {
     struct rng rng;
     uint64_t second_rounds;
     uint64_t repairs;
-    bool has_converged; /* the final check has found all replicas equal */
-    uint64_t reaped;    /* by reads */
-    uint64_t hints;     /* writes that a fallback took for an owner */
-    uint64_t version;   /* of the membership log: the greatest that was adopted */
+    uint64_t fastest_clock_ms; /* the latest time of any clock when a freed value was stored */
+    bool has_converged;        /* the final check has found all replicas equal */
+    uint64_t reaped;           /* by reads */
+    uint64_t hints;            /* writes that a fallback took for an owner */
+    uint64_t version;          /* of the membership log: the greatest that was adopted */
 };
 
 #endif

@@ -1,5 +1,6 @@
 #include "sim/run_watch.h"
 
+#include "base/numbers.h"
 #include "shared/shard_state.h"
 
 #include "core/shard.h"
@@ -11,6 +12,7 @@
 #include "sim/trace_line.h"
 #include "types/collection.h"
 #include "version/counter.h"
+#include "version/freed.h"
 #include "version/object_codec.h"
 
 #include <stdarg.h>
@@ -224,6 +226,22 @@ void run_check_redo(struct run *run, const char *problem) {
     }
 }
 
+/* G1: a value loses its bytes only after it has expired, by a margin that covers the skew of the clocks. */
+static void check_freed(struct run *run, const struct trace_record *record) {
+    for (uint32_t i = 0; record->kind == TRACE_STORED && record->object != NULL && i < record->object->value_count;
+         i++) {
+        const struct value *value = &record->object->values[i];
+        if (!value_is_freed(value)) {
+            continue;
+        }
+        run->fastest_clock_ms = max_u64(run->fastest_clock_ms, corrected_clocks(&run->cluster).fastest_ms);
+        if (value->expiry.at.ms + CLOCK_SKEW_LIMIT_MS > run->fastest_clock_ms) {
+            run_report(run, "G1 key %.*s: a value was freed that has not expired", (int)record->key.size,
+                       (const char *)record->key.data);
+        }
+    }
+}
+
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct run *run = watcher;
     struct node *node = shard->node;
@@ -236,6 +254,7 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         run->world.failed = true;
     }
     isolation_watch(&run->isolation, shard->shard, record);
+    check_freed(run, record);
     ambush_watch(&run->ambush, node, record);
     run_check_redo(run, redo_check_watch(&run->redo_check, record));
     if (shard->index == 0) {
