@@ -151,6 +151,7 @@ static void show_alive(struct detector *detector, struct member_index subject, s
     peer->evidence = now;
     peer->probe = PROBE_RESTING;
     peer->accuser_count = 0;
+    peer->unanswered_sequence = 0;
     judge(detector, subject, VERDICT_ALIVE, now);
 }
 
@@ -299,6 +300,9 @@ void detector_receive(struct detector *detector, struct member_index from, const
         if (is_awaited && subject->nacks_awaited > 0) {
             subject->nacks_awaited--;
         }
+        if (is_awaited || word->sequence == subject->unanswered_sequence) {
+            subject->unanswered_sequence = 0; /* a distant helper always answers a little late */
+        }
         break;
     default:
         break;
@@ -313,7 +317,7 @@ static void probe_indirectly(struct detector *detector, struct member_index subj
     uint32_t count = pick_helpers(detector, subject, now, helpers, DETECTOR_HELPERS);
     peer->probe = PROBE_INDIRECT;
     peer->probe_until = deadline(detector, now, DETECTOR_PROBE_MS);
-    peer->nacks_awaited = (uint8_t)count;
+    peer->helpers_asked = peer->nacks_awaited = (uint8_t)count;
     send_plain(detector, MESSAGE_PROBE, subject, subject, peer->probe_sequence); /* the first may be lost */
     for (uint32_t index = 0; index < count; index++) {
         send_plain(detector, MESSAGE_PROBE_ASK, helpers[index], subject, peer->probe_sequence);
@@ -329,6 +333,8 @@ static void probe_failed(struct detector *detector, struct member_index subject,
     suspect(detector, subject, detector->self, now);
     /* Helpers that did not even say no: it may be we who do not hear. */
     health_move(detector, peer->nacks_awaited);
+    const bool is_unanswered = peer->helpers_asked > 0 && peer->nacks_awaited == peer->helpers_asked;
+    peer->unanswered_sequence = is_unanswered ? peer->probe_sequence : 0;
 }
 
 static void peer_tick(struct detector *detector, struct member_index subject, struct instant now) {
@@ -346,7 +352,8 @@ static void peer_tick(struct detector *detector, struct member_index subject, st
     } else if (is_over) {
         probe_failed(detector, subject, now);
     }
-    if (peer->verdict == VERDICT_SUSPECT && now.ns >= peer->suspect_since.ns + suspicion_ns(detector, peer)) {
+    if (peer->verdict == VERDICT_SUSPECT && peer->unanswered_sequence == 0 &&
+        now.ns >= peer->suspect_since.ns + suspicion_ns(detector, peer)) {
         judge(detector, subject, VERDICT_DEAD, now);
     }
 }

@@ -23,7 +23,8 @@
  *
  * What holds: nobody is DEAD who was not SUSPECT before, here, for the whole suspicion time: a rumour of death only
  * begins or confirms a suspicion, and not even that about a peer that was heard within a period. All times are
- * multiplied by the local health. After a late tick (this process was away) no timer from before it counts. */
+ * multiplied by the local health. After a late tick (this process was away) no timer from before it counts.
+ * Nobody becomes DEAD after a probe that none of its helpers has answered. */
 #ifndef GRAMME_CORE_LINKS_DETECTOR_H
 #define GRAMME_CORE_LINKS_DETECTOR_H
 
@@ -82,7 +83,9 @@ struct detector_peer {
     enum probe_state probe;
     struct instant probe_until;
     uint64_t probe_sequence;
+    uint8_t helpers_asked;
     uint8_t nacks_awaited;
+    uint64_t unanswered_sequence; /* of the last probe if none of its helpers answered, as under congestion; or 0 */
     /* of a suspicion */
     struct instant suspect_since;
     uint32_t health_then;

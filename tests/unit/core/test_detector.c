@@ -161,6 +161,22 @@ static uint32_t all_deaths(void) {
     return deaths;
 }
 
+/* Node 0 has no connection to node 1, and the answers of its helpers are seconds late. */
+static void test_a_congested_node_takes_nobody_for_dead(void **state) {
+    (void)state;
+    world_begin(5);
+    for (delay_ms[0] = 0; delay_ms[0] < 2500; delay_ms[0] += 100) {
+        run(1000);
+    }
+    cut[0][1] = cut[1][0] = true;
+    run(30000);
+    assert_int_equal(all_deaths(), 0);
+    actors[1].is_down = true;
+    delay_ms[0] = 200;
+    run(30000);
+    assert_int_equal(verdict_of(0, 1), VERDICT_DEAD);
+}
+
 static void test_a_real_death_is_seen_in_five_seconds(void **state) {
     (void)state;
     static const uint32_t sizes[] = {2, 3, 5, 50};
@@ -301,6 +317,7 @@ static void test_refutation_and_old_incarnations(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_congested_node_takes_nobody_for_dead),
         cmocka_unit_test(test_a_real_death_is_seen_in_five_seconds),
         cmocka_unit_test(test_quiet_when_healthy),
         cmocka_unit_test(test_suspicion_comes_before_death),
