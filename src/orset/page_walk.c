@@ -252,7 +252,9 @@ static enum page_walk_state finish_update(struct page_walk *walk) {
         dots.first = walk->first_bucket * DOTS_PER_BUCKET + 1;
         update->applied = dot_set_of_run(dots, arena);
     }
-    if (walk->depth == 0) {
+    const bool is_last = walk->depth == 0 && walk->end_bucket == walk->first_bucket;
+    if (is_last) {
+        ENSURE(walk->entry_count == 0);
         update->state.context = dot_set_union(update->state.context, dot_set_of_dot(PAGE_WALK_END, arena), arena);
         update->applied = dot_set_union(update->applied, dot_set_of_dot(PAGE_WALK_END, arena), arena);
     }
@@ -264,7 +266,7 @@ static enum page_walk_state finish_update(struct page_walk *walk) {
         update_add_piece(update, piece, arena);
     }
     walk->has_update = true;
-    return walk->depth == 0 ? PAGE_WALK_LAST_UPDATE : PAGE_WALK_UPDATE;
+    return is_last ? PAGE_WALK_LAST_UPDATE : PAGE_WALK_UPDATE;
 }
 
 static void drop_update(struct page_walk *walk) {
@@ -339,6 +341,10 @@ void page_walk_take(struct page_walk *walk, uint32_t digit, const struct object 
 
 const struct update *page_walk_update(const struct page_walk *walk) {
     return &walk->update;
+}
+
+bool page_walk_is_merged_into(const struct page_walk *walk, const struct object *root, struct arena *arena) {
+    return count_converted_buckets(root, walk->actor, arena) == BUCKETS;
 }
 
 struct object page_walk_bare_root(const struct page_walk *walk, struct arena *arena) {

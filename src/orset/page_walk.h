@@ -24,7 +24,7 @@ void page_walk_free(struct page_walk *walk);
 enum page_walk_state {
     PAGE_WALK_READS,       /* pass the children of page_walk_place() to page_walk_take() */
     PAGE_WALK_UPDATE,      /* merge page_walk_update() */
-    PAGE_WALK_LAST_UPDATE, /* likewise, and the walk has ended */
+    PAGE_WALK_LAST_UPDATE, /* merge page_walk_update(), which has no elements and only ends the walk */
 };
 
 /* Invalidates the last update. */
@@ -35,6 +35,8 @@ struct arena *page_walk_arena(struct page_walk *walk);
 /* The child must be stored in page_walk_arena(), or outlive the walk. One that has no record needs no call. */
 void page_walk_take(struct page_walk *walk, uint32_t digit, const struct object *child);
 const struct update *page_walk_update(const struct page_walk *walk);
+/* Whether that copy of the root has merged all updates before the last one. */
+bool page_walk_is_merged_into(const struct page_walk *walk, const struct object *root, struct arena *arena);
 /* The root without its elements. Merging it with the root removes them there. */
 struct object page_walk_bare_root(const struct page_walk *walk, struct arena *arena);
 

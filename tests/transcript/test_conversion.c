@@ -155,6 +155,37 @@ static void counters_survive_the_loss_of_the_only_converted_copy(void **state) {
     group_free(group);
 }
 
+static void a_root_keeps_its_elements_until_a_quorum_has_converted_them(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){0});
+    struct rig *a = group_rig(group, 'A');
+    for (char member = 'A'; member != 'D'; member++) {
+        plant_counters(group_rig(group, member), VALUE_FIELD, COUNTERS);
+        struct object root = disk_object(group_rig(group, member), "k");
+        root.is_split = true;
+        disk_holds_object(group_rig(group, member), "k", root);
+    }
+    expect(group, 'A', "HLEN k", "-" OLD_FORMAT_BEING_CONVERTED);
+    group_run(group, 500);
+    pass_epoch(group, 2);
+    hold_writes(group, true);
+    pass_epoch(group, 3);
+    assert_non_null(disk_object(a, "k").collection);
+    group_run(group, 3000);
+    for (int attempt = 0; attempt < 5; attempt++) { /* each resumes after the update that was not acknowledged */
+        conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
+        group_run(group, 3000);
+    }
+    assert_int_equal(disk_object(a, "k").value_count, COUNTERS);
+    hold_writes(group, false);
+    group_run(group, 3000);
+    conversions_request(a->shard, rig_partition(a, "k"), rig_key_name(a, "k"));
+    group_run(group, 3000);
+    assert_int_equal(disk_object(a, "k").value_count, 0);
+    expect_all_sums(group, 'B');
+    group_free(group);
+}
+
 static void a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replayed(void **state) {
     (void)state;
     struct group *group = group_with_counters();
@@ -323,6 +354,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_paged_key_is_busy_until_it_is_converted),
         cmocka_unit_test(an_expire_that_meets_the_pages_between_its_rounds_is_in_doubt),
+        cmocka_unit_test(a_root_keeps_its_elements_until_a_quorum_has_converted_them),
         cmocka_unit_test(a_conversion_waits_for_two_epochs_and_reads_every_replica),
         cmocka_unit_test(counters_survive_the_loss_of_the_only_converted_copy),
         cmocka_unit_test(a_conversion_in_doubt_is_not_repeated_while_its_record_can_be_replayed),

@@ -8,6 +8,7 @@
 #include "replica/collections.h"
 #include "replica/label.h"
 #include "repair/old_pages.h"
+#include "routing/router.h"
 #include "shared/shard_state.h"
 
 enum {
@@ -21,6 +22,7 @@ enum conversion_state {
     CONVERSION_READING_ROOT,
     CONVERSION_READING_PAGES,
     CONVERSION_WRITING,
+    CONVERSION_COUNTING,
     CONVERSION_WRITING_LAST,
     CONVERSION_FAILED,
 };
@@ -36,6 +38,7 @@ struct conversion {
     struct page_walk *walk; /* NULL unless the collection is paged */
     struct arena arena;     /* of the root */
     uint32_t awaited;       /* answers */
+    uint32_t copies;        /* COUNTING: replicas that have all converted elements */
 };
 
 static alarm_handler on_alarm;
@@ -180,10 +183,34 @@ static void write_update(struct shard *shard, struct conversion *conversion, boo
                    (struct operation){.kind = OPERATION_RESTORE, .event = KEY_EVENT_SILENT, .value = bytes});
 }
 
+/* The acknowledgements of this attempt prove nothing about the updates of an earlier one. */
+static void count_copies(struct shard *shard, struct conversion *conversion) {
+    const struct origin origin = origin_of(&requester, conversion->by_id.hash << DIGIT_BITS);
+    const struct member_index *replicas = ring_preference(shard->ring, conversion->partition);
+    conversion->state = CONVERSION_COUNTING;
+    conversion->awaited = ring_replica_count(shard->ring);
+    for (uint32_t i = 0; i < ring_replica_count(shard->ring); i++) {
+        const struct operation operation = {.kind = OPERATION_INSPECT,
+                                            .key = blob_view(&conversion->key),
+                                            .target = ring_member(shard->ring, replicas[i])->id,
+                                            .deadline_ms = shard->options.deadline_ms};
+        router_route(shard, &operation, &origin);
+    }
+}
+
+static bool has_enough_copies(const struct shard *shard, const struct conversion *conversion) {
+    const uint32_t replicas = ring_replica_count(shard->ring);
+    const uint32_t quorum = keyspace_of_key(shard->options.keyspaces, blob_view(&conversion->key))->write_quorum;
+    return conversion->copies == replicas || (conversion->copies > replicas / 2 && conversion->copies >= quorum);
+}
+
 static void advance(struct shard *shard, struct conversion *conversion) {
     if (conversion->state == CONVERSION_FAILED || conversion->state == CONVERSION_WRITING_LAST ||
+        (conversion->state == CONVERSION_COUNTING && !has_enough_copies(shard, conversion)) ||
         !is_converter(shard, conversion->partition)) {
         end(shard, conversion);
+    } else if (conversion->state == CONVERSION_COUNTING) {
+        write_update(shard, conversion, true);
     } else if (page_is(blob_view(&conversion->key))) {
         struct view page = arena_copy(&shard->scratch, blob_view(&conversion->key));
         struct partition partition = conversion->partition;
@@ -199,8 +226,10 @@ static void advance(struct shard *shard, struct conversion *conversion) {
         enum page_walk_state state = page_walk_advance(conversion->walk);
         if (state == PAGE_WALK_READS) {
             read_pages(shard, conversion);
+        } else if (state == PAGE_WALK_UPDATE) {
+            write_update(shard, conversion, false);
         } else {
-            write_update(shard, conversion, state == PAGE_WALK_LAST_UPDATE);
+            count_copies(shard, conversion);
         }
     }
 }
@@ -236,6 +265,10 @@ static void on_answer(struct shard *shard, uint64_t token, const struct result *
         goes_on = take_root(shard, conversion, result->object);
     } else if (goes_on && conversion->state == CONVERSION_READING_PAGES && result->object.size > 0) {
         goes_on = take_page(conversion, token % PAGE_CHILDREN, result->object);
+    } else if (goes_on && conversion->state == CONVERSION_COUNTING && result->object.size > 0) {
+        struct object root;
+        goes_on = object_decode(result->object, &shard->scratch, &root);
+        conversion->copies += goes_on && page_walk_is_merged_into(conversion->walk, &root, &shard->scratch) ? 1 : 0;
     }
     if (result->outcome == OUTCOME_INDOUBT && conversion->walk == NULL) {
         conversions->epoch = 0; /* its redo record must end first, or the next attempt would add the counters again */

@@ -3,8 +3,8 @@
  *
  * The key's first replica does it, with ordinary operations that read at all replicas:
  *
- *     QUEUED --> READING_ROOT --+--> READING_PAGES <--> WRITING --> WRITING_LAST    paged (orset/page_walk.h)
- *                               +--> WRITING_LAST                                   counters
+ *     QUEUED --> READING_ROOT --+--> READING_PAGES <--> WRITING --> COUNTING --> WRITING_LAST    paged
+ *                               +--> WRITING_LAST                                                counters
  *
  * Nothing starts until two garbage-collection epochs have passed, which needs every member. No hint or message of
  * release 0.2.0 is left then, so a read at all replicas finds every write of a page.
@@ -17,6 +17,8 @@
  *
  * Invariants:
  * - No command uses a paged collection before its part has all pages (routing/old_formats.h).
+ * - The last write removes the root's old elements, even from a replica that lacks their converted form. It is sent
+ *   only when W replicas, and at least a majority, have that form (orset/page_walk.h).
  * - A key with counters is served throughout. One write removes the counters and adds their sums to the part.
  * - No replica drops a counter for that write before W nodes have its sum.
  * - No read uses a copy that has dropped its counters and lacks their sums, unless all replicas lack them.
