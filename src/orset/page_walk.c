@@ -269,9 +269,10 @@ static enum page_walk_state finish_update(struct page_walk *walk) {
     return is_last ? PAGE_WALK_LAST_UPDATE : PAGE_WALK_UPDATE;
 }
 
+/* The next update keeps the timestamp, or one without elements could count as older than the last flush. */
 static void drop_update(struct page_walk *walk) {
     arena_reset(&walk->update_arena);
-    walk->update = (struct update){0};
+    walk->update = (struct update){.state.registers.greatest = walk->update.state.registers.greatest};
     walk->entries = NULL;
     walk->entry_count = 0;
     walk->entry_bytes = 0;
