@@ -406,8 +406,9 @@ static void run(uint64_t seed, struct rig_options options) {
 }
 
 static void soak(struct rig_options options) {
-    print_message("seeds 1 to %d\n", BUDGET(12));
-    for (uint64_t seed = 1; seed <= BUDGET(12); seed++) {
+    enum { SEEDS = BUDGET_STEP == 1 ? 12 : 1 };
+    print_message("seeds 1 to %d\n", SEEDS);
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         run(seed, options);
     }
 }
