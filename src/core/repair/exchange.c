@@ -60,7 +60,9 @@ void exchange_beat(struct shard *shard) {
     }
     notice_news(shard);
     bool is_due = shard_now(shard).ns >= exchange->next_round.ns;
-    if (is_due && shard->informed->rounds > 0 && lanes_reach_all(shard)) {
+    /* A node that has joined may be restarted before its next round, and must not distrust its data then. */
+    const bool ends_move = ring_phase(shard->ring) == RING_COMMITTED || ring_phase(shard->ring) == RING_SETTLING;
+    if (((is_due && shard->informed->rounds > 0) || ends_move) && lanes_reach_all(shard)) {
         informed_settle_idle(shard);
     }
     if (is_due) {
