@@ -1,4 +1,5 @@
 #include "cli/cluster_call.h"
+#include "base/numbers.h"
 #include "cli/remote/remote.h"
 #include "cli/units.h"
 #include "ring/plan.h"
@@ -68,12 +69,17 @@ static void find_keyspaces(struct planning *planning) {
     }
 }
 
+/* The plan's minimum is for even shares. A join within a zone leaves them uneven, and so moves fewer. */
+static uint32_t first_owned_minimum(const struct plan *plan) {
+    return (uint32_t)min_u64(plan->first_owned_least, plan->first_owned_moved);
+}
+
 static void add_to_total(struct plan *total, const struct plan *plan) {
     total->replicas_moved += plan->replicas_moved;
     total->replicas_least += plan->replicas_least;
     total->replicas_dropped += plan->replicas_dropped;
     total->first_owned_moved += plan->first_owned_moved;
-    total->first_owned_least += plan->first_owned_least;
+    total->first_owned_least += first_owned_minimum(plan);
     total->bytes_moved += plan->bytes_moved;
     total->bytes_known = plan->bytes_known;
     if (plan->after.replica_count > total->after.replica_count) {
@@ -252,7 +258,7 @@ static void print_moves(const struct plan *plan) {
     printf("\n%u partition replicas will be copied (minimum possible: %u) and %u dropped; data to transfer: about %s\n",
            plan->replicas_moved, plan->replicas_least, plan->replicas_dropped, size_of(plan, plan->bytes_moved).text);
     printf("%u partitions will get a new first replica (minimum possible: %u)\n", plan->first_owned_moved,
-           plan->first_owned_least);
+           first_owned_minimum(plan));
     print_spread("before", &plan->before);
     print_spread("after ", &plan->after);
 }
@@ -348,7 +354,7 @@ static void print_json(const struct planning *planning) {
         "version", (json_int_t)cluster_number(status, "version"), "settled", cluster_is(status, "settled"), "staged",
         json_object_get(status, "staged"), "replicas-moved", (json_int_t)plan->replicas_moved, "replicas-least",
         (json_int_t)plan->replicas_least, "replicas-dropped", (json_int_t)plan->replicas_dropped, "first-owned-moved",
-        (json_int_t)plan->first_owned_moved, "first-owned-least", (json_int_t)plan->first_owned_least,
+        (json_int_t)plan->first_owned_moved, "first-owned-least", (json_int_t)first_owned_minimum(plan),
         "problems-before", problems_of(&plan->before), "problems-after", problems_of(&plan->after), "members", members);
     json_object_set(whole, "keyspaces-without-overlap", planning->keyspaces);
     json_object_set_new(whole, "out-of-reach", away_of(planning));

@@ -223,10 +223,6 @@ static void find_least(struct plan *plan) {
             member->after.replicas > member->before.replicas ? member->after.replicas - member->before.replicas : 0;
     }
     plan->first_owned_least = lacking > surplus ? lacking : surplus;
-    /* A join within a zone leaves the shares uneven, and so moves fewer. */
-    if (plan->first_owned_least > plan->first_owned_moved) {
-        plan->first_owned_least = plan->first_owned_moved;
-    }
     plan->replicas_least = growth > plan->replicas_least ? growth : plan->replicas_least;
 }
 
