@@ -94,14 +94,25 @@ static void enter(unsigned high, unsigned low) {
  * be resident already. */
 static void *map_stack(void) {
     void *stack = mmap(NULL, STACK_BYTES, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-    ENSURE(stack != MAP_FAILED);
+    if (stack == MAP_FAILED) {
+        return NULL;
+    }
     (void)madvise(stack, STACK_BYTES, MADV_NOHUGEPAGE); /* it fails if the kernel has no huge pages */
     return stack;
 }
 
 struct fiber *fiber_new(void (*function)(void *argument), void *argument) {
-    struct fiber *fiber = calloc(1, sizeof(*fiber));
+    struct fiber *fiber = fiber_try_new(function, argument);
+    ENSURE(fiber != NULL);
+    return fiber;
+}
+
+struct fiber *fiber_try_new(void (*function)(void *argument), void *argument) {
     void *stack = map_stack();
+    if (stack == NULL) {
+        return NULL;
+    }
+    struct fiber *fiber = calloc(1, sizeof(*fiber));
     ENSURE(fiber != NULL);
     fiber->function = function;
     fiber->argument = argument;

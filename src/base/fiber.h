@@ -9,6 +9,8 @@ struct fiber;
 
 /* The function starts at the first fiber_resume(). */
 struct fiber *fiber_new(void (*function)(void *argument), void *argument);
+/* Like fiber_new(), but returns NULL if the process cannot map another stack. */
+struct fiber *fiber_try_new(void (*function)(void *argument), void *argument);
 /* The function must have returned, or never started. */
 void fiber_free(struct fiber *fiber);
 

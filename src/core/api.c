@@ -48,6 +48,10 @@ struct arena *core_scratch(struct shard *shard) {
     return &shard->scratch;
 }
 
+struct run_queue *core_run_queue(struct shard *shard) {
+    return &shard->load.queue;
+}
+
 uint64_t core_random(struct shard *shard) {
     return rng_next(&shard->rng);
 }

@@ -28,6 +28,7 @@
 
 struct execution;
 struct memory_budget;
+struct run_queue;
 struct shard;
 
 struct moment {
@@ -58,6 +59,8 @@ struct arena *core_scratch(struct shard *shard);
 struct wall_time core_plausible_wall(const struct shard *shard);
 /* Nanoseconds that advance within a step. In virtual time, each reading stands for a few microseconds of work. */
 uint64_t core_work_clock(struct shard *shard);
+/* A front end asks this queue before it starts a command, or goes on with a long one (base/run_queue.h). */
+struct run_queue *core_run_queue(struct shard *shard);
 /* Repeatable from the shard's seed. */
 uint64_t core_random(struct shard *shard);
 

@@ -479,6 +479,7 @@ void shard_free(struct shard *shard) {
         frame_reader_release(&shard->mailboxes[index].reader);
         buffer_release(&shard->mailboxes[index].output);
     }
+    run_queue_release(&shard->load.queue);
     timers_release(&shard->timers);
     blobs_release(&shard->blobs);
     buffer_release(&shard->encoded);

@@ -35,6 +35,11 @@ struct instant shard_next_deadline(const struct shard *shard);
  * whose timers are exact need not call these. */
 bool shard_awaits_end_of_turn(const struct shard *shard);
 void shard_end_turn(struct shard *shard, struct moment moment);
+/* Work is left for the next turn, so the driver should poll its sockets without waiting. */
+bool shard_has_ready_work(const struct shard *shard);
+/* A turn has taken `took_ns`, of which the thread has worked for `work_ns`. Long turns slow the admission of commands.
+ */
+void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns);
 
 /* Begins a step in which a front end works. */
 void shard_begin_step(struct shard *shard, struct moment moment);

@@ -152,6 +152,16 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     timers_schedule(&shard->timers, &alarm->timer, instant_after_ms(shard_now(shard), HEARTBEAT_MS));
 }
 
+/* Each slice is a step of its own, so that its scratch memory is freed. */
+static void run_flows(struct shard *shard, struct moment moment) {
+    struct run_queue *queue = &shard->load.queue;
+    for (bool goes_on = run_queue_deadline(queue).ns != UINT64_MAX; goes_on;) {
+        shard_begin_client_step(shard, moment);
+        goes_on = run_queue_run_next(queue);
+        shard_end_client_step(shard);
+    }
+}
+
 void shard_tick(struct shard *shard, struct moment moment) {
     struct timer *timer;
     shard_step_begin(shard, moment);
@@ -159,13 +169,24 @@ void shard_tick(struct shard *shard, struct moment moment) {
         struct alarm *alarm = CONTAINER_OF(timer, struct alarm, timer);
         alarm->ring(shard, alarm);
     }
+    run_flows(shard, moment);
 }
 
 bool shard_awaits_end_of_turn(const struct shard *shard) {
-    return !list_empty(&shard->leaders->ready);
+    return !list_empty(&shard->leaders->ready) ||
+           (shard_has_ready_work(shard) && run_queue_has_time(&shard->load.queue));
+}
+
+bool shard_has_ready_work(const struct shard *shard) {
+    return run_queue_has_work(&shard->load.queue);
+}
+
+void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns) {
+    run_queue_count_turn(&shard->load.queue, work_ns, took_ns);
 }
 
 void shard_end_turn(struct shard *shard, struct moment moment) {
+    run_flows(shard, moment);
     shard_step_begin(shard, moment);
     leaders_run(shard);
     tracking_end_step(shard);
@@ -175,7 +196,7 @@ struct instant shard_next_deadline(const struct shard *shard) {
     struct instant due;
     bool has_timer = timers_next(&shard->timers, &due);
     ENSURE(has_timer); /* the heartbeat */
-    return due;
+    return (struct instant){min_u64(due.ns, run_queue_deadline(&shard->load.queue).ns)};
 }
 
 /* ---- front ends ---- */

@@ -96,6 +96,7 @@ struct api_call {
     bool *has_replied; /* while service_call() runs */
     struct call_attempt attempt;
     struct instant began;
+    uint64_t cost_kind; /* call_costs.h */
     struct named_table *named_tables;
     size_t named_table_count;
 };

@@ -1,7 +1,9 @@
 #include "dynamodb/service.h"
 
+#include "base/hash.h"
 #include "base/heap.h"
 #include "dynamodb/operations/operations.h"
+#include "wire/operation_cost.h"
 
 struct service {
     struct tables tables;
@@ -11,6 +13,7 @@ struct service {
     uint64_t ends[CALL_ENDS];
     call_observer *observe;
     void *observer;
+    struct call_costs costs;
 };
 
 /* The most frequent ones come first. */
@@ -177,6 +180,7 @@ static void report_call(struct api_call *call) {
                                        .tables = call->named_tables,
                                        .table_count = call->named_table_count,
                                        .end = end_of(&call->attempt),
+                                       .work_ns = call->task.flow.used_ns,
                                        .took_us =
                                            (core_work_clock(call->task.scheduler->core) - call->began.ns) / NS_PER_US};
     service->ends[report.end]++;
@@ -187,7 +191,13 @@ static void report_call(struct api_call *call) {
 
 static void finish_call(struct task *task) {
     struct api_call *call = CONTAINER_OF(task, struct api_call, task);
-    if (call->arena == NULL) { /* it has not run */
+    if (call->arena != NULL) { /* it has run */
+        call_costs_learn(&call->service->costs, call->caller.costs, call->cost_kind, task->flow.used_ns);
+    } else if (task->was_shed) {
+        (void)api_fail(call, API_THROTTLED,
+                       VIEW("The node is overloaded, and the request has waited too long for its turn; nothing was "
+                            "done. Retry after a pause"));
+    } else {
         (void)api_fail(call, API_THROTTLED,
                        VIEW("Other requests use too much of memory-limit; nothing was done. Retry shortly"));
     }
@@ -209,6 +219,27 @@ static struct view keep(uint8_t **at, struct view view) {
     view_store(*at, view);
     *at += view.size;
     return kept;
+}
+
+/* A request from a Redis connection may be part of a pipeline. */
+static enum flow_need need_of(const struct api_call *call) {
+    if (call->operation == NULL || call->operation->access == API_ADMINISTERS ||
+        call->request.source == SOURCE_STATUS_PAGE) {
+        return FLOW_CONTINUES;
+    }
+    return call->request.source == SOURCE_HTTP ? FLOW_STARTS_OR_FAILS : FLOW_STARTS;
+}
+
+static void admit(struct api_call *call, struct view target, size_t size) {
+    struct service *service = call->service;
+    struct run_queue *queue = core_run_queue(service->tables.scheduler.core);
+    struct flow_group *user = run_queue_group(queue, NULL, call->request.user);
+    struct flow_group *table = run_queue_group(queue, user, call_costs_guess_table(call->request.body));
+    call->cost_kind = hash64(target, table->node.hash);
+    call->task.flow.usual_ns = max_u64(call_costs_predict(&service->costs, call->caller.costs, call->cost_kind),
+                                       COST_BYTE_NS * call->request.body.size);
+    flow_join(&call->task.flow, queue, table);
+    task_admit(&service->tables.scheduler, &call->task, size, need_of(call));
 }
 
 struct api_call *service_call(struct service *service, const struct api_request *request,
@@ -234,7 +265,7 @@ struct api_call *service_call(struct service *service, const struct api_request 
     call->request.user = keep(&bytes, request->user);
     call->request.address = keep(&bytes, request->address);
     service->requests++;
-    task_admit(&service->tables.scheduler, &call->task, size);
+    admit(call, request->target, size);
     if (has_replied) {
         return NULL;
     }
@@ -242,7 +273,12 @@ struct api_call *service_call(struct service *service, const struct api_request 
     return call;
 }
 
+void service_hang_up(struct api_call *call) {
+    flow_abandon(&call->task.flow, call->operation != NULL && call->operation->access == API_READS);
+}
+
 void service_abandon(struct api_call *call) {
+    service_hang_up(call);
     call->caller = (struct api_caller){0};
 }
 

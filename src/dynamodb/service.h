@@ -7,6 +7,7 @@
 
 #include "base/buffer.h"
 #include "base/figure.h"
+#include "dynamodb/call_costs.h"
 #include "users/dynamodb_rules.h"
 
 struct api_call;
@@ -61,6 +62,7 @@ struct call_report {
     size_t table_count;
     enum call_end end;
     uint64_t took_us;
+    uint64_t work_ns; /* its cost in all shards */
 };
 
 typedef void call_observer(void *self, const struct call_report *report);
@@ -70,6 +72,7 @@ struct api_caller {
     bool (*may)(void *self, const struct dynamodb_right *right);
     /* Is called exactly once, unless the call is abandoned. The JSON is borrowed. */
     void (*reply)(void *self, int status, struct view json);
+    struct client_costs *costs; /* of its connection; may be NULL */
 };
 
 /* Every shard needs a service, even without a port, because it may lead the buckets of a table. Free it between
@@ -82,6 +85,8 @@ void service_limit_stored_bytes(struct service *service, bool limits);
 /* Copies what it needs of the request. Returns NULL if it has replied already. */
 struct api_call *service_call(struct service *service, const struct api_request *request,
                               const struct api_caller *caller);
+/* The client has closed its end of the connection. A read that has not started is refused. */
+void service_hang_up(struct api_call *call);
 /* The caller has gone before its reply. The call may still take effect. */
 void service_abandon(struct api_call *call);
 

@@ -6,6 +6,7 @@
 #include "front/monitors.h"
 #include "front/ordering.h"
 #include "front/reports.h"
+#include "front/scheduling.h"
 #include "front/scripted.h"
 #include "front/secrets.h"
 #include "front/threads.h"
@@ -498,7 +499,8 @@ static void call_dispatch(struct call *call) {
         batch_queue(call);
         return;
     }
-    if (is_useless_read(call) || (!call->session->is_on_copies && !ordering_admits(call)) ||
+    if (is_useless_read(call) ||
+        (!call->session->is_on_copies && !(scheduling_admits(call) && ordering_admits(call))) ||
         !reservations_admit(call)) {
         return;
     }

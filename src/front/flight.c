@@ -1,3 +1,4 @@
+#include "front/scheduling.h"
 #include "front/state.h"
 
 void flights_release(struct flights *flights) {
@@ -30,6 +31,13 @@ uint64_t flight_begin(struct flights *flights, struct pending *pending, uint32_t
     return (uint64_t)flight->generation << 32 | index;
 }
 
+uint64_t flight_begin_operation(struct flights *flights, struct pending *pending, uint32_t part,
+                                const struct operation *operation) {
+    const uint64_t token = flight_begin(flights, pending, part);
+    flight_slot(flights, (uint32_t)token)->window_ns = scheduling_start(pending->session, operation);
+    return token;
+}
+
 struct flight *flight_find(struct flights *flights, uint64_t token) {
     uint32_t index = (uint32_t)token;
     if (index >= flight_count(flights)) {
@@ -43,6 +51,7 @@ void flight_end(struct flights *flights, struct flight *flight) {
     ENSURE(flight->pending != NULL);
     flight->pending = NULL;
     flight->key = NULL;
+    flight->window_ns = 0;
     flight->generation = flight->generation == UINT32_MAX ? 1 : flight->generation + 1;
     flight->next_free = flights->first_free;
     flights->first_free = (uint32_t)(flight - flight_slot(flights, 0)) + 1;

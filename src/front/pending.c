@@ -5,6 +5,7 @@
 #include "front/ordering.h"
 #include "front/postponed.h"
 #include "front/rereads.h"
+#include "front/scheduling.h"
 #include "front/tracking/accesses.h"
 
 #include "front/notifications.h"
@@ -122,6 +123,7 @@ void pending_orphan_all(struct front *front, struct session *session) {
             pending_free(front, pending);
         }
     }
+    flow_leave(&session->flow);
     session->head = NULL;
     session->tail = NULL;
     session->scatter = NULL;
@@ -189,7 +191,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     ENSURE(pending->submitted < pending->parts);
     pending->submitted++;
     pending->writes |= operation_writes_key(operation);
-    uint64_t token = flight_begin(&front->flights, pending, part);
+    uint64_t token = flight_begin_operation(&front->flights, pending, part, operation);
     if (pending->tracking != PENDING_UNTRACKED) {
         accesses_prepare(front, token, &submitted);
     }
@@ -217,7 +219,7 @@ static void stand_in_line(struct front *front, struct pending *pending, uint32_t
     buffer_clear(&keys->encoded);
     operation_encode(&keys->encoded, &kept);
     const struct key_waiter waiter = {
-        .token = flight_begin(&front->flights, pending, part),
+        .token = flight_begin_operation(&front->flights, pending, part, operation),
         .use = operation_key_use(front, operation),
         .bytes = key_waiter_bytes(operation),
         .operation = blob_copy(&front->blobs, buffer_view(&keys->encoded)),
@@ -519,6 +521,7 @@ void pending_answer(struct front *front, struct flight *flight, struct answer *a
         accesses_take_result(flight, answer);
     }
     if (flight->pending->session != NULL) {
+        scheduling_finish(flight->pending->session, flight->window_ns, answer->result);
         ordering_note_outcome(flight->pending->session, answer->result->outcome);
         rereads_note_result(front, flight->pending, answer->result);
     }

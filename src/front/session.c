@@ -16,8 +16,6 @@
 #include "front/users.h"
 #include "front/watched.h"
 
-/* For whoever does not read, so many commands are begun before others have their turn. */
-enum { UNREAD_COMMANDS_A_STEP = 64 };
 /* Timestamps cannot order commands that are closer than this, so those count as one pipeline. */
 enum { PIPELINE_GAP_MS = 2 };
 
@@ -56,7 +54,7 @@ bool session_must_pause(const struct front *front, const struct session *session
 
 /* `input_bytes` of commands are kept. */
 static bool session_may_begin(const struct front *front, const struct session *session, size_t input_bytes) {
-    if (session->is_closing || session->reservation.wait == MEMORY_WAIT_COMMAND) {
+    if (session->is_closing || session->reservation.wait == MEMORY_WAIT_COMMAND || flow_is_queued(&session->flow)) {
         return false;
     }
     if (session->waits_for_key &&
@@ -193,28 +191,19 @@ static enum input_step input_run_next(struct front *front, struct session *sessi
     return status == RESP_MORE ? INPUT_EMPTY : INPUT_USED;
 }
 
-/* A broken connection discards its replies, so no full socket slows its commands down. Its steps are short, or other
- * clients would wait for all of its input. */
-static bool has_used_its_step(const struct session *session, int begun) {
-    enum { DISCARDED_BYTES_MAX = 16 * 1024 };
-    return session->skips_reads ? begun > 0 && session_unread(session) >= DISCARDED_BYTES_MAX
-                                : begun >= UNREAD_COMMANDS_A_STEP && session_unread(session) >= OUTPUT_PAUSE_BYTES;
-}
-
 /* Begins commands while it may; `input` loses what was used. */
 static void session_run(struct front *front, struct session *session, struct view *input, const struct turn *turn) {
     enum input_step step = INPUT_USED;
     struct expected expected = {.count = 0};
     session->is_running = true;
-    for (int begun = 0; step == INPUT_USED && session_may_begin(front, session, input->size); begun++) {
-        if (has_used_its_step(session, begun)) {
-            break;
-        }
+    while (step == INPUT_USED && session_may_begin(front, session, input->size)) {
         session->waits_for_key = false;
         session->waits_alone = false;
         session->waits_paused = false;
         if (session->scatter != NULL) {
-            scatter_continue(front, session);
+            if (flow_may_work(&session->flow, FLOW_STARTS)) {
+                scatter_continue(front, session);
+            }
             step = session->scatter == NULL ? INPUT_USED : INPUT_WAITS;
         } else if (batch_is_running(session)) {
             step = exec_continue(front, session, turn) ? INPUT_USED : INPUT_WAITS;
@@ -225,6 +214,7 @@ static void session_run(struct front *front, struct session *session, struct vie
             invalidations_send(front, session);
         }
     }
+    flow_end_slice(&session->flow);
     session->has_more = step != INPUT_EMPTY && session_has_work(session, *input);
     session->is_running = false;
     if (!session->has_more) {
@@ -286,6 +276,7 @@ void session_told(struct front *front, struct session *session, bool had_output)
 struct session *front_open(struct front *front, void *handle, const struct client_ends *ends, struct instant now) {
     struct session *session = pool_take(&front->session_pool);
     front->now = now;
+    session->front = front;
     session->handle = handle;
     session->id = ++front->next_session;
     session->protocol = 2;
@@ -323,6 +314,7 @@ void front_leave_uncounted(struct front *front, struct session *session) {
 
 void front_close(struct front *front, struct session *session) {
     ENSURE(!session->is_running);
+    session_abandon(session);
     backlog_forget(front, session);
     pending_orphan_all(front, session);
     subscriptions_end_all(front, session);

@@ -16,6 +16,9 @@ bool session_listens_meanwhile(const struct session *session);
 /* No reply can reach the client any more. The commands that it sent still run, except those that only read. */
 void session_skip_reads(struct session *session);
 
+/* The client has closed its end of the connection. It may have given up on a command that waits for its turn. */
+void session_abandon(struct session *session);
+
 /* Of one that wants to be closed: the protocol that the client speaks instead of RESP, "HTTP"; or NULL. */
 const char *session_foreign_protocol(const struct session *session);
 struct view session_address(const struct session *session);

@@ -15,6 +15,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "base/run_queue.h"
 #include "front/backlog.h"
 #include "front/command.h"
 #include "front/front.h"
@@ -104,6 +105,7 @@ struct flight {
     uint32_t part;
     uint32_t generation; /* in the token, so that a token answers once */
     uint32_t next_free;
+    uint32_t window_ns; /* scheduling.h */
     enum flight_access access;
     struct blob tracked_key;
     bool reserves_for_write;
@@ -119,6 +121,9 @@ struct flights {
 
 void flights_release(struct flights *flights);
 uint64_t flight_begin(struct flights *flights, struct pending *pending, uint32_t part);
+/* Like flight_begin(), for an operation that counts as work of the session. */
+uint64_t flight_begin_operation(struct flights *flights, struct pending *pending, uint32_t part,
+                                const struct operation *operation);
 /* NULL when the token is none of ours, or was answered. Valid until the next call. */
 struct flight *flight_find(struct flights *flights, uint64_t token);
 void flight_end(struct flights *flights, struct flight *flight);
@@ -227,6 +232,7 @@ struct tombstone_hold {
 
 struct session {
     struct list_node link;
+    struct front *front;
     void *handle;
     uint64_t id;
     struct buffer output;
@@ -246,6 +252,9 @@ struct session {
     uint64_t filled_keys; /* the key_bit() of each collection that its current pipeline may have added to */
     struct backlog backlog;
     struct reservation reservation;
+    struct flow flow; /* these three: scheduling.h */
+    uint64_t result_cost_ns;
+    bool has_pipelined;
     uint32_t in_flight; /* pending commands */
     int protocol;
     uint8_t database; /* SELECT */

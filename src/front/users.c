@@ -2,6 +2,7 @@
 
 #include "front/denials.h"
 #include "front/commands/functions.h"
+#include "front/scheduling.h"
 
 enum { RIGHTS_PER_SLAB = 16 };
 
@@ -123,6 +124,7 @@ static void become(struct front *front, struct session *session, struct rights *
     session->password = password;
     session->is_restricted = !rights->has_all;
     session->parser.is_stranger = false;
+    scheduling_join(front, session);
 }
 
 bool front_is_open(const struct front *front) {

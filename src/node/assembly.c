@@ -42,11 +42,13 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
     service_let_new_tables_grow(assembly->dynamodb, options->new_tables_grow);
     service_limit_stored_bytes(assembly->dynamodb, options->limits_stored_bytes);
     assembly->gateway = (struct gateway){.service = assembly->dynamodb, .redis = &assembly->redis};
-    const struct transport_options transport = {
-        .driver = options->driver,
-        .service = {.service = assembly->dynamodb, .call = service_call, .abandon = service_abandon},
-        .memory = core_facts(assembly->core).memory,
-        .seed = options->serves ? core_random(assembly->core) : 0};
+    const struct transport_options transport = {.driver = options->driver,
+                                                .service = {.service = assembly->dynamodb,
+                                                            .call = service_call,
+                                                            .abandon = service_abandon,
+                                                            .hang_up = service_hang_up},
+                                                .memory = core_facts(assembly->core).memory,
+                                                .seed = options->serves ? core_random(assembly->core) : 0};
     table_metrics_init(&assembly->table_metrics);
     service_observe(assembly->dynamodb, observe_call, assembly);
     transport_init(&assembly->transport, &transport);

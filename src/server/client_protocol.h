@@ -19,6 +19,7 @@ enum client_condition {
 enum client_event {
     CLIENT_TLS_OPENED,
     CLIENT_SOCKET_FAILED, /* its replies will be discarded */
+    CLIENT_INPUT_ENDED,   /* the client has closed its end, or reset the connection */
     CLIENT_ENDED,         /* it has begun to want to be closed */
     CLIENT_DRAINING,      /* the node is stopping */
     CLIENT_TICK,          /* about once a second */

@@ -93,6 +93,10 @@ void connection_end_input(struct connection *connection) {
     if (!connection->hears_nothing) {
         connection->hears_nothing = true;
         connection_stop_reading(connection);
+        if (!connection->draining) {
+            shard_begin_step(connection->loop->shard, loop_step(connection->loop));
+            connection->protocol->notify(connection, CLIENT_INPUT_ENDED);
+        }
     }
     session_end(connection);
 }
@@ -112,11 +116,14 @@ void connection_take(struct connection *connection, struct view bytes) {
 }
 
 /* libuv reads 2 MiB from a socket in one turn. A replica that lags can need seconds to merge that much, and would send
- * no heartbeat meanwhile. A link whose input is costly therefore pauses until the end of the turn. */
+ * no heartbeat meanwhile. So each link reads for a limited time in a turn. Clients are limited by the run queue. */
 static void pause_if_costly(struct connection *connection, uint64_t began_ns) {
-    enum { READ_MS_MAX = 2 };
+    if (connection->reads_since_ns < loop_now(connection->loop).ns) {
+        connection->reads_since_ns = began_ns;
+    }
     if (connection->link != NULL && connection->reading && !connection->closing &&
-        uv_hrtime() - began_ns > READ_MS_MAX * NS_PER_MS) {
+        uv_hrtime() - connection->reads_since_ns > TURN_PART_NS) {
+        connection->loop->turn_meter.has_unread_input = true;
         connection->is_paused = true;
         connection_stop_reading(connection);
         connection_mark_dirty(connection);

@@ -48,7 +48,8 @@ struct connection {
     uv_write_t write;
     struct buffer under_way; /* what `write` sends */
     bool is_client;
-    bool is_surplus; /* one client too many: all that it is told is that */
+    uint64_t reads_since_ns; /* when it first filled the read buffer in this turn */
+    bool is_surplus;         /* one client too many: all that it is told is that */
     bool writing;
     bool reading;
     bool is_paused;     /* a link that reads again in the next turn */

@@ -126,6 +126,8 @@ static bool dynamodb_is(const void *session, enum client_condition condition) {
 static void dynamodb_notify(struct connection *connection, enum client_event event) {
     if (event == CLIENT_DRAINING || event == CLIENT_SOCKET_FAILED) {
         http_session_drain(connection->session);
+    } else if (event == CLIENT_INPUT_ENDED) {
+        http_session_hang_up(connection->session);
     } else if (event == CLIENT_TICK) {
         http_session_tick(connection->session, loop_step(connection->loop));
         if (http_session_wants_close(connection->session)) {

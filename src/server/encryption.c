@@ -9,7 +9,6 @@
 #include <stdlib.h>
 
 enum {
-    GREETINGS_A_TURN = 2,
     GREETING_MS = 10000,     /* from the first byte */
     SURPLUS_MS = 2000,       /* one client too many says nothing */
     SEAL_BYTES = 128 * 1024, /* at once */
@@ -140,7 +139,8 @@ static void wait_for_greeting(struct connection *connection, struct view bytes) 
 
 void encryption_greet_some(struct loop *loop) {
     struct list_node *node;
-    for (int count = 0; count < GREETINGS_A_TURN && (node = list_take_first(&loop->greetings)) != NULL; count++) {
+    const uint64_t began_ns = uv_hrtime();
+    while (uv_hrtime() - began_ns < TURN_PART_NS / 2 && (node = list_take_first(&loop->greetings)) != NULL) {
         struct encryption *encryption = CONTAINER_OF(node, struct encryption, waiting);
         struct connection *connection = encryption->connection;
         struct buffer came = encryption->came;

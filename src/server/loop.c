@@ -26,7 +26,6 @@
 #include <unistd.h>
 
 enum {
-    TURN_ROUNDS_MOST = 8, /* then sockets get their chance, and the next turn goes on */
     HOUSEKEEPINGS_PER_TIDY = 10,
     CONNECTIONS_PER_SLAB = 64,
     MEMORY_ROOM_DIVISOR = 20,
@@ -47,6 +46,7 @@ static struct moment loop_moment(struct loop *loop) {
     if (!loop->has_moment) {
         loop->moment = moment_of_node(loop->node);
         loop->has_moment = true;
+        turn_meter_begin(&loop->turn_meter, loop->moment.now);
     }
     return loop->moment;
 }
@@ -422,7 +422,8 @@ static void loop_turn(struct loop *loop) {
     if (!list_empty(&loop->greetings)) {
         encryption_greet_some(loop);
     }
-    for (int round = 0; loop->has_work && round < TURN_ROUNDS_MOST; round++) {
+    for (bool goes_on = loop->has_work; goes_on;
+         goes_on = loop->has_work && uv_hrtime() - loop_now(loop).ns < TURN_PART_NS) {
         loop->has_work = false;
         (void)loop_drain_store(loop);
         if (shard_awaits_end_of_turn(loop->shard)) {
@@ -438,7 +439,7 @@ static void loop_turn(struct loop *loop) {
         loop_flush(loop);
         loop->has_work |= !list_empty(&loop->dirty) || loop->mail_wanted != 0 || shard_awaits_end_of_turn(loop->shard);
     }
-    if (loop->has_work) {
+    if (loop->has_work || shard_has_ready_work(loop->shard)) {
         loop_wake(loop);
     }
     loop_arm_alarm(loop);
@@ -448,6 +449,7 @@ static void loop_turn(struct loop *loop) {
 static void on_prepare(uv_prepare_t *prepare) {
     struct loop *loop = prepare->data;
     loop_turn(loop);
+    turn_meter_end(&loop->turn_meter, loop->shard);
     loop->has_moment = false; /* poll may take long */
 }
 
@@ -564,7 +566,7 @@ static void take_passwords(struct loop *loop) {
 static void on_wake(uv_async_t *async) {
     struct loop *loop = async->data;
     struct arrival *arrival;
-    loop->has_work = true;
+    shard_begin_step(loop->shard, loop_step(loop)); /* a new turn gives the run queue more time */
     loop_take_mail(loop);
     take_passwords(loop);
     if (loop->phase != NODE_ENDING) {

@@ -20,6 +20,7 @@
 #include "server/condition.h"
 #include "server/log.h"
 #include "server/node.h"
+#include "server/turn_meter.h"
 #include "store/store.h"
 #include "core/health.h"
 
@@ -68,6 +69,7 @@ struct loop {
     struct store *store;
     struct leaf_port *port;
     struct moment moment; /* of this batch of callbacks */
+    struct turn_meter turn_meter;
     bool has_moment;
     bool has_work; /* a step was made: the turn has something to do */
     bool alarm_armed;

@@ -139,6 +139,8 @@ static void redis_notify(struct connection *connection, enum client_event event)
         }
     } else if (event == CLIENT_SOCKET_FAILED) {
         session_skip_reads(connection->session);
+    } else if (event == CLIENT_INPUT_ENDED) {
+        session_abandon(connection->session);
     } else if (event == CLIENT_ENDED) {
         log_foreigner(connection->session);
     }

@@ -3,6 +3,7 @@
 #include "base/fiber.h"
 #include "base/heap.h"
 #include "tables/task_memory.h"
+#include "wire/operation_cost.h"
 
 /* A stack and an arena serve one task after another, because new ones cost system calls and page faults. */
 struct task_fiber {
@@ -24,6 +25,7 @@ static void serve_tasks(void *argument) {
     }
 }
 
+/* Returns NULL if there is no stack to be had. */
 static struct task_fiber *task_fiber_take(struct task_fibers *pool, void (*run)(void *argument), void *argument) {
     struct task_fiber *fiber = pool->idle;
     if (fiber != NULL) {
@@ -31,7 +33,11 @@ static struct task_fiber *task_fiber_take(struct task_fibers *pool, void (*run)(
         pool->idle_count--;
     } else {
         fiber = heap_take_zeroed(sizeof(*fiber));
-        fiber->fiber = fiber_new(serve_tasks, fiber);
+        fiber->fiber = fiber_try_new(serve_tasks, fiber);
+    }
+    if (fiber->fiber == NULL) {
+        heap_give(fiber);
+        return NULL;
     }
     fiber->run = run;
     fiber->argument = argument;
@@ -87,6 +93,8 @@ static void take_result(struct submission *submission, const struct result *resu
                                          .object = arena_copy(task->arena, visitor == NULL ? result->object : VIEW("")),
                                          .detail = arena_copy(task->arena, result->detail)};
     task->read_bytes += result->object.size;
+    task->flow.used_ns += operation_cost_ns(&submission->operation) + result_cost_ns(result);
+    flow_finish(&task->flow, submission->window_ns);
     submission_unreserve(submission);
     task_memory_count(task);
     if (--task->awaited == 0) {
@@ -118,6 +126,7 @@ static bool reserve_at_once(struct submission *submission) {
 }
 
 static void submit(struct submission *submission) {
+    submission->window_ns = flow_start(&submission->task->flow, 0); /* its request has the whole expected cost */
     submission->needs = submission_first_needs(submission);
     if (submission->needs.write_bytes == 0 || reserve_at_once(submission)) {
         submit_to_core(submission);
@@ -160,28 +169,50 @@ static void run_task(void *argument) {
     task->run(task);
 }
 
-static void make_ready(struct task *task) {
-    struct scheduler *scheduler = task->scheduler;
-    task->fiber = task_fiber_take(&scheduler->fibers, run_task, task);
-    task->arena = &task->fiber->arena;
-    list_init(&task->blocked);
-    task_renew(task);
-    scheduler->request_count += task->input_bytes > 0 ? 1 : 0;
-    list_push_back(&scheduler->ready, &task->link);
-}
-
 static void finish(struct task *task) {
+    flow_leave(&task->flow);
     task_memory_release(task);
     task->finish(task);
 }
 
+/* Without a stack, a request is refused, and background work tries again at the next tick. */
+static void make_ready(struct task *task) {
+    struct scheduler *scheduler = task->scheduler;
+    task->fiber = task_fiber_take(&scheduler->fibers, run_task, task);
+    if (task->fiber == NULL && (task->input_bytes > 0 || scheduler->is_stopping)) {
+        finish(task);
+    } else if (task->fiber == NULL) {
+        list_push_back(&scheduler->sleeping, &task->link);
+    } else {
+        task->arena = &task->fiber->arena;
+        list_init(&task->blocked);
+        task_renew(task);
+        scheduler->request_count += task->input_bytes > 0 ? 1 : 0;
+        list_push_back(&scheduler->ready, &task->link);
+    }
+}
+
 static void resume(struct scheduler *scheduler, struct task *task) {
     struct task_fiber *fiber = task->fiber;
+    if (fiber == NULL) {
+        (scheduler->is_stopping ? finish : make_ready)(task);
+        return;
+    }
+    if (!scheduler->is_stopping && !flow_may_work(&task->flow, FLOW_CONTINUES)) {
+        list_push_back(&scheduler->waiting, &task->link);
+        return;
+    }
+    task->has_paused = false;
     (void)fiber_resume(fiber->fiber);
     if (fiber->run == NULL) {
         scheduler->request_count -= task->input_bytes > 0 ? 1 : 0;
         finish(task);
         task_fiber_give(&scheduler->fibers, fiber);
+        return;
+    }
+    if (task->has_paused) {
+        flow_end_slice(&task->flow);
+        list_push_back(&scheduler->ready, &task->link);
         return;
     }
     task->awaited = task->outgoing_count;
@@ -193,6 +224,7 @@ static void resume(struct scheduler *scheduler, struct task *task) {
         submit(task->outgoing[i]);
     }
     task->outgoing_count = 0;
+    flow_end_slice(&task->flow);
 }
 
 /* Starts or refuses the first request of the queue. Returns false if there is none, or if it has to wait. */
@@ -336,20 +368,17 @@ void scheduler_release(struct scheduler *scheduler) {
     task_fibers_shrink(&scheduler->fibers, 0);
 }
 
-void task_start(struct scheduler *scheduler, struct task *task) {
-    task->scheduler = scheduler;
-    make_ready(task);
-    run_ready(scheduler);
-}
+/* ---- admission ---- */
 
-void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes) {
-    ENSURE(input_bytes > 0);
-    task->scheduler = scheduler;
-    task->input_bytes = input_bytes;
+static void start_if_memory_allows(struct task *task) {
+    struct scheduler *scheduler = task->scheduler;
     struct list *queue = task_memory_has_large_input(task) ? &scheduler->large_requests : &scheduler->small_requests;
+    (void)flow_start(&task->flow, task->flow.usual_ns);
     if (list_empty(queue) && task_memory_may_start(task)) {
-        task_start(scheduler, task);
+        make_ready(task);
+        run_ready(scheduler);
     } else if (task_memory_may_queue(task)) {
+        flow_end_slice(&task->flow);
         task_renew(task);
         task_memory_count(task);
         list_push_back(queue, &task->link);
@@ -359,7 +388,50 @@ void task_admit(struct scheduler *scheduler, struct task *task, size_t input_byt
     }
 }
 
+static void run_flow(struct flow *flow) {
+    struct task *task = CONTAINER_OF(flow, struct task, flow);
+    if (task->fiber != NULL) {
+        task_wake(task);
+        run_ready(task->scheduler);
+        return;
+    }
+    list_remove(&task->link);
+    task->was_shed = flow->state == FLOW_REFUSED;
+    (task->was_shed ? finish : start_if_memory_allows)(task);
+}
+
+void task_start(struct scheduler *scheduler, struct task *task) {
+    struct run_queue *queue = core_run_queue(scheduler->core);
+    task->scheduler = scheduler;
+    task->flow.run = run_flow;
+    flow_join(&task->flow, queue, &queue->background);
+    make_ready(task);
+    run_ready(scheduler);
+}
+
+/* A request whose input has no room to wait starts or fails at once, because only that frees the input. */
+void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes, enum flow_need need) {
+    ENSURE(input_bytes > 0);
+    task->scheduler = scheduler;
+    task->input_bytes = input_bytes;
+    task->flow.run = run_flow;
+    if ((scheduler->budget != NULL && !task_memory_may_queue(task)) || flow_may_work(&task->flow, need)) {
+        start_if_memory_allows(task);
+    } else {
+        task_memory_count(task);
+        list_push_back(&scheduler->waiting, &task->link);
+    }
+}
+
 /* ---- within a task ---- */
+
+void task_yield(struct task *task) {
+    enum { ITEMS_PER_READING = 32 };
+    if (++task->flow.requests % ITEMS_PER_READING == 0 && flow_slice_is_over(&task->flow)) {
+        task->has_paused = true;
+        fiber_yield(task->fiber->fiber);
+    }
+}
 
 void task_renew(struct task *task) {
     task->until = usual_deadline(task);

@@ -1,12 +1,12 @@
 /* Runs the tasks of a shard's tables. A *task* is a function that submits operations and waits for their results,
  * written as straight-line code on a stack of its own. The core is only ever called from the shard's own stack.
  *
- *     task_admit() --> QUEUED --> finished, if it gets no memory in time
+ *     task_admit() --> QUEUED --> finished, if it gets no turn or no memory in time
  *                        |
  *                        v
  *     task_start() --> READY --> running --> finished
  *                        ^         |
- *                        +- WAITS -+  for results, or for the next tick
+ *                        +- WAITS -+  for results, for the next tick, or for a slice (base/run_queue.h)
  *
  * Other steps of the shard run while a task waits, so it must keep nothing in the shard's scratch memory. A large
  * operation is *blocked* until it has its memory (task_memory.h), and fails with OUTCOME_BUSY if that takes too long.
@@ -17,6 +17,7 @@
 #include "base/copy_space.h"
 #include "base/list.h"
 #include "base/memory_budget.h"
+#include "base/run_queue.h"
 #include "core/api.h"
 
 struct task;
@@ -67,6 +68,7 @@ struct submission {
     struct list_node link; /* while it is blocked */
     struct memory_needs needs;
     bool has_reservation;
+    uint32_t window_ns;
 };
 
 /* Takes the successful result of one of several reads, on the shard's own stack. The result is borrowed. */
@@ -86,6 +88,9 @@ struct task {
     bool accepts_partial_reads; /* `run` may set it: further reads fail once the task has read very much */
     size_t batch_bytes;         /* `run` may set it: memory that it holds outside its arena */
     bool lacks_space;           /* a full disk has refused one of its writes, or its copy must yield (space.h) */
+    bool was_shed;              /* it has not run, because the shard is overloaded */
+    bool has_paused;
+    struct flow flow;
     struct list_node link;
     struct task_fiber *fiber;
     struct submission **outgoing;
@@ -109,8 +114,9 @@ void scheduler_tick(struct scheduler *scheduler);
 
 /* The task may have finished when this returns, unless another task has called it. */
 void task_start(struct scheduler *scheduler, struct task *task);
-/* Starts a client's request once there is memory for it. If there is none in time, it finishes without having run. */
-void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes);
+/* Starts a client's request once it has its turn and its memory. If that takes too long, it finishes without having
+ * run. The caller has made the task's flow join a group, and has set its `usual_ns`. */
+void task_admit(struct scheduler *scheduler, struct task *task, size_t input_bytes, enum flow_need need);
 
 /* ---- only within `run` ---- */
 
@@ -118,6 +124,8 @@ void task_admit(struct scheduler *scheduler, struct task *task, size_t input_byt
 void task_submit(struct task *task, struct submission *submissions, size_t count);
 /* Like task_submit(), but keeps no result's object, so any number of large reads take little memory. */
 void task_visit_reads(struct task *task, struct submission *reads, size_t count, const struct read_visitor *visitor);
+/* Call this for each item of a long loop. It lets others work if the slice is over. */
+void task_yield(struct task *task);
 /* Waits for the next tick. Returns false at once if the task's time is over. */
 bool task_sleep(struct task *task);
 /* Ends another task's task_sleep() early. */

@@ -337,23 +337,34 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     return true;
 }
 
-enum result_tag { RESULT_TAG_FLOORS = 1 };
+enum result_tag { RESULT_TAG_FLOORS = 1, RESULT_TAG_WORK = 2, RESULT_TAG_DELAY = 3 };
 
 void message_encode_result(struct buffer *buffer, const struct message_result *message) {
     size_t frame = frame_begin(buffer, MESSAGE_RESULT);
     write_varint(buffer, message->request);
     result_encode(buffer, &message->result);
-    if (message->flushed == NULL) {
-        frame_end(buffer, frame);
-        return;
-    }
     const size_t fields = buffer_size(buffer);
-    struct buffer floors = {0};
-    write_u64(&floors, floors_least(message->flushed).value);
-    floors_encode_rest(&floors, message->flushed);
-    tagged_write(buffer, RESULT_TAG_FLOORS, buffer_view(&floors));
-    buffer_release(&floors);
-    frame_end_tagged(buffer, frame, fields);
+    if (message->flushed != NULL) {
+        struct buffer floors = {0};
+        write_u64(&floors, floors_least(message->flushed).value);
+        floors_encode_rest(&floors, message->flushed);
+        tagged_write(buffer, RESULT_TAG_FLOORS, buffer_view(&floors));
+        buffer_release(&floors);
+    }
+    if (message->result.work_us != 0 || message->result.delay_us != 0) {
+        tagged_write_number(buffer, RESULT_TAG_WORK, message->result.work_us);
+        tagged_write_number(buffer, RESULT_TAG_DELAY, message->result.delay_us);
+    }
+    if (buffer_size(buffer) == fields) {
+        frame_end(buffer, frame);
+    } else {
+        frame_end_tagged(buffer, frame, fields);
+    }
+}
+
+void message_decode_result_load(struct view tagged, struct result *result) {
+    result->work_us = (uint32_t)tagged_number(tagged, RESULT_TAG_WORK);
+    result->delay_us = (uint32_t)tagged_number(tagged, RESULT_TAG_DELAY);
 }
 
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors) {

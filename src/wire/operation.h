@@ -246,9 +246,11 @@ struct result {
     /* Of a granted LOCK: each shard that sends it adds its flush timestamps. The transaction's node may have missed a
      * flush, and would otherwise see some keys before it and others after it. */
     bool carries_floors;
+    uint32_t work_us;      /* measured at its coordinator, if it was long (wire/operation_cost.h) */
     uint64_t absent_since; /* of a WATCH or a LOCK: a timestamp from replica/absences.h, or 0 */
     /* Of a read: its key has not changed for so long. 0: for longer than any request takes (replica/change_times.h). */
     uint32_t unchanged_us;
+    uint32_t delay_us; /* of the most congested shard on its way, or 0 (base/work_window.h) */
     /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;

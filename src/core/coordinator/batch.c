@@ -25,6 +25,7 @@
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/informed.h"
+#include "wire/operation_cost.h"
 
 enum {
     FOLLOWERS_MAX = 256,
@@ -190,6 +191,11 @@ static void update_leases(struct shard *shard, struct request *request, const st
     }
 }
 
+/* Reading the clock would be a noticeable part of a plain operation, whose cost follows from its size anyway. */
+static uint64_t work_clock_ns(const struct shard *shard, const struct request *request) {
+    return operation_is(&request->operation, TRAIT_COMMAND | TRAIT_TRANSACTION) ? shard_clock(shard).ns : 0;
+}
+
 bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy,
                       struct result *ret_result) {
     struct effect effect;
@@ -198,7 +204,9 @@ bool batch_apply_read(struct shard *shard, struct request *request, const struct
                                                ? collections_access(shard, request->partition, request->operation.key)
                                                : NULL;
         const struct apply_env env = env_of(shard, request, (struct view){0}, access != NULL ? &access->env : NULL);
+        const uint64_t began_ns = work_clock_ns(shard, request);
         *ret_result = evaluate(shard, request, &copy->object, env, &effect);
+        request->work_us += reported_work_us(work_clock_ns(shard, request) - began_ns);
         if (awaits_nodes(shard, request, access)) {
             return false;
         }
@@ -356,13 +364,17 @@ static enum step_outcome apply_operation(struct shard *shard, struct batch *batc
 
 static enum step_outcome apply_request(struct shard *shard, struct batch *batch, struct request *request,
                                        struct result *ret_result) {
+    const uint64_t began_ns = work_clock_ns(shard, request);
+    enum step_outcome outcome = STEP_LEFT;
     if (request->operation.kind != OPERATION_PROGRAM) {
-        return apply_operation(shard, batch, request, ret_result);
+        outcome = apply_operation(shard, batch, request, ret_result);
+    } else if (shard->up.apply_script(shard, request, batch->copy, &batch->draft, ret_result)) {
+        outcome = ret_result->outcome == OUTCOME_REFUSED ? STEP_REFUSED : STEP_APPLIED;
     }
-    if (!shard->up.apply_script(shard, request, batch->copy, &batch->draft, ret_result)) {
-        return STEP_LEFT;
+    if (outcome == STEP_APPLIED) {
+        request->work_us += reported_work_us(work_clock_ns(shard, request) - began_ns);
     }
-    return ret_result->outcome == OUTCOME_REFUSED ? STEP_REFUSED : STEP_APPLIED;
+    return outcome;
 }
 
 /* ---- followers ---- */

@@ -322,6 +322,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
     if (request->write.has_no_op && outcome_is_good(result.outcome)) {
         result = result_of_no_op(shard, request, result);
     }
+    result.work_us += request->work_us;
     coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && result.reason != REASON_NOT_LEADER ? 1 : 0;
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;

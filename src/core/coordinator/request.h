@@ -207,6 +207,7 @@ struct request {
     const struct keyspace *keyspace;
     struct instant begun; /* reset when a THROTTLED or DEFERRED request starts */
     uint32_t queued_us;
+    uint32_t work_us;             /* for its result */
     struct instant version_until; /* no version is assigned from then on */
     uint64_t epoch;               /* the garbage-collection epoch when it began */
     uint32_t losses;              /* the replica's count of losses when the request or its read began */

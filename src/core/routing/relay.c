@@ -491,6 +491,10 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     if (!message_decode_result(body, &message)) {
         return;
     }
+    if (tagged.size > 0) {
+        message_decode_result_load(tagged, &message.result);
+        work_window_hear_delay(&shard->load.queue.window, message.result.delay_us * NS_PER_US);
+    }
     struct floors flushed;
     if (tagged.size > 0 && message_decode_result_floors(tagged, &flushed)) {
         flush_hear(shard, flushed);

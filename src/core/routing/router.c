@@ -24,6 +24,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
         if (result->carries_floors) {
             message.flushed = &shard->floor.of;
         }
+        message.result.delay_us = load_delay_to_report_us(shard, result);
         message_encode_result(output, &message);
         if (lane == NULL) {
             large_reads_mail_sent(shard, result);

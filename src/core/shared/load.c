@@ -1,12 +1,14 @@
 #include "shared/load.h"
 
 #include "shared/shard_state.h"
-#include "wire/listing_message.h"
-#include "wire/share_message.h"
+#include "wire/operation_cost.h"
 
 void load_init(struct shard *shard) {
     const struct shard_options *options = &shard->options;
     shard->load.budget = options->budget.step_bytes != 0 ? options->budget : budget_for(0, options->shard_count);
+    run_queue_init(&shard->load.queue, &shard->moment.now, options->max_requests / 2 + 1);
+    shard->load.queue.clock = options->driver.clock;
+    shard->load.queue.clock_self = options->driver.self;
     shard->load.share = LOAD_SHARE_WHOLE;
     shard->load.usual_ns = LOAD_USUAL_MS * NS_PER_MS;
     shard->load.window_ends = instant_after_ms(shard_now(shard), LOAD_WINDOW_MS);
@@ -46,19 +48,11 @@ static bool brings_values(const struct operation *operation) {
            (operation_is(operation, TRAIT_WRITES_VALUE) && !may_not);
 }
 
-/* These need no storage. */
-static bool is_for_threads(const struct operation *operation) {
-    return operation->kind == OPERATION_THREAD || operation->kind == OPERATION_WAIT ||
-           operation->kind == OPERATION_PUBLISH ||
-           (operation->kind == OPERATION_LIST && operation->value.size > 0 &&
-            (operation->value.data[0] == LISTING_THREADS || operation->value.data[0] == SHARE_THREADS));
-}
-
 bool load_admits(struct shard *shard, const struct operation *operation) {
     bool fits_memory = !shard->load.memory_is_short || !brings_values(operation);
-    /* Finishing a commit makes room. */
-    bool is_always = operation_place(operation) == PLACE_TARGET || operation->kind == OPERATION_MERGE ||
-                     operation->kind == OPERATION_ASK_LEADER || is_for_threads(operation);
+    /* Finishing a commit makes room, and an operator's operations are on no key. */
+    bool is_always = operation_place(operation) != PLACE_COORDINATOR || operation->kind == OPERATION_MERGE ||
+                     operation->kind == OPERATION_ASK_LEADER;
     bool is_admitted = is_always || (has_room(shard, operation) && fits_memory);
     shard->load.turned_away += is_admitted ? 0 : 1;
     return is_admitted;
@@ -91,6 +85,15 @@ void load_ended(struct shard *shard, size_t bytes) {
     ENSURE(shard->load.requests > 0 && shard->load.bytes >= bytes);
     shard->load.requests--;
     shard->load.bytes -= bytes;
+}
+
+/* A shard that sends many cheap operations hears of the delay often enough from a sample of their results. */
+uint32_t load_delay_to_report_us(struct shard *shard, const struct result *result) {
+    enum { SAMPLE_PERIOD = 7 };
+    struct load *load = &shard->load;
+    const bool reports = load->queue.window.delay_ns > WINDOW_DELAY_TARGET_NS &&
+                         (++load->results_sent % SAMPLE_PERIOD == 0 || result_cost_ns(result) > COST_COMMAND_NS);
+    return (uint32_t)max_u64(result->delay_us, reports ? load->queue.window.delay_ns / NS_PER_US : 0);
 }
 
 /* ---- background ---- */
@@ -134,6 +137,7 @@ void load_measured(struct shard *shard, uint64_t ns) {
  * has another reason: what is usual is then found anew, little by little. */
 void load_beat(struct shard *shard) {
     struct load *load = &shard->load;
+    run_queue_tick(&load->queue);
     if (shard_now(shard).ns < load->window_ends.ns) {
         return;
     }
@@ -184,7 +188,12 @@ void load_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_requests_timed"), load->timed);
     figure_count(list, VIEW("gramme_requests_failed"), load->failed);
     figure_count(list, VIEW("gramme_requests_slow"), load->very_slow);
-    figure_count(list, VIEW("gramme_requests_turned_away"), load->turned_away);
+    figure_count(list, VIEW("gramme_requests_turned_away"), load->turned_away + load->queue.refused);
+    figure_level(list, VIEW("gramme_clients_queued"), load->queue.waiting.flows.size);
+    figure_count(list, VIEW("gramme_queue_waits"), load->queue.admitted_late);
+    figure_count(list, VIEW("gramme_queue_wait_us"), load->queue.waited_ns / NS_PER_US);
+    figure_most(list, VIEW("gramme_work_window_us"), load->queue.window.size_ns / NS_PER_US);
+    figure_most(list, VIEW("gramme_shard_delay_us"), load->queue.window.delay_ns / NS_PER_US);
     figure_count(list, VIEW("gramme_puts_refused_for_memory"), load->refused);
     figure_most(list, VIEW("gramme_background_share"), load->share);
     figure_most(list, VIEW("gramme_usual_latency_us"), load->usual_ns / NS_PER_US);

@@ -1,10 +1,9 @@
 /* Load: what a shard takes on, and how much of its time is for itself.
  *
- * Admission. So many operations, and so many bytes of them, may be under way; beyond that, an operation is answered
- * BUSY before anything is done for it. From half of that on, a session that has something under way waits for it before
- * it begins the next, so that one that pipelines slows down instead; likewise while disks or peers are behind. What is
- * admitted then ends well within its deadline: without a bound a burst would turn into writes whose fate nobody knows,
- * and last until the last of it was worked off. When the node's memory is at its limit, values are refused, from
+ * Admission. The front ends admit whole commands through the run queue (base/run_queue.h). Behind that, `max-requests`
+ * and LOAD_BYTES_MOST are a ceiling for operations on keys, which other shards send too: beyond it, an operation gets
+ * BUSY before anything is done for it. From half of it on, and while disks or peers are behind, a connection has one
+ * command in flight at a time. When the node's memory is at its limit, values are refused, from
  * clients and from other nodes; deletions and hints on their way home are not.
  *
  * Steps. A step frees its scratch memory only when it ends, and serves nobody else meanwhile. On a single node, or with
@@ -26,6 +25,7 @@
 #include "base/disk_space.h"
 #include "base/figure.h"
 #include "base/identity.h"
+#include "base/run_queue.h"
 #include "shared/alarm.h"
 #include "shared/budget.h"
 #include "wire/operation.h"
@@ -52,6 +52,8 @@ enum load_steps {
 };
 
 struct load {
+    struct run_queue queue;
+    uint32_t results_sent;
     struct budget budget;
     struct disk_space disk;             /* of the node, as its driver last reported it */
     enum space_level peers_space_level; /* at least that of every peer (links/member_space.h) */
@@ -100,6 +102,8 @@ bool load_fits_disk(const struct shard *shard, const struct operation *operation
 bool load_makes_room(const struct operation *operation);
 void load_began(struct shard *shard, size_t bytes);
 void load_ended(struct shard *shard, size_t bytes);
+/* The delay to report with this result (base/work_window.h), or 0. */
+uint32_t load_delay_to_report_us(struct shard *shard, const struct result *result);
 /* Another node asked something on behalf of a client. */
 void load_asked(struct shard *shard);
 /* An operation that was coordinated here took so long. */

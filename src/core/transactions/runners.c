@@ -139,7 +139,11 @@ struct runner *runner_take(struct shard *shard, void (*job)(void *argument)) {
     } else if (runners->pool.in_use < BUSY_RUNNERS_MAX) {
         runner = pool_take(&runners->pool);
         runner->shard = shard;
-        runner->fiber = fiber_new(serve_jobs, runner);
+        runner->fiber = fiber_try_new(serve_jobs, runner);
+        if (runner->fiber == NULL) {
+            pool_give(&runners->pool, runner);
+            return NULL;
+        }
     } else {
         return NULL;
     }

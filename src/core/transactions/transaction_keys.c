@@ -5,6 +5,7 @@
 #include "ring/database.h"
 #include "shared/shard_state.h"
 #include "version/object_codec.h"
+#include "wire/operation_cost.h"
 
 bool transaction_decode_message(const struct operation *operation, struct arena *arena,
                                 struct script_message *ret_message) {
@@ -83,6 +84,7 @@ struct transaction_key *transaction_keys_add(struct shard *shard, struct transac
         }
         transaction->unasked = transaction->unasked == NULL ? &key->link : transaction->unasked;
         transaction->key_count++;
+        transaction->work_ns += COST_LOCK_NS;
     }
     return key;
 }

@@ -107,6 +107,7 @@ struct transaction {
     struct list_node *unasked; /* all keys before this one were asked for since the last restart; NULL: all were */
     struct list questions;     /* struct transaction_key */
     uint64_t number;           /* among this shard's transactions */
+    uint64_t work_ns;          /* of all its runs and locks, for its result */
     uint32_t key_count;
     struct declared_keys declared;
     size_t postponed_bytes;      /* for which it has to wait (coordinator/large_writes.h) */

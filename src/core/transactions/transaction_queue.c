@@ -248,6 +248,7 @@ static void end_shared(struct shard *shard, uint64_t token, const struct result 
     for (struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
         if (is_answered_by(member, result->outcome, &replies)) {
             struct result own = *result;
+            own.work_us /= group->member_count;
             own.object = result->outcome == OUTCOME_DONE ? read_sized(&replies) : result->object;
             blob_give(&shard->blobs, &member->bytes);
             origin_answer(shard, &member->origin, &own);

@@ -357,6 +357,7 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
     if (runner->state == RUNNER_SUSPENDED) {
         execution->run.read_bytes = transaction->read_bytes + run->node_bytes + run->guessed_bytes;
         const uint64_t run_ns = runner_resume(runner, slice_end_ns);
+        transaction->work_ns += run_ns;
         transaction->leases.run_ns += run_ns;
         transaction->leases.work += (uint32_t)(run_ns / WORK_UNIT_NS);
     }

@@ -26,6 +26,7 @@
 #include "version/object_codec.h"
 #include "wire/limit_errors.h"
 #include "ring/database.h"
+#include "wire/operation_cost.h"
 
 enum { REST_MS = 5, TRANSFERS_MAX = 3, REPEATED_FAILURES = 3, NOTABLE_MEMORY_DIVISOR = 16 };
 enum { CONTENDED_MS = 1000 };
@@ -251,6 +252,7 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     struct result result = {
         .outcome = transaction->failure,
         .regions = transaction->regions,
+        .work_us = reported_work_us(transaction->work_ns),
         .no_ops = transaction->no_ops,
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},

@@ -125,6 +125,7 @@ static void run_select(struct api_call *call, const struct statement *statement)
     }
     json_begin(&call->output, VIEW("Items"), '[');
     for (size_t i = 0; i < page.count; i++) {
+        task_yield(&call->task);
         json_item(&call->output, JSON_NO_NAME,
                   statement->series != NULL ? selected(statement, page.items[i], call->arena)
                                             : item_in_index(read.table, read.index, page.items[i], call->arena));

@@ -105,6 +105,7 @@ static void answer(const struct query *query, struct view start_outside_range) {
         const bool hides = read.index->kind == INDEX_LOCAL && query->selection != SELECTS_ALL && projection == NULL;
         json_begin(&call->output, VIEW("Items"), '[');
         for (size_t i = 0; i < page.count; i++) {
+            task_yield(&call->task);
             json_item(&call->output, JSON_NO_NAME,
                       hides ? item_in_index(read.table, read.index, page.items[i], call->arena)
                             : item_project(page.items[i], projection, call->arena));

@@ -109,6 +109,7 @@ bool range_start_after(struct range_read *read, struct attribute key, struct are
 void range_take_rows(struct api_call *call, const struct range_read *read, struct row_page rows,
                      struct range_page *page) {
     for (uint32_t i = 0; i < rows.count && !attribute_exists(page->last); i++) {
+        task_yield(&call->task);
         const struct attribute item = item_of_row(rows.rows[i].value);
         page->bytes += attribute_item_size(
             read->index->kind == INDEX_LOCAL ? item_in_index(read->table, read->index, item, call->arena) : item);

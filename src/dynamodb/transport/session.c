@@ -43,6 +43,7 @@ struct http_session {
     enum body_encoding encoding;
     struct identity identity;
     struct api_call *call;
+    struct client_costs costs;
 
     struct buffer input; /* not parsed yet */
     struct buffer output;
@@ -179,7 +180,8 @@ static void call_service(struct http_session *session) {
                                         .region = session->identity.signed_as.region,
                                         .user = buffer_view(&session->identity.user_name),
                                         .address = buffer_view(&session->address)};
-    const struct api_caller caller = {.self = session, .may = caller_may, .reply = caller_reply};
+    const struct api_caller caller = {
+        .self = session, .may = caller_may, .reply = caller_reply, .costs = &session->costs};
     session->phase = PHASE_CALLING;
     session->has_authenticated = true;
     account(session);
@@ -525,6 +527,12 @@ void http_session_tick(struct http_session *session, struct moment moment) {
     buffer_shrink(&session->input, 0);
     buffer_shrink(&session->body, 0);
     account(session);
+}
+
+void http_session_hang_up(struct http_session *session) {
+    if (session->call != NULL) {
+        session->transport->options.service.hang_up(session->call);
+    }
 }
 
 void http_session_drain(struct http_session *session) {

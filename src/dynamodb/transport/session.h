@@ -54,6 +54,8 @@ void http_session_input(struct http_session *session, struct view bytes, struct 
 void http_session_resume(struct http_session *session, struct moment moment);
 /* Call this about once a second. It enforces the timeouts and frees unused memory. */
 void http_session_tick(struct http_session *session, struct moment moment);
+/* The client has closed its end of the connection. */
+void http_session_hang_up(struct http_session *session);
 /* The node is stopping: the next reply ends the session. */
 void http_session_drain(struct http_session *session);
 

@@ -18,12 +18,13 @@ struct transport_driver {
     struct view cors_origins; /* of the web pages that may send requests, separated by commas */
 };
 
-/* service_call() and service_abandon(), or a test's. */
+/* The functions of dynamodb/service.h, or a test's. */
 struct transport_service {
     struct service *service;
     struct api_call *(*call)(struct service *service, const struct api_request *request,
                              const struct api_caller *caller);
     void (*abandon)(struct api_call *call);
+    void (*hang_up)(struct api_call *call);
 };
 
 struct transport_options {

@@ -1,0 +1,395 @@
+#include "base/run_queue.h"
+
+#include "base/ensure.h"
+#include "base/hash.h"
+#include "base/heap.h"
+
+enum {
+    FIRST_COST_NS = 50000,
+    /* The operating system may have stopped the thread in the middle of a slice, which says nothing about the flow. */
+    MEASURED_SLICE_MAX_NS = 2 * RUN_SLICE_NS,
+    COST_MAX_NS = 1000000000,
+    USER_KEPT_S = 3600,
+    /* A client that closes only its own direction does so at once, and still wants its reply. */
+    GIVING_UP_MIN_MS = 20,
+    LAST_SECOND = 0x3ff,
+    DEPARTURE_TICKS_MIN = 3, /* one client process that ends is no overload */
+    PATIENCE_GROWTH_DIVISOR = 128,
+    BACKLOG_TICKS_MIN = 24,
+};
+
+static uint64_t read_clock_ns(const struct run_queue *queue) {
+    return queue->clock(queue->clock_self).ns;
+}
+
+/* ---- groups ---- */
+
+struct flow_group *run_queue_group(struct run_queue *queue, struct flow_group *parent, struct view name) {
+    const uint64_t hash = hash64(name, parent != NULL ? parent->node.hash : 0);
+    MAP_FOR_EACH_MATCH (struct flow_group, group, node, &queue->groups_by_name, hash) {
+        if (group->parent == parent && view_equal(group->name, name)) {
+            return group;
+        }
+    }
+    struct flow_group *group = heap_take(sizeof(*group) + name.size);
+    *group = (struct flow_group){.parent = parent, .name = view_of(group + 1, name.size), .left_at = *queue->now};
+    view_store(group + 1, name);
+    map_insert(&queue->groups_by_name, &group->node, hash);
+    list_push_back(&queue->groups, &group->link);
+    if (parent != NULL) {
+        parent->members++;
+    }
+    return group;
+}
+
+static void lose_member(const struct run_queue *queue, struct flow_group *group) {
+    group->members--;
+    group->left_at = *queue->now;
+}
+
+static void free_unused_groups(struct run_queue *queue) {
+    LIST_FOR_EACH_SAFE (struct flow_group, group, link, &queue->groups) {
+        if (group->members > 0 ||
+            (group->parent == NULL && queue->now->ns - group->left_at.ns < USER_KEPT_S * NS_PER_S)) {
+            continue;
+        }
+        if (group->parent != NULL) {
+            lose_member(queue, group->parent);
+        }
+        map_remove(&queue->groups_by_name, &group->node);
+        list_remove(&group->link);
+        heap_give(group);
+    }
+}
+
+static void set_active(struct flow *flow, bool is_active) {
+    if (flow->is_active == is_active) {
+        return;
+    }
+    flow->is_active = is_active;
+    for (struct flow_group *group = flow->group; group != NULL; group = group->parent) {
+        if (is_active ? group->active++ > 0 : --group->active > 0) {
+            return;
+        }
+    }
+    flow->queue->active = is_active ? flow->queue->active + 1 : flow->queue->active - 1;
+}
+
+static void report_use(struct flow *flow) {
+    for (struct flow_group *group = flow->group; group != NULL; group = group->parent) {
+        group->used_ns += flow->used_ns - flow->reported_used_ns;
+    }
+    flow->reported_used_ns = flow->used_ns;
+}
+
+/* The active flow's share is one part in so many of its user's. */
+static uint64_t parts_of_user(const struct flow *flow) {
+    uint64_t parts = 1;
+    for (const struct flow_group *group = flow->group; group != NULL; group = group->parent) {
+        parts *= group->active;
+    }
+    return parts;
+}
+
+/* ---- the window ---- */
+
+static bool window_has_room(const struct run_queue *queue) {
+    return queue->started_ns < queue->window.size_ns && queue->operations < queue->operations_max;
+}
+
+/* Such a flow passes a full window. Otherwise the clients of one hot or dead shard would hold up all others. */
+static bool is_within_share(const struct flow *flow) {
+    const struct run_queue *queue = flow->queue;
+    const uint64_t parts = parts_of_user(flow) * queue->active;
+    return flow->started_ns + flow->usual_ns <= queue->window.size_ns / parts &&
+           flow->operations < queue->operations_max / parts &&
+           queue->operations < queue->operations_max + queue->operations_max / 2;
+}
+
+static bool may_pass_window(const struct flow *flow) {
+    const struct run_queue *queue = flow->queue;
+    return flow->need == FLOW_CONTINUES || (queue->waiting.flows.size == 0 && window_has_room(queue)) ||
+           is_within_share(flow);
+}
+
+/* ---- the lines ---- */
+
+static struct fair_line *line_of(const struct flow *flow) {
+    return flow->state == FLOW_READY ? &flow->queue->ready : &flow->queue->waiting;
+}
+
+static void enqueue(struct flow *flow, enum flow_state state) {
+    timers_cancel(&line_of(flow)->flows, &flow->place);
+    flow->state = state;
+    struct fair_line *line = line_of(flow);
+    const uint64_t cost_ns = state == FLOW_READY ? flow->last_slice_ns : min_u64(flow->usual_ns, COST_MAX_NS);
+    line->virtual_ns = line->flows.size == 0 ? 0 : line->virtual_ns;
+    timers_schedule(&line->flows, &flow->place,
+                    (struct instant){line->virtual_ns + (cost_ns + NS_PER_US) * parts_of_user(flow)});
+}
+
+static struct flow *take_first(struct fair_line *line) {
+    struct timer *place = timers_expire(&line->flows, (struct instant){UINT64_MAX});
+    line->virtual_ns = place->due.ns;
+    return CONTAINER_OF(place, struct flow, place);
+}
+
+/* ---- refusals ---- */
+
+static void refuse(struct flow *flow) {
+    ENSURE(flow->need == FLOW_STARTS_OR_FAILS && flow_is_queued(flow));
+    list_remove(&flow->arrival);
+    flow->is_refused = true;
+    flow->last_slice_ns = 0;
+    enqueue(flow, FLOW_READY);
+}
+
+static void refuse_overdue(struct run_queue *queue) {
+    LIST_FOR_EACH_SAFE (struct flow, flow, arrival, &queue->refusable) {
+        if (queue->now->ns - flow->asked_at.ns < queue->patience_ns) {
+            return;
+        }
+        refuse(flow);
+    }
+}
+
+/* A command that starts just before its client's timeout is wasted, and soon all would be. */
+void flow_abandon(struct flow *flow, bool only_reads) {
+    struct run_queue *queue = flow->queue;
+    const uint64_t waited_ns = list_node_linked(&flow->arrival) ? queue->now->ns - flow->asked_at.ns : 0;
+    if (waited_ns < GIVING_UP_MIN_MS * NS_PER_MS) {
+        return;
+    }
+    queue->departures |= 1;
+    if (__builtin_popcount(queue->departures & LAST_SECOND) >= DEPARTURE_TICKS_MIN) {
+        queue->patience_ns = max_u64(min_u64(queue->patience_ns, waited_ns / 2), RUN_PATIENCE_MIN_MS * NS_PER_MS);
+    }
+    if (only_reads) {
+        refuse(flow);
+    }
+}
+
+/* ---- slices ---- */
+
+static void use_turn(struct run_queue *queue, uint64_t ns) {
+    queue->turn_used_ns = (queue->turn.ns == queue->now->ns ? queue->turn_used_ns : 0) + ns;
+    queue->turn = *queue->now;
+}
+
+static bool begin_slice(struct flow *flow) {
+    flow->state = FLOW_RUNNING;
+    flow->requests = 0;
+    flow->slice_expected_ns = 0;
+    flow->slice_used_ns = flow->used_ns;
+    flow->slice_began_ns = read_clock_ns(flow->queue);
+    return true;
+}
+
+bool flow_slice_is_over(const struct flow *flow) {
+    return flow->state == FLOW_RUNNING && read_clock_ns(flow->queue) - flow->slice_began_ns >= RUN_SLICE_NS;
+}
+
+/* The operations of a slice have been charged already, and some of their work is done within it. */
+void flow_end_slice(struct flow *flow) {
+    if (flow->state == FLOW_RUNNING) {
+        const uint64_t took_ns = read_clock_ns(flow->queue) - flow->slice_began_ns;
+        use_turn(flow->queue, took_ns);
+        flow->last_slice_ns = min_u64(took_ns, MEASURED_SLICE_MAX_NS);
+        flow->used_ns = max_u64(flow->used_ns, flow->slice_used_ns + flow->last_slice_ns);
+    }
+    report_use(flow);
+    if (flow->queue != NULL && !flow_is_queued(flow)) {
+        flow->state = FLOW_IDLE;
+        set_active(flow, flow->operations > 0);
+    }
+}
+
+void flow_note_all_finished(struct flow *flow) {
+    ENSURE(flow->started_ns == 0);
+    report_use(flow);
+    if (flow->state == FLOW_IDLE) {
+        set_active(flow, false);
+    } else if (flow->state == FLOW_WAITING && is_within_share(flow)) {
+        enqueue(flow, FLOW_READY);
+    }
+}
+
+static void learn_usual_cost(struct flow *flow) {
+    const uint64_t latest_ns = flow->used_ns - flow->admitted_used_ns;
+    flow->admitted_used_ns = flow->used_ns;
+    flow->usual_ns = latest_ns > 0 ? (flow->usual_ns + latest_ns) / 2 : flow->usual_ns;
+}
+
+bool flow_ask(struct flow *flow, enum flow_need need) {
+    struct run_queue *queue = flow->queue;
+    if (queue == NULL || queue->clock == NULL || flow_is_queued(flow)) {
+        return !flow_is_queued(flow);
+    }
+    const bool is_covered = flow->need != FLOW_CONTINUES || need == FLOW_CONTINUES;
+    if (flow->state == FLOW_GRANTED && is_covered) {
+        return begin_slice(flow);
+    }
+    if (flow->state == FLOW_RUNNING) {
+        if (is_covered && flow->slice_expected_ns < RUN_SLICE_NS && !flow_slice_is_over(flow)) {
+            return true;
+        }
+        flow_end_slice(flow);
+    }
+    set_active(flow, true);
+    flow->need = need;
+    if (need != FLOW_CONTINUES) {
+        learn_usual_cost(flow);
+    }
+    const bool passes = may_pass_window(flow);
+    if (passes && queue->ready.flows.size == 0 && run_queue_has_time(queue)) {
+        return begin_slice(flow);
+    }
+    flow->asked_at = *queue->now;
+    enqueue(flow, passes ? FLOW_READY : FLOW_WAITING);
+    if (need == FLOW_STARTS_OR_FAILS) {
+        list_push_back(&queue->refusable, &flow->arrival);
+    }
+    return false;
+}
+
+/* ---- joining and leaving ---- */
+
+static void leave_group(struct flow *flow) {
+    report_use(flow);
+    set_active(flow, false);
+    lose_member(flow->queue, flow->group);
+}
+
+void flow_join(struct flow *flow, struct run_queue *queue, struct flow_group *group) {
+    const bool was_active = flow->is_active;
+    if (flow->queue != NULL) {
+        leave_group(flow);
+    }
+    flow->queue = queue;
+    flow->group = group;
+    flow->usual_ns = flow->usual_ns != 0 ? flow->usual_ns : FIRST_COST_NS;
+    group->members++;
+    set_active(flow, was_active);
+}
+
+void flow_leave(struct flow *flow) {
+    struct run_queue *queue = flow->queue;
+    if (queue == NULL) {
+        return;
+    }
+    flow_end_slice(flow);
+    timers_cancel(&line_of(flow)->flows, &flow->place);
+    list_remove_if_linked(&flow->arrival);
+    ENSURE(queue->started_ns >= flow->started_ns && queue->operations >= flow->operations);
+    queue->started_ns -= flow->started_ns;
+    queue->operations -= flow->operations;
+    leave_group(flow);
+    *flow = (struct flow){.run = flow->run, .used_ns = flow->used_ns, .reported_used_ns = flow->used_ns};
+}
+
+/* ---- the queue ---- */
+
+void run_queue_init(struct run_queue *queue, const struct instant *now, uint32_t operations_max) {
+    *queue = (struct run_queue){
+        .now = now, .operations_max = operations_max, .patience_ns = RUN_PATIENCE_MAX_MS * NS_PER_MS};
+    timers_init(&queue->ready.flows);
+    timers_init(&queue->waiting.flows);
+    work_window_init(&queue->window, *now);
+    map_init(&queue->groups_by_name, 1);
+    list_init(&queue->groups);
+    list_init(&queue->refusable);
+}
+
+void run_queue_release(struct run_queue *queue) {
+    LIST_DRAIN (struct flow_group, group, link, &queue->groups) {
+        heap_give(group);
+    }
+    map_release(&queue->groups_by_name);
+    timers_release(&queue->ready.flows);
+    timers_release(&queue->waiting.flows);
+}
+
+void run_queue_tick(struct run_queue *queue) {
+    const bool has_backlog = queue->waiting.flows.size > 0 || queue->ready.flows.size > RUN_TURN_NS / RUN_SLICE_NS;
+    const uint64_t patience_max_ns = RUN_PATIENCE_MAX_MS * NS_PER_MS;
+    queue->backlogs = queue->backlogs << 1 | (has_backlog ? 1 : 0);
+    queue->departures <<= 1;
+    queue->patience_ns =
+        (queue->backlogs & LAST_SECOND) == 0
+            ? patience_max_ns
+            : min_u64(queue->patience_ns + queue->patience_ns / PATIENCE_GROWTH_DIVISOR, patience_max_ns);
+    free_unused_groups(queue);
+}
+
+bool run_queue_is_overloaded(const struct run_queue *queue) {
+    return __builtin_popcount(queue->backlogs) >= BACKLOG_TICKS_MIN;
+}
+
+static bool can_admit(const struct run_queue *queue) {
+    return queue->waiting.flows.size > 0 && window_has_room(queue);
+}
+
+bool run_queue_has_work(const struct run_queue *queue) {
+    return queue->ready.flows.size > 0 || can_admit(queue);
+}
+
+bool run_queue_has_time(const struct run_queue *queue) {
+    return queue->turn.ns != queue->now->ns || queue->turn_used_ns < RUN_TURN_NS;
+}
+
+struct instant run_queue_deadline(const struct run_queue *queue) {
+    if (run_queue_has_work(queue)) {
+        return instant_after_ns(*queue->now, 1);
+    }
+    return (struct instant){queue->waiting.flows.size > 0
+                                ? max_u64(queue->window.began.ns + WINDOW_INTERVAL_NS, queue->now->ns + 1)
+                                : UINT64_MAX};
+}
+
+/* The window may have filled since a flow became READY. */
+static struct flow *choose_next(struct run_queue *queue) {
+    queue->admits_next = !queue->admits_next;
+    while (queue->ready.flows.size > 0 && !(queue->admits_next && can_admit(queue))) {
+        struct flow *flow = take_first(&queue->ready);
+        if (flow->is_refused || may_pass_window(flow)) {
+            return flow;
+        }
+        enqueue(flow, FLOW_WAITING);
+    }
+    return can_admit(queue) ? take_first(&queue->waiting) : NULL;
+}
+
+static void update_window(struct run_queue *queue) {
+    queue->window.has_held_back |=
+        queue->waiting.flows.size > 0 && queue->ready.flows.size == 0 && queue->started_ns >= queue->window.size_ns;
+    work_window_update(&queue->window, *queue->now);
+}
+
+void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns) {
+    update_window(queue); /* first, because the present time is that of the turn's beginning */
+    work_window_count_turn(&queue->window, work_ns, took_ns);
+}
+
+bool run_queue_run_next(struct run_queue *queue) {
+    update_window(queue);
+    refuse_overdue(queue);
+    struct flow *flow = run_queue_has_time(queue) ? choose_next(queue) : NULL;
+    if (flow == NULL) {
+        return false;
+    }
+    if (flow->is_refused) {
+        queue->refused++;
+    } else if (flow->need != FLOW_CONTINUES) {
+        queue->admitted_late++;
+        queue->waited_ns += queue->now->ns - flow->asked_at.ns;
+    }
+    flow->state = flow->is_refused ? FLOW_REFUSED : FLOW_GRANTED;
+    flow->is_refused = false;
+    list_remove_if_linked(&flow->arrival);
+    use_turn(queue, 0);
+    const uint64_t used_ns = queue->turn_used_ns;
+    const uint64_t began_ns = read_clock_ns(queue);
+    flow->run(flow);
+    queue->turn_used_ns = used_ns + read_clock_ns(queue) - began_ns;
+    return true;
+}

@@ -1,0 +1,167 @@
+/* Decides who uses a shard's time next (docs/internals/scheduling.md). A *flow* is one source of work, such as a
+ * connection. It works in short *slices*, and asks for each one. The flows of a group share the group's time equally,
+ * and so do the groups: users, their tables, and the background.
+ *
+ *     IDLE --asks--> WAITING for room in the window (work_window.h) --> READY for time in a turn --> GRANTED
+ *      ^               |                                                                               |
+ *      |               +--has waited too long--> REFUSED --> IDLE                                   asks again
+ *      +---------------------------------- RUNNING <---------------------------------------------------+
+ *
+ * A flow skips the states for which it need not wait, so without load it goes from IDLE straight to RUNNING.
+ *
+ * Invariants:
+ * - Only a flow that has asked with FLOW_STARTS_OR_FAILS is refused, and it has done no work for that command.
+ * - The queue's `started_ns` and `operations` are the sums of its flows'. */
+#ifndef GRAMME_BASE_RUN_QUEUE_H
+#define GRAMME_BASE_RUN_QUEUE_H
+
+#include "base/map.h"
+#include "base/numbers.h"
+#include "base/timers.h"
+#include "base/view.h"
+#include "base/work_window.h"
+
+enum {
+    RUN_SLICE_NS = 250000,
+    RUN_TURN_NS = 1000000, /* for all slices of one turn */
+    RUN_PATIENCE_MIN_MS = 100,
+    RUN_PATIENCE_MAX_MS = 5000,
+    RUN_COMMANDS_MIN = 3, /* fit into the window whatever they cost, so that one's waits overlap with others' work */
+};
+
+struct flow_group {
+    struct map_node node;
+    struct list_node link;
+    struct flow_group *parent; /* NULL for a user and for the background */
+    struct view name;
+    uint32_t members; /* flows and groups */
+    uint32_t active;  /* of those, the ones that have work */
+    uint64_t used_ns;
+    struct instant left_at; /* when it last lost a member */
+};
+
+enum flow_state { FLOW_IDLE, FLOW_WAITING, FLOW_READY, FLOW_GRANTED, FLOW_RUNNING, FLOW_REFUSED };
+
+enum flow_need {
+    FLOW_CONTINUES, /* work that has been admitted, or that causes none elsewhere */
+    FLOW_STARTS,    /* new work, which needs room in the window */
+    FLOW_STARTS_OR_FAILS,
+};
+
+/* A zeroed flow belongs to no queue, and never waits. */
+struct flow {
+    struct run_queue *queue;
+    struct flow_group *group;
+    /* Is called when the flow is GRANTED or REFUSED. It must call flow_end_slice() or flow_leave(). */
+    void (*run)(struct flow *flow);
+    enum flow_state state;
+    enum flow_need need;
+    bool is_active;
+    bool is_refused;   /* it is READY only to be told so */
+    uint32_t requests; /* for this slice; every few of them read the clock */
+    uint32_t operations;
+    uint64_t started_ns; /* its part of the window */
+    uint64_t used_ns;    /* its whole cost so far, in any shard */
+    uint64_t usual_ns;   /* the average cost of what it starts in one slice; the owner may set it */
+    uint64_t admitted_used_ns, slice_used_ns, reported_used_ns; /* earlier values of `used_ns` */
+    uint64_t slice_expected_ns;                                 /* the cost of what this slice has started */
+    uint64_t last_slice_ns;
+    uint64_t slice_began_ns;
+    struct timer place;       /* in a fair_line */
+    struct list_node arrival; /* while it may be refused */
+    struct instant asked_at;
+};
+
+/* Self-clocked fair queueing (Golestani, 1994): flows are served in the order of their virtual finish times. */
+struct fair_line {
+    struct timers flows;
+    uint64_t virtual_ns;
+};
+
+struct run_queue {
+    /* NULL: work takes no time, as in most simulations, so no flow waits. */
+    struct instant (*clock)(void *self);
+    void *clock_self;
+    const struct instant *now; /* of the present step; a new value begins a turn */
+    struct instant turn;
+    uint64_t turn_used_ns;
+    struct fair_line ready, waiting;
+    bool admits_next; /* the two lines take turns */
+    struct work_window window;
+    uint64_t started_ns;
+    uint32_t operations, operations_max;
+    struct map groups_by_name;
+    struct list groups; /* of users and tables. A user's group outlives its flows by an hour, for its `used_ns`. */
+    struct flow_group background;
+    uint32_t active;       /* groups without a parent */
+    struct list refusable; /* oldest first */
+    uint64_t patience_ns;
+    uint32_t departures, backlogs; /* a bit for each recent tick in which a client gave up, or commands were waiting */
+    uint64_t admitted_late, waited_ns, refused;
+};
+
+/* The queue must not move, and borrows `now`. Set `clock` afterwards. */
+void run_queue_init(struct run_queue *queue, const struct instant *now, uint32_t operations_max);
+void run_queue_release(struct run_queue *queue);
+/* Call this ten times a second. */
+void run_queue_tick(struct run_queue *queue);
+void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns);
+/* Whether a flow waits only for the shard's time. */
+bool run_queue_has_work(const struct run_queue *queue);
+bool run_queue_has_time(const struct run_queue *queue);
+/* Gives one flow a slice. Returns false if there is no work, or no time left in this turn. */
+bool run_queue_run_next(struct run_queue *queue);
+/* When to call run_queue_run_next() at the latest. */
+struct instant run_queue_deadline(const struct run_queue *queue);
+/* Whether commands have been waiting for most of the last three seconds. */
+bool run_queue_is_overloaded(const struct run_queue *queue);
+/* Finds or creates a group. It lasts until the next tick, and for as long as it has members. */
+struct flow_group *run_queue_group(struct run_queue *queue, struct flow_group *parent, struct view name);
+
+/* A flow that is in a group already moves to the new one. */
+void flow_join(struct flow *flow, struct run_queue *queue, struct flow_group *group);
+/* Gives up the flow's place and its part of the window. */
+void flow_leave(struct flow *flow);
+/* The flow's client has hung up. If the command only reads, it is not worth starting any more. */
+void flow_abandon(struct flow *flow, bool only_reads);
+
+bool flow_ask(struct flow *flow, enum flow_need need);
+bool flow_slice_is_over(const struct flow *flow);
+/* The flow has no more work for now. This is harmless if it has no slice. */
+void flow_end_slice(struct flow *flow);
+void flow_note_all_finished(struct flow *flow);
+
+/* Call this before each piece of work. If it returns false, the flow is queued, and `run` will be called. */
+static inline bool flow_may_work(struct flow *flow, enum flow_need need) {
+    enum { REQUESTS_PER_READING = 16 };
+    return (flow->state == FLOW_RUNNING && (flow->need != FLOW_CONTINUES || need == FLOW_CONTINUES) &&
+            flow->slice_expected_ns < RUN_SLICE_NS && ++flow->requests % REQUESTS_PER_READING != 0) ||
+           flow_ask(flow, need);
+}
+
+static inline bool flow_is_queued(const struct flow *flow) {
+    return timer_is_scheduled(&flow->place);
+}
+
+/* Work has started that will probably cost that much. Returns its part of the window, which is never 0. */
+static inline uint32_t flow_start(struct flow *flow, uint64_t expected_ns) {
+    struct run_queue *queue = flow->queue;
+    const uint32_t part_ns = (uint32_t)min_u64(expected_ns, queue->window.size_ns / RUN_COMMANDS_MIN) + 1;
+    flow->slice_expected_ns += expected_ns;
+    flow->started_ns += part_ns;
+    flow->operations++;
+    queue->started_ns += part_ns;
+    queue->operations++;
+    return part_ns;
+}
+
+static inline void flow_finish(struct flow *flow, uint32_t part_ns) {
+    flow->started_ns -= part_ns;
+    flow->queue->started_ns -= part_ns;
+    flow->queue->operations--;
+    if (--flow->operations == 0 && flow->state != FLOW_RUNNING) {
+        flow_note_all_finished(flow);
+    }
+}
+
+#endif

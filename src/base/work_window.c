@@ -1,0 +1,59 @@
+#include "base/work_window.h"
+
+#include "base/numbers.h"
+
+enum {
+    USUAL_FLOOR_NS = WINDOW_FIRST_NS / 2,
+    FLOOR_MIN_NS = 50000,
+    SEVERE_DELAY_NS = 10000000,
+    TIME_MAX_NS = 1000000000, /* for the window, and for one measurement */
+    DELAYS_WITHOUT_GROWTH = 3,
+    UNUSED_DIVISOR = 8,
+};
+
+void work_window_init(struct work_window *window, struct instant now) {
+    *window = (struct work_window){.size_ns = WINDOW_FIRST_NS, .began = now};
+}
+
+void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns) {
+    window->turn_products += (min_u64(work_ns, TIME_MAX_NS) / NS_PER_US) * (min_u64(took_ns, TIME_MAX_NS) / NS_PER_US);
+}
+
+void work_window_hear_delay(struct work_window *window, uint64_t delay_ns) {
+    window->peer_delay_ns = max_u64(window->peer_delay_ns, min_u64(delay_ns, TIME_MAX_NS));
+}
+
+/* Background work lengthens turns too, and must not shut the clients out. The floor gives way only to a delay that
+ * shows the expected costs to be far too low. */
+static uint64_t floor_ns(uint64_t delay_ns) {
+    return max_u64((uint64_t)USUAL_FLOOR_NS * SEVERE_DELAY_NS / max_u64(delay_ns, SEVERE_DELAY_NS), FLOOR_MIN_NS);
+}
+
+static uint64_t next_size_ns(const struct work_window *window, uint64_t delay_ns, struct instant now) {
+    const uint64_t size_ns = window->size_ns;
+    if (delay_ns > WINDOW_DELAY_TARGET_NS) {
+        return max_u64(size_ns * WINDOW_DELAY_TARGET_NS / delay_ns, min_u64(floor_ns(delay_ns), size_ns + size_ns / 2));
+    }
+    /* A peer that is in the middle of a long turn reports nothing. */
+    if (now.ns < window->grows_from.ns) {
+        return size_ns;
+    }
+    if (window->has_held_back || size_ns < WINDOW_FIRST_NS) {
+        return min_u64(size_ns + size_ns / 2, TIME_MAX_NS);
+    }
+    return max_u64(size_ns - size_ns / UNUSED_DIVISOR, WINDOW_FIRST_NS);
+}
+
+void work_window_update(struct work_window *window, struct instant now) {
+    const uint64_t elapsed_ns = now.ns - window->began.ns;
+    if (elapsed_ns < WINDOW_INTERVAL_NS) {
+        return;
+    }
+    const uint64_t own_delay_ns = window->turn_products / (elapsed_ns / NS_PER_US) * NS_PER_US;
+    const uint64_t delay_ns = max_u64(own_delay_ns, window->peer_delay_ns);
+    *window =
+        (struct work_window){.size_ns = next_size_ns(window, delay_ns, now),
+                             .delay_ns = own_delay_ns,
+                             .grows_from.ns = max_u64(window->grows_from.ns, now.ns + DELAYS_WITHOUT_GROWTH * delay_ns),
+                             .began = now};
+}

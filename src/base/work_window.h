@@ -1,0 +1,35 @@
+/* How much work a shard's clients may have started and not finished, in nanoseconds of expected CPU time. Started work
+ * waits in queues that are not fair and where deadlines run, so the window should be just wide enough to keep the
+ * shards busy. docs/internals/scheduling.md explains the rules.
+ *
+ * The only sign of congestion is a shard's *delay*: the work in the turn that a message meets on average. Waiting for a
+ * disk, a lock or another region leaves the turns short, so it widens the window. */
+#ifndef GRAMME_BASE_WORK_WINDOW_H
+#define GRAMME_BASE_WORK_WINDOW_H
+
+#include "base/identity.h"
+
+enum {
+    WINDOW_INTERVAL_NS = 25000000,
+    WINDOW_FIRST_NS = 4000000,
+    WINDOW_DELAY_TARGET_NS = 2000000,
+};
+
+struct work_window {
+    uint64_t size_ns;
+    uint64_t delay_ns; /* of this shard */
+    struct instant grows_from;
+    /* The rest describes the present interval. */
+    struct instant began;
+    uint64_t turn_products; /* the sum of each turn's work times its duration, both in microseconds */
+    uint64_t peer_delay_ns; /* the longest that a result has reported */
+    bool has_held_back;     /* a command had to wait for the window, although the shard had time */
+};
+
+void work_window_init(struct work_window *window, struct instant now);
+void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns);
+void work_window_hear_delay(struct work_window *window, uint64_t delay_ns);
+/* Resizes the window if the interval is over. */
+void work_window_update(struct work_window *window, struct instant now);
+
+#endif

@@ -1,0 +1,257 @@
+#include "base/run_queue.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { CLIENTS_MAX = 2048, TICK_NS = 100000000, LIGHT_NS = 20000, HEAVY_NS = 3000000 };
+
+/* A client has one command at a time. The commands that have started wait in order for another shard, and then for a
+ * disk. */
+struct client {
+    struct flow flow;
+    struct timer done;
+    enum flow_need need;
+    uint64_t cost_ns, timeout_ns, sent_ns, slowest_ns;
+    uint32_t window_ns, served, refused;
+};
+
+static struct model {
+    struct run_queue queue;
+    struct instant now;
+    struct timers events;
+    uint64_t step_ns, peer_free_ns, peer_delay_max_ns, disk_ns, next_tick_ns;
+    size_t count;
+    struct client clients[CLIENTS_MAX];
+} model;
+
+static struct instant read_clock(void *self) {
+    (void)self;
+    return instant_after_ns(model.now, model.step_ns);
+}
+
+static int set_up(void **state) {
+    (void)state;
+    memset(&model, 0, sizeof(model));
+    run_queue_init(&model.queue, &model.now, CLIENTS_MAX);
+    model.queue.clock = read_clock;
+    return 0;
+}
+
+static int tear_down(void **state) {
+    (void)state;
+    for (size_t i = 0; i < model.count; i++) {
+        flow_leave(&model.clients[i].flow);
+    }
+    const bool is_empty = model.queue.started_ns == 0 && model.queue.operations == 0 && model.queue.active == 0;
+    run_queue_release(&model.queue);
+    timers_release(&model.events);
+    return is_empty ? 0 : -1;
+}
+
+static void run_client(struct flow *flow) {
+    struct client *client = CONTAINER_OF(flow, struct client, flow);
+    if (flow->state == FLOW_REFUSED) {
+        client->refused++;
+        timers_schedule(&model.events, &client->done, instant_after_ms(model.now, 1));
+    } else if (flow_may_work(flow, client->need)) {
+        client->window_ns = flow_start(flow, client->cost_ns);
+        model.peer_free_ns = max_u64(model.peer_free_ns, model.now.ns) + client->cost_ns;
+        model.peer_delay_max_ns = max_u64(model.peer_delay_max_ns, model.peer_free_ns - model.now.ns);
+        timers_schedule(&model.events, &client->done, (struct instant){model.peer_free_ns + model.disk_ns});
+    }
+    flow_end_slice(flow);
+}
+
+static void send_next(struct client *client) {
+    if (client->window_ns > 0) {
+        const uint64_t took_ns = model.now.ns - client->sent_ns;
+        client->served += took_ns <= client->timeout_ns ? 1 : 0;
+        client->slowest_ns = max_u64(client->slowest_ns, took_ns);
+        client->flow.used_ns += client->cost_ns;
+        flow_finish(&client->flow, client->window_ns);
+        work_window_hear_delay(&model.queue.window, max_u64(model.peer_free_ns, model.now.ns) - model.now.ns);
+    }
+    client->window_ns = 0;
+    client->sent_ns = model.now.ns;
+    run_client(&client->flow);
+}
+
+/* The clients begin `gap_ns` apart. */
+static struct client *add_clients(size_t count, const char *user, uint64_t cost_ns, uint64_t gap_ns) {
+    struct client *first = &model.clients[model.count];
+    for (size_t i = 0; i < count; i++) {
+        first[i] = (struct client){.flow = {.run = run_client, .usual_ns = cost_ns},
+                                   .need = FLOW_STARTS_OR_FAILS,
+                                   .cost_ns = cost_ns,
+                                   .timeout_ns = UINT64_MAX};
+        flow_join(&first[i].flow, &model.queue, run_queue_group(&model.queue, NULL, view_of_string(user)));
+        timers_schedule(&model.events, &first[i].done, instant_after_ns(model.now, i * gap_ns));
+    }
+    model.count += count;
+    return first;
+}
+
+static void tick(void) {
+    model.next_tick_ns += TICK_NS;
+    run_queue_tick(&model.queue);
+    for (struct client *client = model.clients; client < model.clients + model.count; client++) {
+        if (model.now.ns - client->sent_ns > client->timeout_ns) {
+            flow_abandon(&client->flow, false);
+        }
+    }
+}
+
+static void pass_ms(uint64_t ms) {
+    for (const uint64_t end_ns = instant_after_ms(model.now, ms).ns; model.now.ns < end_ns;) {
+        struct instant next = {end_ns};
+        (void)timers_next(&model.events, &next);
+        model.now.ns = min_u64(min_u64(next.ns, model.next_tick_ns), run_queue_deadline(&model.queue).ns);
+        if (model.now.ns == model.next_tick_ns) {
+            tick();
+        }
+        for (struct timer *timer; (timer = timers_expire(&model.events, model.now)) != NULL;) {
+            send_next(CONTAINER_OF(timer, struct client, done));
+        }
+        while (run_queue_run_next(&model.queue)) {
+        }
+    }
+}
+
+static uint64_t useful_ms(const struct client *clients, size_t count) {
+    uint64_t ns = 0;
+    for (size_t i = 0; i < count; i++) {
+        ns += clients[i].served * clients[i].cost_ns;
+    }
+    return ns / NS_PER_MS;
+}
+
+static void a_light_client_passes_heavy_ones_and_nobody_is_refused(void **state) {
+    (void)state;
+    const struct client *heavy = add_clients(400, "app", HEAVY_NS, 0);
+    const struct client *light = add_clients(1, "app", LIGHT_NS, 0);
+    pass_ms(4000);
+    assert_in_range(light->slowest_ns, 1, 20 * NS_PER_MS);
+    assert_in_range(model.peer_delay_max_ns, 1, 20 * NS_PER_MS);
+    assert_in_range(useful_ms(heavy, 400), 3900, 4010);
+    for (size_t i = 0; i < 400; i++) {
+        assert_in_range(heavy[i].served, 2, 4);
+    }
+    assert_int_equal(model.queue.refused, 0);
+    assert_true(run_queue_is_overloaded(&model.queue));
+}
+
+static void users_get_equal_time_whatever_their_connections_and_commands(void **state) {
+    (void)state;
+    const struct client *many = add_clients(300, "many", HEAVY_NS, 0);
+    const struct client *few = add_clients(40, "few", HEAVY_NS / 3, 0);
+    pass_ms(4000);
+    assert_in_range(useful_ms(many, 300), 1800, 2200);
+    assert_in_range(useful_ms(few, 40), 1800, 2200);
+    assert_int_equal(few->flow.group->used_ns / NS_PER_MS, useful_ms(few, 40));
+}
+
+static void waiting_for_a_disk_widens_the_window(void **state) {
+    (void)state;
+    model.disk_ns = 100 * NS_PER_MS;
+    const struct client *clients = add_clients(1000, "app", 50000, 100000);
+    pass_ms(3000);
+    assert_in_range(useful_ms(clients, 1000), 1200, 1500);
+    assert_false(run_queue_is_overloaded(&model.queue));
+}
+
+/* A queue of all clients would take four seconds. */
+static void clients_that_give_up_shorten_the_queue(void **state) {
+    (void)state;
+    struct client *clients = add_clients(1300, "app", HEAVY_NS, NS_PER_MS);
+    const struct client *light = add_clients(1, "app", LIGHT_NS, 0);
+    for (size_t i = 0; i < 1300; i++) {
+        clients[i].timeout_ns = NS_PER_S;
+    }
+    pass_ms(20000);
+    assert_in_range(useful_ms(clients, 1300), 17000, 20000);
+    assert_int_equal(light->refused, 0);
+}
+
+static void one_process_that_ends_gets_nobody_else_refused(void **state) {
+    (void)state;
+    struct client *clients = add_clients(400, "app", HEAVY_NS, 0);
+    pass_ms(500);
+    for (size_t i = 300; i < 400; i++) {
+        flow_abandon(&clients[i].flow, i % 2 == 0);
+    }
+    pass_ms(2000);
+    assert_int_equal(model.queue.refused, 50); /* the reads */
+}
+
+static void only_single_commands_are_refused(void **state) {
+    (void)state;
+    struct client *clients = add_clients(400, "app", 100 * NS_PER_MS, 0);
+    for (size_t i = 0; i < 200; i++) {
+        clients[i].need = FLOW_STARTS;
+    }
+    pass_ms(RUN_PATIENCE_MAX_MS - 100);
+    assert_int_equal(model.queue.refused, 0);
+    pass_ms(200);
+    for (size_t i = 0; i < 400; i++) {
+        assert_int_equal(clients[i].refused, i < 200 ? 0 : 1);
+    }
+}
+
+static void a_turn_ends_when_its_time_is_used(void **state) {
+    (void)state;
+    struct flow *flow = &add_clients(1, "app", LIGHT_NS, 0)->flow;
+    while (model.step_ns < NS_PER_S && flow_may_work(flow, FLOW_CONTINUES)) {
+        model.step_ns += NS_PER_US;
+    }
+    assert_in_range(model.step_ns, RUN_TURN_NS, RUN_TURN_NS + RUN_SLICE_NS);
+    assert_false(run_queue_run_next(&model.queue));
+    model.now = run_queue_deadline(&model.queue);
+    assert_true(run_queue_run_next(&model.queue));
+}
+
+static void only_long_turns_narrow_the_window(void **state) {
+    (void)state;
+    const uint64_t cases[][3] = {/* work and duration of each turn, and the window, in microseconds */
+                                 {1000, 1000, 4000}, {1000, 50000, 4000}, {5000, 5000, 2000}, {100000, 100000, 200}};
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        for (int turn = 0; turn < 100; turn++) {
+            run_queue_count_turn(&model.queue, cases[i][0] * NS_PER_US, cases[i][1] * NS_PER_US);
+            model.now.ns += cases[i][1] * NS_PER_US;
+        }
+        assert_int_equal(model.queue.window.size_ns / NS_PER_US, cases[i][2]);
+    }
+}
+
+static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
+    (void)state;
+    struct flow_group *user = run_queue_group(&model.queue, NULL, VIEW("app"));
+    for (int i = 0; i < 100; i++) {
+        (void)run_queue_group(&model.queue, user, view_of(&i, sizeof(i)));
+    }
+    run_queue_tick(&model.queue);
+    assert_int_equal(model.queue.groups_by_name.size, 1);
+    model.now.ns += 3600 * NS_PER_S;
+    run_queue_tick(&model.queue);
+    assert_int_equal(model.queue.groups_by_name.size, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void) {
+    const struct CMUnitTest tests[] = {
+        TEST(a_light_client_passes_heavy_ones_and_nobody_is_refused),
+        TEST(users_get_equal_time_whatever_their_connections_and_commands),
+        TEST(waiting_for_a_disk_widens_the_window),
+        TEST(clients_that_give_up_shorten_the_queue),
+        TEST(one_process_that_ends_gets_nobody_else_refused),
+        TEST(only_single_commands_are_refused),
+        TEST(a_turn_ends_when_its_time_is_used),
+        TEST(only_long_turns_narrow_the_window),
+        TEST(names_that_clients_make_up_take_no_lasting_memory),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
