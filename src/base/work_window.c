@@ -9,6 +9,7 @@ enum {
     TIME_MAX_NS = 1000000000, /* for the window, and for one measurement */
     DELAYS_WITHOUT_GROWTH = 3,
     UNUSED_DIVISOR = 8,
+    BUSY_PERCENT = 75,
 };
 
 void work_window_init(struct work_window *window, struct instant now) {
@@ -16,6 +17,7 @@ void work_window_init(struct work_window *window, struct instant now) {
 }
 
 void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns) {
+    window->busy_ns += took_ns;
     window->turn_products += (min_u64(work_ns, TIME_MAX_NS) / NS_PER_US) * (min_u64(took_ns, TIME_MAX_NS) / NS_PER_US);
 }
 
@@ -44,12 +46,19 @@ static uint64_t next_size_ns(const struct work_window *window, uint64_t delay_ns
     return max_u64(size_ns - size_ns / UNUSED_DIVISOR, WINDOW_FIRST_NS);
 }
 
+/* A slow fsync completes many commands at once, which makes a long turn on a shard that has time to spare. */
+static uint64_t measured_delay_ns(const struct work_window *window, uint64_t elapsed_ns) {
+    const uint64_t delay_ns = window->turn_products / (elapsed_ns / NS_PER_US) * NS_PER_US;
+    const bool is_busy = window->busy_ns >= elapsed_ns / 100 * BUSY_PERCENT;
+    return is_busy || delay_ns > SEVERE_DELAY_NS ? delay_ns : min_u64(delay_ns, WINDOW_DELAY_TARGET_NS);
+}
+
 void work_window_update(struct work_window *window, struct instant now) {
     const uint64_t elapsed_ns = now.ns - window->began.ns;
     if (elapsed_ns < WINDOW_INTERVAL_NS) {
         return;
     }
-    const uint64_t own_delay_ns = window->turn_products / (elapsed_ns / NS_PER_US) * NS_PER_US;
+    const uint64_t own_delay_ns = measured_delay_ns(window, elapsed_ns);
     const uint64_t delay_ns = max_u64(own_delay_ns, window->peer_delay_ns);
     *window =
         (struct work_window){.size_ns = next_size_ns(window, delay_ns, now),

@@ -21,6 +21,7 @@ struct work_window {
     struct instant grows_from;
     /* The rest describes the present interval. */
     struct instant began;
+    uint64_t busy_ns;
     uint64_t turn_products; /* the sum of each turn's work times its duration, both in microseconds */
     uint64_t peer_delay_ns; /* the longest that a result has reported */
     bool has_held_back;     /* a command had to wait for the window, although the shard had time */

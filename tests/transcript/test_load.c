@@ -4,7 +4,7 @@
 #include "shared/shard_state.h"
 #include "handover/router_choice.h"
 
-static void beyond_the_bound_an_operation_is_turned_away(void **state) {
+static void at_the_ceiling_a_client_waits_and_a_peer_is_refused(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){.max_requests = 2});
     rig_key(rig, "l", "ABC");
@@ -13,15 +13,53 @@ static void beyond_the_bound_an_operation_is_turned_away(void **state) {
     client_of(rig, 1, "GET l");
     rig_forget(rig);
     client_of(rig, 2, "SET m v");
-    says(rig, "client 2: -BUSY...");
+    says_nothing(rig);
     peer_operates(rig, 'B', true, "set m v");
     says(rig, "B: result busy");
     disk_done(rig);
     answer_nth(rig, 'B', 0, "stored");
     rig_forget(rig);
-    client_of(rig, 2, "SET m v");
+    pass_ms(rig, 1);
     says(rig, "disk: write m aa1=v", "B: put m aa1=v, name what you keep", "C: put m aa1=v, name what you keep");
-    assert_int_equal(rig->shard->load.turned_away, 2);
+    assert_int_equal(rig->shard->load.turned_away, 1);
+    rig_free(rig);
+}
+
+static struct rig *rig_with_full_window(void) {
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    rig->shard->load.queue.operations_max = 0;
+    return rig;
+}
+
+static void a_lasting_overload_refuses_whole_commands_before_any_work(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_full_window();
+    client(rig, "MULTI");
+    client(rig, "SET k v");
+    rig_forget(rig);
+    client(rig, "EXEC");
+    client_of(rig, 1, "MSET a 1 b 2");
+    client_of(rig, 2, "PING");
+    says(rig, "client 2: PONG");
+    pass_ms(rig, RUN_PATIENCE_MAX_MS - 100);
+    says_nothing(rig);
+    pass_ms(rig, 200);
+    says(rig, "client: -BUSY...", "client 1: -BUSY...");
+    client(rig, "DISCARD");
+    says(rig, "client: -ERR...");
+    rig_free(rig);
+}
+
+static void a_pipeline_is_never_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_full_window();
+    client(rig, "EXISTS k");
+    client(rig, "EXISTS l");
+    pass_ms(rig, 3 * RUN_PATIENCE_MAX_MS);
+    says_nothing(rig);
+    rig->shard->load.queue.operations_max = 100;
+    pass_ms(rig, 1);
+    says(rig, "client: 0", "client: 0");
     rig_free(rig);
 }
 
@@ -180,7 +218,9 @@ static void a_disk_that_is_behind_refuses_and_has_not_failed(void **state) {
 
 int main(void) {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(beyond_the_bound_an_operation_is_turned_away),
+        cmocka_unit_test(at_the_ceiling_a_client_waits_and_a_peer_is_refused),
+        cmocka_unit_test(a_lasting_overload_refuses_whole_commands_before_any_work),
+        cmocka_unit_test(a_pipeline_is_never_refused),
         cmocka_unit_test(who_finds_no_room_to_wait_is_told_so),
         cmocka_unit_test(a_client_that_pipelines_is_slowed_down_first),
         cmocka_unit_test(what_is_over_gives_its_bytes_back),

@@ -192,8 +192,8 @@ static void a_later_write_in_the_pipeline_waits_for_the_batch(void **state) {
 static void batched_reads_count_towards_max_requests(void **state) {
     (void)state;
     struct rig *rig = rig_with_batch((struct rig_options){.max_requests = 4});
-    client_of(rig, 1, "GET k");
-    assert_true(was_said(rig, "-BUSY"));
+    peer_operates(rig, 'B', true, "get k");
+    assert_true(was_said(rig, "B: result busy"));
     rig_free(rig);
 }
 

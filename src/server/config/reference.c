@@ -251,7 +251,8 @@ static const struct description resources[] = {
          "`memory-limit`."},
     {"max-clients", .text = "How many clients may be connected at once. The node lowers the limit, and logs a warning, "
                             "if it has too few file descriptors."},
-    {"max-requests", .text = "How many requests each shard may have in progress. Its own clients wait before it reaches this ceiling. Requests beyond it fail with `-BUSY`."},
+    {"max-requests", .text = "How many requests each shard may have in progress. Its own clients wait before it "
+                             "reaches this ceiling. Requests beyond it fail with `-BUSY`."},
     {"deadline-ms", .text = "How long a request waits for its quorum without any progress before it fails. A request "
                             "that keeps making progress, for example on a slow disk, may take several times as long."},
     {"background-latency-ms", .text = "When more than 1% of requests take longer than this, the node slows down "

@@ -23,6 +23,7 @@ static struct model {
     struct run_queue queue;
     struct instant now;
     struct timers events;
+    struct work_window peer; /* only measures its delay */
     uint64_t step_ns, peer_free_ns, peer_delay_max_ns, disk_ns, next_tick_ns;
     size_t count;
     struct client clients[CLIENTS_MAX];
@@ -60,6 +61,7 @@ static void run_client(struct flow *flow) {
     } else if (flow_may_work(flow, client->need)) {
         client->window_ns = flow_start(flow, client->cost_ns);
         model.peer_free_ns = max_u64(model.peer_free_ns, model.now.ns) + client->cost_ns;
+        work_window_count_turn(&model.peer, model.peer_free_ns - model.now.ns, client->cost_ns);
         model.peer_delay_max_ns = max_u64(model.peer_delay_max_ns, model.peer_free_ns - model.now.ns);
         timers_schedule(&model.events, &client->done, (struct instant){model.peer_free_ns + model.disk_ns});
     }
@@ -73,7 +75,8 @@ static void send_next(struct client *client) {
         client->slowest_ns = max_u64(client->slowest_ns, took_ns);
         client->flow.used_ns += client->cost_ns;
         flow_finish(&client->flow, client->window_ns);
-        work_window_hear_delay(&model.queue.window, max_u64(model.peer_free_ns, model.now.ns) - model.now.ns);
+        work_window_update(&model.peer, model.now);
+        work_window_hear_delay(&model.queue.window, model.peer.delay_ns);
     }
     client->window_ns = 0;
     client->sent_ns = model.now.ns;
@@ -216,7 +219,10 @@ static void a_turn_ends_when_its_time_is_used(void **state) {
 static void only_long_turns_narrow_the_window(void **state) {
     (void)state;
     const uint64_t cases[][3] = {/* work and duration of each turn, and the window, in microseconds */
-                                 {1000, 1000, 4000}, {1000, 50000, 4000}, {5000, 5000, 2000}, {100000, 100000, 200}};
+                                 {1000, 1000, 4000},
+                                 {1000, 50000, 4000},
+                                 {5000, 5000, 2000},
+                                 {100000, 100000, 200}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         for (int turn = 0; turn < 100; turn++) {
             run_queue_count_turn(&model.queue, cases[i][0] * NS_PER_US, cases[i][1] * NS_PER_US);
