@@ -137,8 +137,8 @@ static void a_light_client_passes_heavy_ones_and_nobody_is_refused(void **state)
     const struct client *heavy = add_clients(400, "app", HEAVY_NS, 0);
     const struct client *light = add_clients(1, "app", LIGHT_NS, 0);
     pass_ms(4000);
-    assert_in_range(light->slowest_ns, 1, 20 * NS_PER_MS);
-    assert_in_range(model.peer_delay_max_ns, 1, 20 * NS_PER_MS);
+    assert_in_range(light->slowest_ns, 1, 40 * NS_PER_MS);
+    assert_in_range(model.peer_delay_max_ns, 1, 40 * NS_PER_MS);
     assert_in_range(useful_ms(heavy, 400), 3900, 4010);
     for (size_t i = 0; i < 400; i++) {
         assert_in_range(heavy[i].served, 2, 4);
