@@ -101,6 +101,7 @@ static const char *const shared_settings[] = {
     "dynamodb-secret",
     "dynamodb-tables-grow",
     "dynamodb-strict-transaction-size",
+    "dynamodb-enforce-limits",
     "tls-clients",
     "tls-auth-clients",
     "tls-auth-clients-user",

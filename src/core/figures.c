@@ -18,6 +18,7 @@
 #include "members/cluster_version.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
+#include "members/rate_limits.h"
 #include "members/region_reports.h"
 #include "members/roster.h"
 #include "members/users.h"
@@ -70,7 +71,7 @@ void core_list_metrics(const struct shard *shard, const struct figure_list *list
         transactions_figures,    users_figures,
         conversions_figures,     redos_figures,
         eviction_figures,        leaders_figures,
-        participants_figures,
+        participants_figures,    rate_limits_figures,
     };
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {
         modules[index](shard, list);

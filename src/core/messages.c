@@ -20,6 +20,7 @@
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
+#include "members/rate_limits.h"
 #include "members/region_reports.h"
 #include "members/roster.h"
 #include "admin/stage.h"
@@ -127,6 +128,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_TABLE] = {.of_several = cluster_tables_receive},
     [MESSAGE_TABLE_PROGRESS] = {.of_several = cluster_tables_receive},
     [MESSAGE_OF_TABLE] = {.of_several = cluster_tables_receive},
+    [MESSAGE_DEMAND] = {.of_one = rate_limits_receive},
     [MESSAGE_PUBLISH] = {.of_one = publish_on_unordered},
     [MESSAGE_TO_SEQUENCE] = {.of_one = publish_on_sequencing},
     [MESSAGE_PUBLICATION] = {.of_one = publish_on_publication},

@@ -473,6 +473,7 @@ void shard_free(struct shard *shard) {
     flush_release(shard);
     council_release(shard);
     cluster_tables_release(shard);
+    rate_limiter_release(&shard->users->limiter);
     records_release(shard);
     addresses_release(shard);
     for (uint32_t index = 0; index < shard->options.shard_count; index++) {

@@ -30,6 +30,7 @@
 #include "admin/forced_removal.h"
 #include "members/keyspaces.h"
 #include "members/member_records.h"
+#include "members/rate_limits.h"
 #include "members/roster.h"
 #include "admin/stage.h"
 #include "members/witness.h"
@@ -140,6 +141,7 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     cluster_tables_tick(shard);
     witness_beat(shard);
     tracking_tick(shard);
+    rate_limits_tick(shard);
     LISTENERS_FOR_EACH (shard, on_tick) {
         listener->on_tick(listener->self);
     }

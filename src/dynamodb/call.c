@@ -35,6 +35,7 @@ static const struct {
     [API_TOKEN_MISMATCH] = {OF_DYNAMODB "IdempotentParameterMismatchException", 400},
     [API_EXPIRED_ITERATOR] = {OF_DYNAMODB "ExpiredIteratorException", 400},
     [API_TRIMMED_DATA] = {OF_DYNAMODB "TrimmedDataAccessException", 400},
+    [API_THROUGHPUT_EXCEEDED] = {OF_DYNAMODB "ProvisionedThroughputExceededException", 400},
     [API_THROTTLED] = {"com.amazon.coral.availability#ThrottlingException", 400},
     [API_INTERNAL] = {OF_DYNAMODB "InternalServerError", 500},
     [API_UNAVAILABLE] = {"com.amazon.coral.availability#ServiceUnavailableException", 503},

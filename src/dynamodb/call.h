@@ -36,6 +36,7 @@ enum api_error {
     API_TOKEN_MISMATCH,
     API_EXPIRED_ITERATOR,
     API_TRIMMED_DATA,
+    API_THROUGHPUT_EXCEEDED,
     API_THROTTLED,
     API_INTERNAL,
     API_UNAVAILABLE,
@@ -62,10 +63,12 @@ struct call_attempt {
     size_t violation_count;
     struct used_table *tables;
     size_t table_count;
+    struct throughput_limit *limits; /* throttling.h */
     enum capacity_report report;
     bool has_used_cache;
     bool has_missed_split;
-    bool has_invalid_action; /* a transaction was cancelled because of it */
+    bool has_invalid_action;   /* a transaction was cancelled because of it */
+    bool has_throttled_action; /* likewise */
     bool may_have_written;
 };
 
@@ -83,6 +86,8 @@ struct api_call {
     struct tables *tables;
     table_change_logger *log_change;
     bool has_encrypted_disks;
+    bool enforces_limits; /* of tables */
+    struct rate_limiter *limiter;
     struct api_caller caller; /* without functions once it is abandoned */
     const struct api_operation *operation;
     struct api_request request;
@@ -151,6 +156,7 @@ struct view arn_table_name(struct view arn, struct view *ret_rest);
 
 /* ---- ConsumedCapacity ---- */
 
+uint32_t capacity_write_units(size_t bytes);
 void call_count_read(struct api_call *call, const struct table *table, const struct table_index *index, size_t bytes,
                      uint32_t halves_per_unit);
 void call_count_write(struct api_call *call, const struct table *table, size_t bytes, const uint32_t *index_units,

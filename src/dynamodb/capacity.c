@@ -1,4 +1,4 @@
-/* Reports ConsumedCapacity by DynamoDB's rules. Gramme throttles nothing by it. */
+/* Counts and reports ConsumedCapacity by DynamoDB's rules. */
 #include "dynamodb/call.h"
 
 #include "items/text.h"
@@ -17,6 +17,10 @@ static uint32_t units_of(size_t bytes, size_t unit_bytes) {
     return bytes == 0 ? 1 : (uint32_t)((bytes + unit_bytes - 1) / unit_bytes);
 }
 
+uint32_t capacity_write_units(size_t bytes) {
+    return units_of(bytes, WRITE_UNIT_BYTES);
+}
+
 void call_count_read(struct api_call *call, const struct table *table, const struct table_index *index, size_t bytes,
                      uint32_t halves_per_unit) {
     used_of(call, table)->read_halves[index - table->indexes] += units_of(bytes, READ_UNIT_BYTES) * halves_per_unit;
@@ -25,7 +29,7 @@ void call_count_read(struct api_call *call, const struct table *table, const str
 void call_count_write(struct api_call *call, const struct table *table, size_t bytes, const uint32_t *index_units,
                       uint32_t halves_per_unit) {
     uint32_t *halves = used_of(call, table)->write_halves;
-    halves[0] += units_of(bytes, WRITE_UNIT_BYTES) * halves_per_unit;
+    halves[0] += capacity_write_units(bytes) * halves_per_unit;
     for (uint32_t i = 1; i < table->index_count; i++) {
         halves[i] += 2 * index_units[i];
     }

@@ -3,11 +3,14 @@
 #include "base/hash.h"
 #include "base/heap.h"
 #include "dynamodb/operations/operations.h"
+#include "dynamodb/throttling.h"
 #include "wire/operation_cost.h"
 
 struct service {
     struct tables tables;
     bool has_encrypted_disks;
+    const bool *enforces_limits;
+    struct rate_limiter *limiter;
     table_change_logger *log_change;
     uint64_t requests;
     uint64_t ends[CALL_ENDS];
@@ -109,6 +112,7 @@ static void run_attempt(struct api_call *call) {
     buffer_clear(&call->reply);
     json_begin(&call->output, JSON_NO_NAME, '{');
     call->operation->run(call);
+    throttling_settle(call);
     json_end(&call->output, '}');
     (void)call_is_valid(call);
 }
@@ -135,6 +139,9 @@ static void run_call(struct task *task) {
         (void)api_fail(call, API_UNKNOWN_OPERATION, VIEW("The header X-Amz-Target names no operation of DynamoDB"));
         return;
     }
+    if (!throttling_admit_user(call)) {
+        return;
+    }
     const struct memory_budget *budget = core_facts(task->scheduler->core).memory;
     const char *problem =
         json_value_parse(call->request.body, budget != NULL ? budget->full_bytes : SIZE_MAX, call->arena, &call->input);
@@ -143,6 +150,7 @@ static void run_call(struct task *task) {
                        problem != NULL ? view_of_string(problem) : VIEW("The request is not a JSON object"));
         return;
     }
+    call->enforces_limits = call->enforces_limits && !throttling_exempts(call);
     run_operation(call);
     if (may_blame_cache(&call->attempt)) {
         call->distrusts_cache = true;
@@ -152,6 +160,9 @@ static void run_call(struct task *task) {
 
 static enum call_end end_of(const struct call_attempt *attempt) {
     const enum api_error error = attempt->error;
+    if (error == API_THROUGHPUT_EXCEEDED || attempt->has_throttled_action) {
+        return CALL_THROTTLED;
+    }
     if (error == API_CONDITION_FAILED || (error == API_CANCELLED && !attempt->has_invalid_action)) {
         return CALL_CONDITION_FAILED;
     }
@@ -256,6 +267,9 @@ struct api_call *service_call(struct service *service, const struct api_request 
                               .log_change = service->log_change,
                               .caller = *caller,
                               .request.source = request->source,
+                              .request.user_rate_per_s = request->user_rate_per_s,
+                              .limiter = service->limiter,
+                              .enforces_limits = service->limiter != NULL && *service->enforces_limits,
                               .began.ns = core_work_clock(service->tables.scheduler.core),
                               .operation = find_operation(request->target),
                               .has_replied = &has_replied};
@@ -320,6 +334,11 @@ void service_let_new_tables_grow(struct service *service, bool grow) {
 
 void service_limit_stored_bytes(struct service *service, bool limits) {
     service->tables.notes.limits_stored_bytes = limits;
+}
+
+void service_set_limits(struct service *service, struct rate_limiter *limiter, const bool *enforces_table_limits) {
+    service->limiter = limiter;
+    service->enforces_limits = enforces_table_limits;
 }
 
 void service_observe(struct service *service, call_observer *observe, void *self) {

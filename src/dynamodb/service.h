@@ -11,6 +11,7 @@
 #include "users/dynamodb_rules.h"
 
 struct api_call;
+struct rate_limiter;
 struct service;
 struct shard;
 
@@ -26,6 +27,7 @@ struct api_request {
     struct view region; /* of the signature, or empty; it appears in ARNs */
     struct view user;   /* for the log, like the client's address */
     struct view address;
+    uint32_t user_rate_per_s; /* 0: the user has no limit, or the caller enforces it */
 };
 
 enum table_change_kind { TABLE_CREATED, TABLE_CHANGED, TABLE_DELETED, TABLE_PAUSED };
@@ -81,6 +83,8 @@ struct service *service_new(struct shard *core, table_change_logger *log_change,
 void service_free(struct service *service);
 void service_let_new_tables_grow(struct service *service, bool grow);
 void service_limit_stored_bytes(struct service *service, bool limits);
+/* Call this before any request has a user's rate. The service borrows both, and reads the flag for each request. */
+void service_set_limits(struct service *service, struct rate_limiter *limiter, const bool *enforces_table_limits);
 
 /* Copies what it needs of the request. Returns NULL if it has replied already. */
 struct api_call *service_call(struct service *service, const struct api_request *request,

@@ -494,6 +494,9 @@ static void call_dispatch(struct call *call) {
         call_wait_for_pause(call);
         return;
     }
+    if (call->session->rate.is_limited && !is_useless_read(call) && !user_rate_admits(call)) {
+        return;
+    }
     call->session->last_command = call->command;
     if (is_queueing(call) && (call->command->flags & COMMAND_AT_ONCE) == 0) {
         batch_queue(call);

@@ -5,6 +5,7 @@
 
 #include "base/list.h"
 #include "front/command.h"
+#include "front/user_rate.h"
 #include "users/user.h"
 
 /* Starts as zero. */
@@ -13,6 +14,7 @@ struct rights {
     struct buffer name;
     struct buffer rules; /* as the table has them */
     struct user user;
+    struct user_rate rate;
     struct buffer grants; /* one for each selector */
     bool reads_all_keys;
     uint32_t holders;

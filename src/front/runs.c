@@ -131,12 +131,13 @@ static bool find_candidates(const struct call *first, struct candidates *candida
     const size_t size = session->order.ahead.size < room ? session->order.ahead.size : room;
     struct view ahead = view_slice(session->order.ahead, 0, size);
     struct call call = *first;
+    const uint64_t followers_max = user_rate_allowance(first->front, session);
     while (may_join(&call) && (candidates->key_mix |= call_key_mix(&call)) != KEYS_MIXED) {
         add_candidate(candidates, &call, start + size - ahead.size);
         if (!session->order.has_waited && candidates->count == 2 && candidates->series_count == 1) {
             return false;
         }
-        if (candidates->weight >= RUN_COMMANDS_MAX || !read_ahead(&call, &ahead)) {
+        if (candidates->weight >= RUN_COMMANDS_MAX || candidates->count > followers_max || !read_ahead(&call, &ahead)) {
             break;
         }
     }
@@ -204,6 +205,7 @@ bool run_begin(struct call *call) {
     if (!is_worth_a_run(&candidates)) {
         return false;
     }
+    user_rate_pay(call->front, session, candidates.count - 1, candidates.end);
     struct survey survey = survey_begin(session->database);
     for (size_t i = 0; i < candidates.count; i++) {
         survey_add(&survey, &candidates.calls[i]);

@@ -27,6 +27,7 @@ void scheduling_join(struct front *front, struct session *session) {
 
 void session_abandon(struct session *session) {
     const struct command *command = session->last_command;
+    user_rate_abandon(session);
     flow_abandon(&session->flow, command != NULL && (command->flags & COMMAND_READONLY) != 0);
 }
 

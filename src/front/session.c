@@ -61,7 +61,7 @@ static bool session_may_begin(const struct front *front, const struct session *s
         !busy_keys_allow(&front->busy_keys, session->id, session->waiting_hash, session->waiting_use)) {
         return false;
     }
-    if (session->waits_paused && front_is_paused(front)) {
+    if ((session->waits_paused && front_is_paused(front)) || list_node_linked(&session->rate.waiting)) {
         return false;
     }
     if (session->scatter != NULL) {

@@ -52,6 +52,12 @@ void shared_setting_submit(struct call *call, struct view name, struct view valu
     buffer_release(&change);
 }
 
+bool front_enforces_table_limits(const struct front *front) {
+    struct view value;
+    return shared_setting_find(front, VIEW(TABLE_LIMITS_SETTING), &value) ? view_equal(value, VIEW("yes"))
+                                                                          : front->options.enforces_table_limits;
+}
+
 void front_take_settings(struct front *front, struct view table) {
     front->shared_settings = table;
 }

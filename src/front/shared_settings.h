@@ -13,6 +13,10 @@ void shared_setting_submit(struct call *call, struct view name, struct view valu
 /* Returns false if no command has set it. */
 bool shared_setting_find(const struct front *front, struct view name, struct view *ret_value);
 
+#define TABLE_LIMITS_SETTING "dynamodb-enforce-limits"
+
+bool front_enforces_table_limits(const struct front *front);
+
 /* The front borrows the table until the next call. */
 void front_take_settings(struct front *front, struct view table);
 /* Returns false after the last setting. */

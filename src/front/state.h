@@ -25,6 +25,7 @@
 #include "front/sentinel.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
+#include "front/user_rate.h"
 #include "script/function_table.h"
 #include "wire/resp.h"
 #include "wire/wait_message.h"
@@ -294,6 +295,7 @@ struct session {
     bool is_uncounted;       /* front_leave_uncounted() */
     uint8_t least_quorum;    /* that a write of it asked for; 0: none did */
     struct session_writes writes;
+    struct session_rate rate;
     struct instant opened;
     struct instant last_input;
     const struct command *last_command;

@@ -23,6 +23,7 @@ static struct rights *rights_hold(struct front *front, struct view name) {
     struct user_line line;
     if (rights == NULL) {
         rights = pool_take(&front->rights_pool);
+        list_init(&rights->rate.waiting);
         buffer_append_view(&rights->name, name);
         list_push_back(&front->rights, &rights->link);
         bool is_there = users_find(buffer_view(&front->users), name, &line);
@@ -94,6 +95,8 @@ void strangers_look(struct front *front) {
 /* ---- who a session is ---- */
 
 void session_leave_user(struct front *front, struct session *session) {
+    list_remove_if_linked(&session->rate.waiting);
+    session->rate.is_limited = false;
     if (session->user != NULL) {
         rights_leave(front, session->user);
         session->user = NULL;
@@ -118,11 +121,16 @@ static void session_become_nobody(struct front *front, struct session *session) 
     front->stranger_count++;
 }
 
+static bool has_rate_limit(const struct front *front, const struct session *session) {
+    return front->options.limiter != NULL && session->user != NULL && session->user->user.rate_per_s != 0;
+}
+
 static void become(struct front *front, struct session *session, struct rights *rights, struct digest password) {
     session_leave_user(front, session);
     session->user = rights;
     session->password = password;
     session->is_restricted = !rights->has_all;
+    session->rate.is_limited = has_rate_limit(front, session);
     session->parser.is_stranger = false;
     scheduling_join(front, session);
 }
@@ -180,6 +188,7 @@ void session_take_rights(struct front *front, struct session *session, struct vi
     }
     struct rights *rights = pool_take(&front->rights_pool);
     rights_read(rights, &front->commands, rules);
+    list_init(&rights->rate.waiting);
     rights->holders = 1;
     list_push_back(&front->rights, &rights->link);
     become(front, session, rights, (struct digest){0});
@@ -215,6 +224,7 @@ static bool may_listen_on(const struct session *session) {
 }
 
 static void look_at_session(struct front *front, struct session *session) {
+    session->rate.is_limited = has_rate_limit(front, session);
     if (session->is_closing) {
         return;
     }

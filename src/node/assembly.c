@@ -3,6 +3,7 @@
 #include "core/snapshot.h"
 #include "dynamodb/transport/session.h"
 #include "front/figures.h"
+#include "members/rate_limits.h"
 
 static void list_dynamodb_metrics(const void *self, const struct figure_list *list) {
     const struct assembly *assembly = self;
@@ -41,6 +42,7 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
     assembly->dynamodb = service_new(assembly->core, options->log_change, options->has_encrypted_disks);
     service_let_new_tables_grow(assembly->dynamodb, options->new_tables_grow);
     service_limit_stored_bytes(assembly->dynamodb, options->limits_stored_bytes);
+    service_set_limits(assembly->dynamodb, shard_rate_limiter(assembly->core), &assembly->redis.enforces_table_limits);
     assembly->gateway = (struct gateway){.service = assembly->dynamodb, .redis = &assembly->redis};
     const struct transport_options transport = {.driver = options->driver,
                                                 .service = {.service = assembly->dynamodb,
@@ -61,6 +63,7 @@ void assembly_init(struct assembly *assembly, const struct shard_options *core, 
                    const struct front_driver *driver, const struct dynamodb_options *dynamodb, struct moment moment) {
     assembly->core = shard_new(core, moment);
     redis.secrets = core->secrets;
+    redis.limiter = shard_rate_limiter(assembly->core);
     redis.other_metrics = (struct metric_source){.self = assembly, .list = list_dynamodb_metrics};
     redis.tables = (struct table_gateway){.self = &assembly->gateway, .call = gateway_call};
     binding_init(&assembly->redis, assembly->core, redis, driver);

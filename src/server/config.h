@@ -106,6 +106,7 @@ struct config {
     bool has_encrypted_disks;
     int new_tables_grow;         /* 0 or 1 */
     int strict_transaction_size; /* 0 or 1 */
+    int enforces_table_limits;   /* 0 or 1 */
     struct secret dynamodb_secret;
     bool has_dynamodb_secret;
     char dynamodb_cors_origins[CONFIG_PATH_SIZE]; /* separated by commas */

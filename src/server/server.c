@@ -410,6 +410,7 @@ static struct front_options front_options_of(const struct node *node, const stru
         .tracked_keys_max = config->tracked_keys_max,
         .bootstrap_bytes_per_s = config->bootstrap_bytes_per_s,
         .notify_flags = config->notify_flags,
+        .enforces_table_limits = config->enforces_table_limits != 0,
     };
 }
 

@@ -7,11 +7,12 @@
 
 /* It must be far shorter than the life of the markers of a deleted table. */
 enum { CACHE_MS = 10 * 60 * 1000 };
-enum { CREATION_MS = 60 * 1000, LIST_BYTES = 4 * 1024 * 1024 };
+enum { REFRESH_MS = 2000, CREATION_MS = 60 * 1000, LIST_BYTES = 4 * 1024 * 1024 };
 
 struct cached_table {
     struct map_node node;
     struct instant expires;
+    struct instant refresh_at;
     uint64_t spared_revision; /* the core_loss_revision() at which it needed no rebuild, or UINT64_MAX */
     struct view name;
     struct view encoded;
@@ -82,11 +83,21 @@ void catalogue_forget(struct catalogue *catalogue, struct view name) {
     }
 }
 
+bool catalogue_claim_refresh(struct catalogue *catalogue, struct view name, struct instant now) {
+    struct cached_table *cached = find(catalogue, name);
+    if (cached == NULL || now.ns < cached->refresh_at.ns) {
+        return false;
+    }
+    cached->refresh_at = instant_after_ms(now, REFRESH_MS);
+    return true;
+}
+
 static void keep(struct catalogue *catalogue, struct view name, struct view encoded, struct instant now) {
     catalogue_forget(catalogue, name);
     if (encoded.size > 0) {
         struct cached_table *cached = heap_take(sizeof(*cached) + name.size + encoded.size);
         cached->expires = instant_after_ms(now, CACHE_MS);
+        cached->refresh_at = instant_after_ms(now, REFRESH_MS);
         cached->spared_revision = UINT64_MAX;
         cached->name = view_of(memcpy(cached->bytes, name.data, name.size), name.size);
         cached->encoded = view_of(memcpy(cached->bytes + name.size, encoded.data, encoded.size), encoded.size);

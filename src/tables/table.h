@@ -28,7 +28,7 @@ struct key_attribute {
     enum attribute_type type;
 };
 
-/* Both are 0 for a table that is billed by request. They throttle nothing. */
+/* Both are 0 for a table that is billed by request. */
 struct throughput {
     uint64_t reads;
     uint64_t writes;
@@ -107,7 +107,7 @@ struct table {
     bool is_protected; /* against deletion */
     uint64_t created_ms;
     struct attribute tags;      /* a map of strings */
-    struct attribute echoed;    /* a map from the settings that Gramme only reports to their JSON */
+    struct attribute echoed;    /* a map from the names of other settings to their JSON */
     struct view retired_ids;    /* a u64 for each replaced index whose buckets have yet to be removed */
     struct view retired_splits; /* the sized `splits` of each of those */
     struct split plan;          /* the one split in progress */

@@ -14,7 +14,7 @@ enum { DELIVERY_WAIT_MS = 50 };
 /* By then a sweep has removed the delivered entries. */
 enum { MARK_SWEEPS = 2 };
 
-enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP };
+enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP, JOB_REFRESH };
 
 /* Two jobs are the same if these are equal. */
 struct job_name {
@@ -148,6 +148,9 @@ static void run_job(struct task *task) {
         break;
     case JOB_CHANGE:
         (void)tables_finish_change(job->tables, task, table_of(job));
+        break;
+    case JOB_REFRESH:
+        (void)catalogue_read(&job->tables->catalogue, task, table_of(job), &(struct table *){NULL});
         break;
     case JOB_SWEEP:
         sweep_tables(job->tables, task);
@@ -284,6 +287,12 @@ void tables_deliver(struct tables *tables, struct task *task, const struct writt
     }
     for (size_t i = 0; i < count; i++) {
         list_remove_if_linked(&waiters[i].link);
+    }
+}
+
+void tables_refresh_definition(struct tables *tables, struct view name) {
+    if (catalogue_claim_refresh(&tables->catalogue, name, core_moment(tables->scheduler.core).now)) {
+        (void)want_job(tables, (struct job_name){hash64(name, 0), 0, JOB_REFRESH}, name);
     }
 }
 

@@ -1,12 +1,13 @@
 /* One shard's part in the tables of the DynamoDB API: its tasks, its cache of the catalogue, and its background work.
  *
- * Four kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
+ * Five kinds of job run in the background. Each step of them is idempotent, so it does no harm if several shards run
  * the same job, and any shard can take over from one that has failed.
  *
  *     upkeep   of a bucket: delivers its outbox and trims its stream
  *     bulk     upkeep that also deletes expired items. Only one runs at a time, because no client paces that work
  *     change   of a table: brings a new schema or the deletion to all buckets, backfills new rows, and then records
  *              that in the catalogue. It also runs the splits of buckets
+ *     refresh  of a cached definition, while throughput limits are enforced
  *     sweep    every few seconds: starts the others for the buckets and the catalogue that this shard coordinates */
 #ifndef GRAMME_TABLES_TABLES_H
 #define GRAMME_TABLES_TABLES_H
@@ -67,6 +68,9 @@ void tables_start_upkeep(struct tables *tables, const struct table *table, uint3
  * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);
 void tables_start_change(struct tables *tables, struct view name);
+/* Reads the definition again in the background, unless the cached one is recent. No bucket notices an outdated
+ * throughput, because that is not part of the schema. */
+void tables_refresh_definition(struct tables *tables, struct view name);
 
 /* Brings the table's schema to all its buckets. Writes that begin afterwards follow it, whichever node takes them. */
 struct result tables_publish_schema(struct task *task, const struct table *table);

@@ -1,5 +1,7 @@
 #include "users/user.h"
 
+#include "base/decimal.h"
+#include "base/hash.h"
 #include "users/access_key.h"
 #include "users/password.h"
 #include "users/words.h"
@@ -112,6 +114,28 @@ static const char *apply_access_key(struct user *user, struct view rule) {
         words_add(&user->access_keys, rule);
     }
     buffer_release(&word);
+    return NULL;
+}
+
+#define RATE_RULE "ratelimit:"
+
+bool rule_is_rate_limit(struct view rule) {
+    const size_t size = VIEW(RATE_RULE).size;
+    return rule.size >= size && is(view_slice(rule, 0, size), RATE_RULE);
+}
+
+uint64_t user_limit_id(struct view name) {
+    return hash64(name, 0);
+}
+
+static const char *apply_rate_limit(struct user *user, struct view rule) {
+    enum { RATE_MAX = 1000000000 };
+    uint64_t rate = 0;
+    (void)view_take_until(&rule, ':');
+    if (!view_to_uint64(rule, &rate) || rate > RATE_MAX) {
+        return "A rate limit is a number of commands a second up to 1000000000, or 0 for no limit";
+    }
+    user->rate_per_s = (uint32_t)rate;
     return NULL;
 }
 
@@ -295,6 +319,9 @@ const char *user_apply(struct user *user, struct view rule) {
     if (rule_is_of_access_key(rule)) {
         return apply_access_key(user, rule);
     }
+    if (rule_is_rate_limit(rule)) {
+        return apply_rate_limit(user, rule);
+    }
     return rule_is_selector(rule) ? add_selector(user, rule) : selector_apply(&user->root, rule);
 }
 
@@ -343,5 +370,10 @@ void user_write(const struct user *user, struct buffer *text) {
     }
     buffer_append_view(text, buffer_view(&user->passwords));
     buffer_append_view(text, buffer_view(&user->access_keys));
+    if (user->rate_per_s != 0) {
+        uint8_t digits[DECIMAL_BYTES_MOST];
+        buffer_append_view(text, VIEW(RATE_RULE));
+        words_add(text, view_of(digits, (size_t)(decimal_store(digits, user->rate_per_s) - digits)));
+    }
     write_rights(user, text);
 }

@@ -26,6 +26,7 @@ struct user {
     bool needs_no_password;    /* any will do */
     struct buffer passwords;   /* "#scrypt:..." (users/password.h) */
     struct buffer access_keys; /* "accesskey:ID" (users/access_key.h) */
+    uint32_t rate_per_s;       /* "ratelimit:N": commands and requests in the whole cluster; 0: no limit */
     struct selector root;
     struct buffer selectors; /* struct selector: those in parentheses */
 };
@@ -43,6 +44,11 @@ static inline bool rule_is_open_selector(struct view rule) {
 static inline bool rule_is_selector(struct view rule) {
     return rule.size > 0 && rule.data[0] == '(' && rule.data[rule.size - 1] == ')';
 }
+
+/* Release 0.5.0 cannot read this rule. */
+bool rule_is_rate_limit(struct view rule);
+/* Identifies the user's limit in base/rate_limiter.h. */
+uint64_t user_limit_id(struct view name);
 
 /* What a user may do with keys that match a pattern. */
 enum user_key_right { USER_READS = 1 << 0, USER_WRITES = 1 << 1 };

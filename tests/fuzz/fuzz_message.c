@@ -3,12 +3,14 @@
 #include "base/arena.h"
 #include "base/ensure.h"
 #include "base/limits.h"
+#include "base/rate_limiter.h"
 #include "ring/keyspace.h"
 #include "wire/claim_message.h"
 #include "wire/commit_poll.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
 #include "wire/consensus_message.h"
+#include "wire/demand_message.h"
 #include "wire/detector_message.h"
 #include "wire/entry_message.h"
 #include "wire/event_message.h"
@@ -385,6 +387,13 @@ static void check_commit_poll(struct view body) {
     }
 }
 
+static void check_demand(struct view body) {
+    struct rate_limiter limiter;
+    rate_limiter_init(&limiter, 0, 1, (struct instant){0});
+    rate_limiter_receive(&limiter, (struct demand_sender){DEMAND_OF_NODE, 1}, body, (struct instant){0});
+    rate_limiter_release(&limiter);
+}
+
 static void check_operation(struct view body) {
     check_commit_poll(body);
     struct message_operation message;
@@ -642,6 +651,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_events(kind, body);
     } else if (kind == MESSAGE_PUBLISH || (kind >= MESSAGE_TO_SEQUENCE && kind <= MESSAGE_SUBSCRIBERS)) {
         check_publication(kind, body);
+    } else if (kind == MESSAGE_DEMAND) {
+        check_demand(body);
     } else if (kind == MESSAGE_PARCEL) {
         check_parcel(body);
     } else if (kind == MESSAGE_FILL) {

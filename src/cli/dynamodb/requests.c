@@ -86,14 +86,22 @@ static bool only_reads(const struct table_request *request) {
     return text_is_among(view_of_string(request->operation), "Scan BatchGetItem DescribeTable ListTagsOfResource");
 }
 
+/* A restore or an import must not run at the capacity of its table. Older releases ignore the field. */
+static struct view without_limits(const struct table_request *request, struct arena *arena) {
+    const struct view json = request->json;
+    return text_is_among(view_of_string(request->operation), "Scan BatchGetItem BatchWriteItem")
+               ? FORMAT(arena, "%,\"GrammeUnlimited\":true}", view_slice(json, 0, json.size - 1))
+               : json;
+}
+
 static void send_to_gramme(struct remote *remote, struct table_request **requests, size_t count, struct arena *arena) {
     const uint64_t doubts = remote->writes_in_doubt;
     struct pipeline pipeline = {0};
     bool has_node_failed = false;
     for (size_t i = 0; i < count; i++) {
         pipeline_request(&pipeline, only_reads(requests[i]) ? REQUEST_READ : REQUEST_WRITE, VIEW(""));
-        pipeline_command(&pipeline,
-                         WORDS(VIEW("GRAMME.DYNAMODB"), view_of_string(requests[i]->operation), requests[i]->json));
+        pipeline_command(&pipeline, WORDS(VIEW("GRAMME.DYNAMODB"), view_of_string(requests[i]->operation),
+                                          without_limits(requests[i], arena)));
     }
     (void)remote_run(remote, &pipeline);
     for (size_t i = 0; i < count && remote_expect(remote, pipeline.requests[i].reply, "GRAMME.DYNAMODB"); i++) {

@@ -86,6 +86,7 @@ static const struct table_kind users_kind = {
 
 void users_init(struct shard *shard) {
     struct users *users = shard->users;
+    rate_limiter_init(&users->limiter, shard->options.shard_index, shard->options.shard_count, shard_now(shard));
     cluster_table_init(shard, &users_kind, shard->options.users);
     core_set_table_editor(shard, TABLE_USERS, users_apply);
     users->table = &shard->tables->of[TABLE_USERS];

@@ -14,6 +14,7 @@
 #define GRAMME_CORE_MEMBERS_USERS_H
 
 #include "base/figure.h"
+#include "base/rate_limiter.h"
 #include "members/cluster_table.h"
 
 enum { USERS_PATIENCE_MS = 10000 };
@@ -23,7 +24,8 @@ struct users {
     bool is_open;      /* to clients */
     bool is_confirmed; /* by a majority since the start, or there was no need */
     struct instant opens_at;
-    bool has_heard_majority; /* since the start */
+    bool has_heard_majority;     /* since the start */
+    struct rate_limiter limiter; /* rate_limits.h */
 };
 
 void users_init(struct shard *shard);

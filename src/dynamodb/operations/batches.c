@@ -60,7 +60,7 @@ static bool check_outcomes(const struct batch *batch) {
             return false;
         }
     }
-    return has_succeeded || api_check_result(batch->call, &batch->requests[0].outcome);
+    return has_succeeded || item_request_check_outcome(batch->call, &batch->requests[0]);
 }
 
 static size_t end_of_table(const struct batch *batch, size_t first) {

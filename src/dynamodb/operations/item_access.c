@@ -1,6 +1,7 @@
 #include "dynamodb/operations/item_access.h"
 
 #include "dynamodb/request/expressions.h"
+#include "dynamodb/throttling.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -81,6 +82,34 @@ bool item_requests_have_duplicates(struct api_call *call, const struct item_requ
     return false;
 }
 
+/* ---- throughput limits ---- */
+
+static uint32_t halves_of(const struct item_request *request) {
+    return request->action.kind == ACTION_GET && !request->is_consistent ? HALVES_OF_STALE_READ : HALVES_OF_UNIT;
+}
+
+static bool admit_request(struct api_call *call, struct item_request *request) {
+    request->throttled_by = throttling_check(call, &request->action);
+    if (request->throttled_by != NULL) {
+        request->outcome = (struct result){.outcome = OUTCOME_BUSY};
+        return false;
+    }
+    throttling_pay_estimate(call, &request->action, halves_of(request));
+    return true;
+}
+
+/* All actions are checked before any pays, or a transaction that costs more than a burst could never run. */
+static bool admit_transaction(struct api_call *call, struct item_request *requests, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        requests[i].throttled_by = throttling_check(call, &requests[i].action);
+        call->attempt.has_throttled_action |= requests[i].throttled_by != NULL;
+    }
+    for (size_t i = 0; i < count && !call->attempt.has_throttled_action; i++) {
+        throttling_pay_estimate(call, &requests[i].action, HALVES_IN_TRANSACTION);
+    }
+    return !call->attempt.has_throttled_action;
+}
+
 /* ---- grouping by bucket ---- */
 
 struct group {
@@ -107,11 +136,15 @@ static bool may_join(const struct group *group, const struct item_request *reque
                : group->bytes < BYTES_PER_WRITE && first->condition == NULL && action->condition == NULL;
 }
 
+/* Leaves out the requests that are throttled. */
 static struct group *group_by_bucket(struct api_call *call, struct item_request *requests, size_t count,
                                      size_t *ret_count) {
     struct group *groups = ARENA_ARRAY(call->arena, struct group, count);
     size_t group_count = 0;
     for (struct item_request *request = requests; request < requests + count; request++) {
+        if (call->enforces_limits && !admit_request(call, request)) {
+            continue;
+        }
         const struct table *table = request->action.table;
         const uint32_t hash = hash_of_item(table_primary(table), request->action.item);
         const uint32_t bucket = directory_find(table, table_primary(table), hash).bucket;
@@ -165,10 +198,10 @@ void items_get(struct api_call *call, struct item_request *requests, size_t coun
             request->outcome = outcome;
             action->result.old =
                 outcome.outcome == OUTCOME_DONE ? item_of_row(row_page_value(pages[place])) : NO_ATTRIBUTE;
-            if (call->attempt.report != REPORTS_NO_CAPACITY && outcome.outcome == OUTCOME_DONE) {
+            if ((call->attempt.report != REPORTS_NO_CAPACITY || call->enforces_limits) &&
+                outcome.outcome == OUTCOME_DONE) {
                 call_count_read(call, action->table, table_primary(action->table),
-                                attribute_item_size(action->result.old),
-                                request->is_consistent ? HALVES_OF_UNIT : HALVES_OF_STALE_READ);
+                                attribute_item_size(action->result.old), halves_of(request));
             }
         }
     }
@@ -329,6 +362,9 @@ bool items_transact(struct api_call *call, struct item_request *requests, size_t
     if (all.bytes > ACTIONS_BYTES_MAX) {
         return api_check(call, VIEW(ACTIONS_TOO_LARGE));
     }
+    if (call->enforces_limits && !admit_transaction(call, requests, count)) {
+        return call_cancel(call, requests, count);
+    }
     set_wants(requests, count);
     const enum bucket_status status = run_groups(call, &all, 1, token, HALVES_IN_TRANSACTION);
     if (status == BUCKET_TOKEN_MISMATCH) {
@@ -356,6 +392,9 @@ static void write_old_on_failure(struct json *json, const struct item_request *r
 
 bool item_request_check_outcome(struct api_call *call, const struct item_request *request) {
     const struct action_result *result = &request->action.result;
+    if (request->throttled_by != NULL) {
+        return throttling_fail(call, request->throttled_by);
+    }
     if (!api_check_result(call, &request->outcome) || result->verdict != ACTION_FAILS_CONDITION) {
         return api_check(call, result->problem);
     }
@@ -399,7 +438,8 @@ bool call_cancel(struct api_call *call, const struct item_request *requests, siz
     json_begin(&json, VIEW("CancellationReasons"), '[');
     for (const struct item_request *request = requests; request < requests + count; request++) {
         const struct action_result *result = &request->action.result;
-        const struct view code = result->verdict == ACTION_SUCCEEDS     ? VIEW("None")
+        const struct view code = request->throttled_by != NULL          ? throttling_code(request->throttled_by)
+                                 : result->verdict == ACTION_SUCCEEDS   ? VIEW("None")
                                  : result->verdict == ACTION_IS_INVALID ? VIEW("ValidationError")
                                  : request->is_insert                   ? VIEW("DuplicateItem")
                                                                         : VIEW("ConditionalCheckFailed");
@@ -407,7 +447,9 @@ bool call_cancel(struct api_call *call, const struct item_request *requests, siz
         text_list_add(&codes, code);
         json_begin(&json, JSON_NO_NAME, '{');
         json_text(&json, VIEW("Code"), code);
-        if (result->verdict != ACTION_SUCCEEDS) {
+        if (request->throttled_by != NULL) {
+            json_text(&json, VIEW("Message"), throttling_message(request->throttled_by));
+        } else if (result->verdict != ACTION_SUCCEEDS) {
             json_text(&json, VIEW("Message"),
                       result->verdict == ACTION_IS_INVALID ? result->problem
                       : request->is_insert                 ? VIEW(DUPLICATE_ITEM_MESSAGE)

@@ -17,9 +17,10 @@ struct item_request {
     struct expression *projection; /* of a GET */
     enum returned returned;
     bool returns_old_on_failure;
-    bool is_consistent;    /* a GET outside a transaction */
-    bool is_insert;        /* its failed condition means a duplicate item */
-    struct result outcome; /* of the core, for a request in a batch */
+    bool is_consistent;                          /* a GET outside a transaction */
+    bool is_insert;                              /* its failed condition means a duplicate item */
+    struct result outcome;                       /* of the core, for a request in a batch */
+    const struct throughput_limit *throttled_by; /* NULL unless a limit has kept it from running */
 };
 
 /* Reads a request that has the fields of GetItem, PutItem and so on, except ReturnValues. Returns call_is_valid(). */
@@ -37,7 +38,7 @@ void items_write(struct api_call *call, struct item_request *requests, size_t co
 /* All or nothing. Returns false if the call has failed. */
 bool items_transact(struct api_call *call, struct item_request *requests, size_t count, struct view token);
 
-/* After items_write(). Fails the call unless the request has succeeded. */
+/* After items_get() or items_write(). Fails the call unless the request has succeeded. */
 bool item_request_check_outcome(struct api_call *call, const struct item_request *request);
 /* What a GET has found, or what a write was asked to return. It may be missing. */
 struct attribute item_request_answer(struct api_call *call, const struct item_request *request);

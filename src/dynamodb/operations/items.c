@@ -14,7 +14,7 @@ void api_get_item(struct api_call *call) {
     call_read_capacity_report(call);
     if (item_request_read(fields_of(call), ACTION_GET, &request) && item_request_prepare(call, &request)) {
         items_get(call, &request, 1);
-        (void)api_check_result(call, &request.outcome);
+        (void)item_request_check_outcome(call, &request);
         write_answer(call, VIEW("Item"), &request);
     }
 }

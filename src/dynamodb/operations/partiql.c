@@ -3,6 +3,7 @@
 #include "dynamodb/operations/item_access.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/select_plan.h"
+#include "dynamodb/throttling.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -120,7 +121,7 @@ static void run_select(struct api_call *call, const struct statement *statement)
     struct select_plan plan = select_plan_make(statement, &read, call->arena);
     struct range_page page = {0};
     if (!check_plan(call, statement, &read, &plan) || !apply_token(call, token, &plan) ||
-        !read_page(call, &plan, &page)) {
+        !throttling_admit_page(call, read.table, read.index) || !read_page(call, &plan, &page)) {
         return;
     }
     json_begin(&call->output, VIEW("Items"), '[');
@@ -232,6 +233,7 @@ static struct view take_error(struct api_call *call) {
                                                   [API_NOT_FOUND] = "ResourceNotFound",
                                                   [API_CONDITION_FAILED] = "ConditionalCheckFailed",
                                                   [API_DUPLICATE_ITEM] = "DuplicateItem",
+                                                  [API_THROUGHPUT_EXCEEDED] = "ProvisionedThroughputExceeded",
                                                   [API_THROTTLED] = "ThrottlingError"};
     struct call_attempt *attempt = &call->attempt;
     struct buffer error = {0};
@@ -241,7 +243,8 @@ static struct view take_error(struct api_call *call) {
         json_text(&json, VIEW("Code"),
                   view_of_string(codes[attempt->error] != NULL ? codes[attempt->error] : "InternalServerError"));
         json_text(&json, VIEW("Message"), attempt->message);
-        if (attempt->error_fields.size > 0) {
+        if (attempt->error_fields.size > 0 && attempt->error != API_THROUGHPUT_EXCEEDED &&
+            attempt->error != API_THROTTLED) {
             json_as_is(&json, JSON_NO_NAME, attempt->error_fields);
         }
         json_end(&json, '}');

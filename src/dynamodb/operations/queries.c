@@ -2,6 +2,7 @@
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/range_read.h"
 #include "dynamodb/request/expressions.h"
+#include "dynamodb/throttling.h"
 #include "items/evaluate.h"
 #include "items/text.h"
 
@@ -98,7 +99,7 @@ static void answer(const struct query *query, struct view start_outside_range) {
         (void)api_check(call, start_outside_range);
         return;
     }
-    if (!range_read_page(call, &read, &page)) {
+    if (!throttling_admit_page(call, read.table, read.index) || !range_read_page(call, &read, &page)) {
         return;
     }
     if (query->selection != SELECTS_COUNT) {

@@ -54,12 +54,14 @@ typedef void table_edit(struct api_call *call, struct table *table);
 /* Returns the changed table once all new writes follow it, or NULL after an error. */
 struct table *change_table(struct api_call *call, struct view name, table_edit *edit);
 
-/* ---- settings that are only stored and reported (table_settings.c) ---- */
+/* ---- settings that are stored as JSON (table_settings.c) ---- */
 
 /* Also reads DeletionProtectionEnabled, and refuses the features that Gramme lacks. Returns whether there was any. */
 bool read_settings(struct fields fields, struct table *table);
 /* Reads OnDemandThroughput and WarmThroughput, of the table or a global index. Returns whether there was any. */
 bool read_capacity_settings(struct fields fields, struct table *table, const struct table_index *index);
+/* The maximum request units a second; 0: no limit. */
+struct throughput on_demand_throughput(const struct table *table, const struct table_index *index, struct arena *arena);
 void forget_capacity_settings(struct table *table, const struct table_index *index, struct arena *arena);
 /* Both write the settings of the whole table along with those of its primary index. */
 void write_settings_description(struct api_call *call, const struct table *table, const struct table_index *index);

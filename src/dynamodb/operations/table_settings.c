@@ -1,5 +1,5 @@
-/* The settings of a table that have no effect in Gramme. Tools such as Terraform compare them with their templates, so
- * they are stored as JSON in the table's `echoed`, and reported back.
+/* The settings of a table that have no effect in Gramme, and OnDemandThroughput. Tools such as Terraform compare them
+ * with their templates, so they are stored as JSON in the table's `echoed`, and reported back.
  *
  * Release 0.4.0 copies every entry of that map into DescribeTable. An entry therefore has either the name and the shape
  * of a field of that reply, or a name that clients ignore. */
@@ -93,6 +93,19 @@ bool read_capacity_settings(struct fields fields, struct table *table, const str
         has_any = true;
     }
     return has_any;
+}
+
+static uint64_t units_in(const struct json_value *entry, const char *name) {
+    const struct json_value *field = json_value_field(entry, view_of_string(name));
+    uint64_t units = 0;
+    return field != NULL && view_to_uint64(field->text, &units) ? units : 0;
+}
+
+struct throughput on_demand_throughput(const struct table *table, const struct table_index *index,
+                                       struct arena *arena) {
+    const struct capacity_setting *setting = &capacity_settings[ON_DEMAND];
+    const struct json_value *entry = parse_entry(table, entry_name(setting->name, index, arena), arena);
+    return (struct throughput){units_in(entry, setting->units[0]), units_in(entry, setting->units[1])};
 }
 
 void forget_capacity_settings(struct table *table, const struct table_index *index, struct arena *arena) {

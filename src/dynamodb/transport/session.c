@@ -179,6 +179,7 @@ static void call_service(struct http_session *session) {
                                         .host = head_host(&session->head),
                                         .region = session->identity.signed_as.region,
                                         .user = buffer_view(&session->identity.user_name),
+                                        .user_rate_per_s = session->identity.user.rate_per_s,
                                         .address = buffer_view(&session->address)};
     const struct api_caller caller = {
         .self = session, .may = caller_may, .reply = caller_reply, .costs = &session->costs};

@@ -55,6 +55,7 @@ static void on_tick(void *self) {
     front_beat(front_of(self), moment_of(self).now);
     figures_tick(front_of(self), moment_of(self).now);
     script_copy_tick(front_of(self));
+    user_rates_tick(front_of(self));
     sentinel_tick(front_of(self), moment_of(self).now);
 }
 
@@ -68,13 +69,14 @@ static void on_memory_poll(void *self) {
 }
 
 static void on_table(void *self, enum table_id id, uint64_t version, struct view contents) {
-    const struct binding *binding = self;
+    struct binding *binding = self;
     if (id == TABLE_USERS) {
         front_take_users(binding->front, version, contents);
     } else if (id == TABLE_FUNCTIONS) {
         function_index_build(front_functions(binding->front), version, contents);
     } else if (id == TABLE_SETTINGS) {
         front_take_settings(binding->front, contents);
+        binding->enforces_table_limits = front_enforces_table_limits(binding->front);
         core_set_notify_flags(binding->core, front_notify_setting(binding->front));
         front_set_notify_flags(binding->front, core_notify_flags(binding->core));
     }

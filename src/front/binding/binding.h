@@ -12,6 +12,7 @@ struct binding {
     struct program program;
     struct pool program_states;
     struct cache_listener caches;
+    bool enforces_table_limits; /* the current value of that setting, for the DynamoDB API */
 };
 
 /* The core supplies those options that are among its `struct core_facts`. The binding must not move afterwards. */

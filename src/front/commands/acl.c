@@ -7,6 +7,7 @@
 #include "front/table_change.h"
 #include "front/threads.h"
 #include "front/users.h"
+#include "wire/demand_message.h"
 
 /* ---- telling ---- */
 
@@ -66,7 +67,7 @@ static void write_selector(struct call *call, const struct selector *selector) {
 static void write_user(struct call *call, const struct user *user) {
     struct buffer *reply = call->reply;
     int protocol = call_protocol(call);
-    resp_write_map(reply, 6, protocol);
+    resp_write_map(reply, user->rate_per_s != 0 ? 7 : 6, protocol);
     resp_write_bulk(reply, VIEW("flags"));
     resp_write_set(reply, user->needs_no_password ? 2 : 1, protocol);
     resp_write_bulk(reply, user->is_on ? VIEW("on") : VIEW("off"));
@@ -81,6 +82,9 @@ static void write_user(struct call *call, const struct user *user) {
     for (size_t i = 1; i < user_selector_count(user); i++) {
         resp_write_map(reply, 3, protocol);
         write_selector(call, user_selector(user, i));
+    }
+    if (user->rate_per_s != 0) {
+        resp_write_count_field(reply, VIEW("ratelimit"), user->rate_per_s);
     }
 }
 
@@ -308,6 +312,19 @@ static bool rules_are_good(struct call *call, struct user *user, const struct vi
     return true;
 }
 
+static bool members_support_rules(struct call *call, const struct view *rules, size_t count) {
+    struct shard *core = call->front->port.core;
+    for (size_t i = 0; core != NULL && i < count; i++) {
+        const char *error =
+            rule_is_rate_limit(rules[i]) ? core_require_protocol(core, PROTOCOL_WITH_RATE_LIMITS) : NULL;
+        if (error != NULL) {
+            call_error(call, view_of_string(error));
+            return false;
+        }
+    }
+    return true;
+}
+
 void acl_set_user(struct call *call, struct view name, const struct view *typed, size_t count) {
     struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, count + 1);
     struct user_line line;
@@ -320,7 +337,7 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     bool is_good =
         replace_passwords(call, name, &user, rules, count) && rules_are_good(call, &user, typed, rules, count);
     user_release(&user);
-    if (is_good) {
+    if (is_good && members_support_rules(call, rules, count)) {
         submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, VIEW("+OK\r\n"));
     }
 }

@@ -5,6 +5,7 @@
 #include "front/commands/keyspaces.h"
 #include "front/latency.h"
 #include "front/notifications.h"
+#include "front/shared_settings.h"
 #include "front/threads.h"
 #include "front/users.h"
 
@@ -51,6 +52,10 @@ static void emit_current(void *context, struct view name, struct view value) {
 /* Of the user `default`, as in Redis, on every member. */
 static const struct view password_setting = {(const uint8_t *)"requirepass", 11};
 
+static struct view table_limits_value(const struct front *front) {
+    return front_enforces_table_limits(front) ? VIEW("yes") : VIEW("no");
+}
+
 void run_config_get(struct call *call) {
     struct front *front = call->front;
     struct settings settings = {call, &front->encoding, 0, pattern_budget_for_short_names()};
@@ -67,6 +72,7 @@ void run_config_get(struct call *call) {
     }
     char letters[NOTIFY_FLAGS_TEXT_BYTES];
     emit_setting(&settings, VIEW(NOTIFY_SETTING), notify_flags_format(front_notify_setting(front), letters));
+    emit_setting(&settings, VIEW(TABLE_LIMITS_SETTING), table_limits_value(front));
     /* Nobody knows a password that there is. */
     if (front->rights_of_default->user.needs_no_password) {
         emit_setting(&settings, password_setting, (struct view){0});
@@ -126,9 +132,10 @@ static void compare_setting(void *context, struct view name, struct view value) 
 static void refuse_setting(struct call *call, struct view name) {
     struct wanted_setting known = {.name = name};
     front_list_settings(call->front, compare_setting, &known);
-    if (view_equal_ignoring_case(name, VIEW(NOTIFY_SETTING))) {
-        call_error(call, VIEW("ERR CONFIG SET failed - " NOTIFY_SETTING
-                              " applies to the whole cluster; change it in a separate command"));
+    if (view_equal_ignoring_case(name, VIEW(NOTIFY_SETTING)) ||
+        view_equal_ignoring_case(name, VIEW(TABLE_LIMITS_SETTING))) {
+        CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed - "), name,
+                      VIEW(" applies to the whole cluster; change it in a separate command"));
     } else if (known.is_known) {
         CALL_ERROR_OF(call, VIEW("ERR CONFIG SET failed (possibly related to argument '"), name,
                       VIEW("') - this setting cannot be changed at run time; if 'gramme settings' lists it, edit the "
@@ -142,6 +149,7 @@ static void refuse_setting(struct call *call, struct view name) {
 static bool is_so_already(struct call *call, size_t argument) {
     struct wanted_setting wanted = {.name = call->arguments[argument], .value = call->arguments[argument + 1]};
     front_list_settings(call->front, compare_setting, &wanted);
+    compare_setting(&wanted, VIEW(TABLE_LIMITS_SETTING), table_limits_value(call->front));
     uint32_t flags;
     return wanted.is_so || (call_is(call, argument, VIEW(NOTIFY_SETTING)) && notify_flags_parse(wanted.value, &flags) &&
                             flags == front_notify_setting(call->front));
@@ -171,6 +179,16 @@ static void set_password(struct call *call) {
     const struct view rules[] = {VIEW("resetpass"),
                                  password.size > 0 ? view_of(rule, password.size + 1) : VIEW("nopass")};
     acl_set_user(call, VIEW("default"), rules, 2);
+}
+
+static void set_table_limits(struct call *call) {
+    const bool enforces = call_is(call, 3, VIEW("yes"));
+    if (enforces || call_is(call, 3, VIEW("no"))) {
+        shared_setting_submit(call, VIEW(TABLE_LIMITS_SETTING), enforces ? VIEW("yes") : VIEW("no"));
+    } else {
+        call_error(call, VIEW("ERR CONFIG SET failed (possibly related to argument '" TABLE_LIMITS_SETTING
+                              "') - argument must be 'yes' or 'no'"));
+    }
 }
 
 /* These two settings belong to the whole cluster, so they cannot change atomically with those of one node. Returns
@@ -227,6 +245,10 @@ void run_config_set(struct call *call) {
     }
     if (call->count == 4 && call_is(call, 2, VIEW(NOTIFY_SETTING))) {
         notify_setting_change(call, call->arguments[3]);
+        return;
+    }
+    if (call->count == 4 && call_is(call, 2, VIEW(TABLE_LIMITS_SETTING))) {
+        set_table_limits(call);
         return;
     }
     if (set_budget(call)) {

@@ -191,6 +191,10 @@ static const struct description network[] = {
          "With `yes`, the stored items that a transaction reads, checks, changes or deletes count towards its limit "
          "of 4 MB. Use it to test a program that must also run on DynamoDB. With `no`, only the items in the "
          "request count, and the stored ones must fit into memory. Use the same value on all nodes."},
+    {"dynamodb-enforce-limits",
+     .text = "With `yes`, requests beyond the provisioned or maximum on-demand throughput of a table or index are "
+             "[throttled](../operations/rate-limits.md#limit-a-table). Give all nodes the same value. `CONFIG SET` "
+             "changes it for the whole cluster, and from then on overrides the files."},
     {"dynamodb-secret",
      .text = "Derives the secrets of DynamoDB access keys. Use the same value on all nodes. If you change it, every "
              "existing access key stops working. Without it, a node can neither create nor check access keys. `gramme "

@@ -354,6 +354,7 @@ static const struct setting settings[] = {
     {"dynamodb-encrypted-disks", YES(config.has_encrypted_disks)},
     {"dynamodb-tables-grow", CHOICE(config.new_tables_grow, switch_names, 0)},
     {"dynamodb-strict-transaction-size", CHOICE(config.strict_transaction_size, switch_names, 0)},
+    {"dynamodb-enforce-limits", CHOICE(config.enforces_table_limits, switch_names, 0), .is_live = true},
     {"dynamodb-secret", SECRET(config.dynamodb_secret)},
     {"unix-socket", PATH(config.unix_socket)},
     {"object-buffer", SIZE(config.object_buffer_bytes, 64 << 10, 0)},
