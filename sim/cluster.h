@@ -78,7 +78,8 @@ struct node {
     struct keyspace_table birth_keyspaces; /* version 0: none was kept */
     bool is_up;
     bool is_paused;
-    bool is_restarting; /* stopping or down, as sim/planned_work.h has planned */
+    bool is_restarting;    /* stopping or down, as sim/planned_work.h has planned */
+    uint64_t last_sync_ns; /* how long the latest batch took */
     bool memory_is_short;
     bool disk_is_full; /* these four are set by sim/machine_faults.h */
     uint64_t disk_delay_ns;

@@ -10,6 +10,7 @@
 #include "shared/shard_state.h"
 #include "sim/invariants.h"
 #include "wire/member_record.h"
+#include "sim/speed_meter.h"
 #include "sim/summary_check.h"
 #include "sim/machine_faults.h"
 
@@ -177,6 +178,9 @@ static void disk_done(struct world *world, struct world_event *event) {
     bool fails = operation->is_get ? rng_chance(&node->disk_rng, node->cluster->disk.read_error_per_million)
                                    : node->fails_next_sync;
     node->fails_next_sync = node->fails_next_sync && (operation->is_get || !is_current);
+    if (is_current && !operation->is_get) {
+        node->last_sync_ns = world->now.ns - operation->began.ns;
+    }
     pool_give(&node->cluster->operation_pool, operation);
     if (!is_current) {
         return;
@@ -492,6 +496,7 @@ static void shard_launch(struct node *node, struct sim_shard *shard, const struc
     assembly_init(&shard->assembly, options, front, &driver, &(struct dynamodb_options){.serves = false},
                   node_moment(node));
     shard->shard = shard->assembly.core;
+    sim_speed_meter_attach(shard);
     shard->tick.happen = tick;
     shard->mail.happen = carry_mail;
     world_schedule(node->cluster->world, &shard->tick, 0);

@@ -1,5 +1,6 @@
 #include "sim/self_checks.h"
 
+#include "links/impairment.h"
 #include "links/link_health.h"
 #include "members/advance.h"
 #include "members/member_records.h"
@@ -31,8 +32,10 @@ void self_checks_run(struct self_checks *checks, struct node *node) {
         }
     }
     struct shard *first = node->shards[0].shard;
+    sample.has_slow_cpu = impairment_slowness(first) == SLOWNESS_CPU;
     sample.is_catching_up = sample.vitals[VITAL_CATCHING_UP] > 0;
-    troubles_tell(first, machine_troubles(node));
+    troubles_tell(first,
+                  machine_troubles(node) | (impairment_slowness(first) == SLOWNESS_DISK ? TROUBLE_DISK_SLOW : 0U));
     trends_check(&checks->trends, &sample, &report);
     link_health_check(first, &report);
     records_set_health(first, &report);

@@ -175,6 +175,7 @@ static void link_come_up(struct shard *shard, struct link *link) {
         link_wake(shard, link);
         witness_tell(shard, &link->output);
         impairment_greet(shard, link);
+        speed_greet(shard, link);
         member_space_greet(shard, link);
         cluster_tables_on_link_up(shard, link);
         council_link_up(shard);

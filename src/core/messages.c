@@ -156,6 +156,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_USED] = {.of_one = cache_usage_on_message},
     [MESSAGE_DIAL] = {.of_one = lanes_on_dial},
     [MESSAGE_IMPAIRED] = {.of_one = impairment_receive},
+    [MESSAGE_SPEED] = {.of_one = speed_receive},
     [MESSAGE_SPACE] = {.of_one = member_space_receive},
     [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
     [MESSAGE_VOTE] = {.of_one = leaders_on_vote},

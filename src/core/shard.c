@@ -393,6 +393,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
     records_init(shard);
     entry_node_init(shard);
     lanes_init(shard);
+    speed_init(shard);
     requests_init(shard);
     conversions_init(shard);
     stored_data_init(shard);

@@ -42,7 +42,8 @@ static void check_background_work(struct trends *trends, const struct trend_samp
 
 void trends_check(struct trends *trends, const struct trend_sample *sample, struct health_report *report) {
     health_report_add_if(report, FINDING_NODE_SLOW,
-                         symptom_observe(&trends->stalling, SYMPTOM_SHORT, sample->is_stalling));
+                         symptom_observe(&trends->stalling, SYMPTOM_SHORT, sample->is_stalling) ||
+                             sample->has_slow_cpu);
     check_requests(trends, sample, report);
     check_background_work(trends, sample, report);
     trends->previous = *sample;

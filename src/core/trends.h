@@ -10,6 +10,7 @@ struct trend_sample {
     uint64_t at_ms;               /* monotonic */
     uint64_t vitals[VITAL_COUNT]; /* added up over the shards */
     uint64_t change_progress;     /* shard_change_progress() */
+    bool has_slow_cpu;            /* compared with its peers (links/speed.h) */
     bool is_stalling;             /* a thread has missed many of its ticks since the previous sample */
     bool is_catching_up;
 };

@@ -1,6 +1,7 @@
 #include "server/condition.h"
 
 #include "core/health.h"
+#include "links/impairment.h"
 #include "members/data_loss.h"
 #include "members/troubles.h"
 #include "server/loop.h"
@@ -123,6 +124,7 @@ void condition_look(struct loop *loop) {
     uint64_t found =
         storage_troubles(node) | disk_troubles(condition, node) | client_troubles(condition, node, loop_now(loop));
     found |= atomic_load_explicit(&node->memory_is_short, memory_order_relaxed) ? TROUBLE_MEMORY_SHORT : 0;
+    found |= impairment_slowness(loop->shard) == SLOWNESS_DISK ? TROUBLE_DISK_SLOW : 0;
     troubles_tell(loop->shard, found);
     troubles_tell_hints(loop->shard, hints_of_node(node));
     uint64_t own = troubles_own(loop->shard);

@@ -13,6 +13,7 @@
 #include "server/dynamodb_protocol.h"
 #include "server/encryption.h"
 #include "server/health/self_check.h"
+#include "server/health/speed_meter.h"
 #include "server/information.h"
 #include "server/memory.h"
 #include "server/monitor/watch.h"
@@ -759,6 +760,7 @@ void loop_init(struct loop *loop, struct node *node, uint32_t index, struct leaf
     const struct dynamodb_options dynamodb = dynamodb_options_of(loop);
     assembly_init(&loop->assembly, &complete, front_options, &front_driver, &dynamodb, moment_of_node(node));
     loop->shard = loop->assembly.core;
+    speed_meter_attach(loop);
     loop->has_work = true;
     information_publish(loop); /* or all that is not counted yet would look well */
 }

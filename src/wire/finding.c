@@ -15,9 +15,9 @@ static const struct {
     [FINDING_MEMORY_SHORT] =
         {"memory-short", SEVERITY_WARNING,
          "has no memory left for new values: delete some keys, raise its memory-limit, or add a node"},
-    [FINDING_DISK_SLOW] =
-        {"disk-slow", SEVERITY_WARNING,
-         "has a slow disk: each fsync takes over 200 ms; check what else is using the disk, or replace it"},
+    [FINDING_DISK_SLOW] = {"disk-slow", SEVERITY_WARNING,
+                           "has a slow disk: each fsync takes over 200 ms, or several times as long as on the other "
+                           "members; check what else is using the disk, or replace it"},
     [FINDING_CLOCK_OFF] =
         {"clock-off", SEVERITY_WARNING,
          "has a clock that is over a minute off from the other nodes: check its time service (chronyd, ntpd). A node "
@@ -68,9 +68,10 @@ static const struct {
     [FINDING_LINK_SLOW] = {"link-slow", SEVERITY_WARNING,
                            "has a slow link to @: round trips take over $ ms; check the network and the load on both "
                            "machines, or raise deadline-ms if they are far apart"},
-    [FINDING_NODE_SLOW] = {"node-slow", SEVERITY_WARNING,
-                           "is running slowly: its threads keep stalling; check its CPU limit, swapping, other "
-                           "programs on its machine, and SLOWLOG GET"},
+    [FINDING_NODE_SLOW] =
+        {"node-slow", SEVERITY_WARNING,
+         "is running slowly: its threads keep stalling, or compute several times more slowly than those of the other "
+         "members; check its CPU limit, steal time, swapping, other programs on its machine, and SLOWLOG GET"},
     [FINDING_REQUESTS_FAILING] = {"requests-failing", SEVERITY_CRITICAL,
                                   "keeps failing requests: look for members that are unreachable, full, slow "
                                   "or catching up"},

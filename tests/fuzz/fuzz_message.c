@@ -25,6 +25,7 @@
 #include "wire/cluster_version_message.h"
 #include "wire/space_message.h"
 #include "wire/impaired_message.h"
+#include "wire/speed_message.h"
 #include "wire/lease_message.h"
 #include "wire/member_record.h"
 #include "wire/members_message.h"
@@ -453,7 +454,6 @@ static void check_request(uint8_t kind, struct view body) {
     struct message_read read;
     struct message_read_answer read_answer;
     struct message_result result;
-    struct message_probe probe;
     switch (kind) {
     case MESSAGE_HELLO:
         if (message_decode_hello(body, &hello)) {
@@ -500,6 +500,7 @@ static void check_request(uint8_t kind, struct view body) {
         (void)message_decode_space(body);
         break;
     case MESSAGE_IMPAIRED:
+        (void)message_decode_speed(body);
         (void)message_decode_impaired(body);
         break;
     case MESSAGE_MISSED:
@@ -512,7 +513,7 @@ static void check_request(uint8_t kind, struct view body) {
         check_group(body);
         break;
     default:
-        (void)message_decode_probe(body, &probe);
+        (void)message_decode_probe(body, &(struct message_probe){0});
     }
 }
 

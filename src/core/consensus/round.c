@@ -1,6 +1,7 @@
 #include "consensus/round.h"
 
 #include "links/lane.h"
+#include "links/speed.h"
 #include "shared/shard_state.h"
 
 struct voter *round_find(struct round *round, struct member_index member) {
@@ -108,6 +109,16 @@ static void send(struct shard *shard, struct voter *voter, const struct leader_b
     }
 }
 
+static bool stores(const struct round *round) {
+    return round->kind == BALLOT_ELECT || round->kind == BALLOT_ACCEPT;
+}
+
+/* A voter answers a storing round only after an fsync. The voter reports that time itself, so the estimate
+ * also follows a voter that no round asks. */
+static uint64_t expected_vote_ns(struct shard *shard, const struct round *round, struct member_index member) {
+    return peer_of(shard, member)->latency_p95_ns + (stores(round) ? speed_fsync_ms(shard, member) * NS_PER_MS : 0);
+}
+
 /* Of equally fast voters, this prefers one whose connection has output in this turn anyway. */
 static struct voter *fastest_idle(struct shard *shard, struct round *round, struct partition partition) {
     struct voter *best = NULL;
@@ -117,7 +128,7 @@ static struct voter *fastest_idle(struct shard *shard, struct round *round, stru
         if (voter->state != VOTER_IDLE) {
             continue;
         }
-        const uint64_t latency = peer_of(shard, voter->member)->latency_p95_ns / (NS_PER_MS / 2);
+        const uint64_t latency = expected_vote_ns(shard, round, voter->member) / (NS_PER_MS / 2);
         const uint64_t cost = peer_is_impaired(shard, voter->member)
                                   ? UINT32_MAX
                                   : 2 * latency + (lane_is_awake(shard, voter->member, partition) ? 0 : 1);
@@ -129,10 +140,16 @@ static struct voter *fastest_idle(struct shard *shard, struct round *round, stru
     return best;
 }
 
+/* The majority need not include the leader, whose own disk may be the slowest. */
+static bool outruns_leader(struct shard *shard, const struct round *round, const struct voter *voter) {
+    return stores(round) && 2 * expected_vote_ns(shard, round, voter->member) < speed_own_fsync_ms(shard) * NS_PER_MS;
+}
+
 void round_ask(struct shard *shard, struct round *round, const struct leader_ballot *ballot, bool asks_all) {
     struct voter *voter;
-    while ((asks_all || !has_majority(shard, round, ballot->partition, COUNT_ASKED)) &&
-           (voter = fastest_idle(shard, round, ballot->partition)) != NULL) {
+    while ((voter = fastest_idle(shard, round, ballot->partition)) != NULL &&
+           (asks_all || !has_majority(shard, round, ballot->partition, COUNT_ASKED) ||
+            outruns_leader(shard, round, voter))) {
         send(shard, voter, ballot);
     }
 }

@@ -240,7 +240,7 @@ static struct participant *most_urgent(struct shard *shard, struct request *requ
         if (replica->state != PARTICIPANT_IDLE || replica == quorum_self(quorum)) {
             continue;
         }
-        uint64_t latency = peer_of(shard, replica->member)->latency_p95_ns / (NS_PER_MS / 2);
+        uint64_t latency = read_latency_class(&shard->peers[replica->member.value]);
         uint64_t cost = 2 * latency + (lane_is_awake(shard, replica->member, request->partition) ? 0 : 1);
         if (cost < best_cost) {
             best = replica;

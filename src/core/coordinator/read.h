@@ -29,9 +29,10 @@ static inline void read_earn_hedge_credit(struct coordinator *coordinator) {
     coordinator->hedge_credit += coordinator->hedge_credit < HEDGE_CREDIT_MAX ? 1 : 0;
 }
 
-/* A read prefers the replicas of the lowest class. Those of one class count as equally fast. */
+/* A read prefers the replicas of the lowest class. Those of one class count as equally fast. An impaired replica
+ * comes last: its answers may be too late to be measured. */
 static inline uint64_t read_latency_class(const struct peer *peer) {
-    return peer->latency_p95_ns / (NS_PER_MS / 2);
+    return peer->impaired_until.ns != 0 ? UINT16_MAX : peer->latency_p95_ns / (NS_PER_MS / 2);
 }
 
 /* Begins the phase, or begins it again. When it is over, a read is answered and a write goes on to its batch. */

@@ -1,6 +1,7 @@
 #include "links/impairment.h"
 
 #include "base/mutant.h"
+#include "base/numbers.h"
 #include "links/lane.h"
 #include "links/progress.h"
 #include "shared/shard_state.h"
@@ -15,6 +16,7 @@ enum {
     FSYNCS_PER_DEADLINE = 5,      /* a transaction needs about that many in series */
     ROUND_TRIPS_PER_DEADLINE = 8, /* a write needs seven if it waits for the lock of a transaction */
     PACE_MS_MAX = 2000,           /* writes pile up before a hung disk, and must not excuse it for ever */
+    COMMON_WAIT_MS_MAX = 3000,    /* nor must the hung disks of other members */
 };
 
 /* ---- symptoms ---- */
@@ -23,24 +25,23 @@ static uint64_t slow_ms(const struct shard *shard, uint32_t steps) {
     return (shard->options.deadline_ms > DEADLINE_MS_MIN ? shard->options.deadline_ms : DEADLINE_MS_MIN) / steps;
 }
 
-/* Even an idle shard stores its clock's bound every few seconds. */
-static bool disk_stalls(const struct shard *shard) {
-    const struct progress *progress = shard->progress;
-    const uint64_t pace_ms = progress_pace_ms(progress->bytes);
-    const uint64_t patience_ms = slow_ms(shard, FSYNCS_PER_DEADLINE) + (pace_ms < PACE_MS_MAX ? pace_ms : PACE_MS_MAX);
-    return (progress->answers_owed > 0 && shard_now(shard).ns > instant_after_ms(progress->moved, patience_ms).ns) ||
-           (shard->bound_pending && shard_now(shard).ns > instant_after_ms(shard->bound_wanted_at, patience_ms).ns);
+static bool disk_stalls(struct shard *shard) {
+    const uint64_t stall_ms = shard->impairment->speed.disk_stall_ms;
+    const uint64_t patience_ms =
+        slow_ms(shard, FSYNCS_PER_DEADLINE) + min_u64(progress_pace_ms(shard->progress->bytes), PACE_MS_MAX);
+    return stall_ms > patience_ms &&
+           stall_ms > min_u64(SPEED_FACTOR * speed_peers_disk_wait_ms(shard), COMMON_WAIT_MS_MAX);
 }
 
 /* A slow round trip counts until the next one ends, which can take longer still. A peer that has sent other messages
  * since a ping was due is running, so the ping or its answer is in a queue. */
-static bool link_is_slow(const struct shard *shard, const struct peer *peer) {
+static bool link_is_slow(const struct shard *shard, const struct peer *peer, uint64_t excused_ms) {
     const struct lane *lane = peer->lanes[0][peer_shard_of(shard, peer->member, lanes_path(shard))];
     const struct link *link = lane != NULL ? lane->link : NULL;
     if (link == NULL || link->state != LINK_UP) {
         return false;
     }
-    const uint64_t limit_ms = slow_ms(shard, ROUND_TRIPS_PER_DEADLINE);
+    const uint64_t limit_ms = slow_ms(shard, ROUND_TRIPS_PER_DEADLINE) + excused_ms;
     const uint64_t counts_until_ns = instant_after_ms(peer->echoed, PROBE_MS).ns + 2 * peer->echo_ns;
     return (peer->echo_ns > limit_ms * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
            (link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, limit_ms).ns);
@@ -52,7 +53,7 @@ static bool links_are_slow(const struct shard *shard) {
     uint32_t fast = 0;
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (ring_is_local(shard->ring, peer->member)) {
-            const bool is_slow = link_is_slow(shard, peer);
+            const bool is_slow = link_is_slow(shard, peer, speed_backlog_ms(shard, peer->member));
             slow += is_slow ? 1 : 0;
             fast += !is_slow && peer_is_heard(shard, peer) ? 1 : 0;
         }
@@ -61,7 +62,7 @@ static bool links_are_slow(const struct shard *shard) {
 }
 
 /* Returns NULL if there is none. */
-static const char *find_symptom(const struct shard *shard) {
+static const char *find_symptom(struct shard *shard) {
     if (load_disk_is_full(&shard->load) || shard->load.memory_is_short) {
         return load_disk_is_full(&shard->load) ? "its disk is full" : "its memory is full";
     }
@@ -89,7 +90,7 @@ static void on_recovery(struct shard *shard, struct alarm *alarm) {
     struct instant next = {UINT64_MAX};
     for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (peer->impaired_until.ns != 0 && peer->impaired_until.ns <= shard_now(shard).ns &&
-            link_is_slow(shard, peer)) {
+            link_is_slow(shard, peer, 0)) {
             peer->impaired_until = instant_after_ms(shard_now(shard), HEARTBEAT_MS);
         }
         if (peer->impaired_until.ns > shard_now(shard).ns) {
@@ -118,22 +119,34 @@ static void mark_impaired(struct shard *shard, struct peer *peer, uint32_t lasts
     }
 }
 
+enum slowness impairment_slowness(const struct shard *shard) {
+    const bool has_fault = shard_now(shard).ns < shard->impairment->own_fault_until.ns;
+    return peer_is_impaired(shard, shard->self) && !has_fault ? shard->impairment->slowness : SLOWNESS_NONE;
+}
+
 void impairment_greet(struct shard *shard, struct link *link) {
     const uint64_t until_ns = peer_of(shard, shard->self)->impaired_until.ns;
     if (until_ns > shard_now(shard).ns && !link->lane->is_bulk &&
         ring_is_local(shard->ring, link->lane->peer->member) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_wake(shard, link);
-        message_encode_impaired(&link->output, (uint16_t)((until_ns - shard_now(shard).ns) / NS_PER_MS));
+        const uint16_t lasts_ms = (uint16_t)((until_ns - shard_now(shard).ns) / NS_PER_MS);
+        message_encode_impaired(&link->output, (struct message_impaired){lasts_ms, impairment_slowness(shard)});
     }
 }
 
 /* Several shards may have the symptom, but one announcement in a tick is enough. Returns false if there has been one.
  */
-static bool announce(struct shard *shard, const char *symptom) {
-    if (shard_now(shard).ns < instant_after_ms(shard->impairment->announced, HEARTBEAT_MS / 2).ns) {
+static bool announce(struct shard *shard, enum slowness slowness, const char *symptom) {
+    struct impairment *impairment = shard->impairment;
+    const bool is_worse = slowness == SLOWNESS_NONE && impairment->slowness != SLOWNESS_NONE;
+    if (!is_worse && !shard_has_elapsed(shard, impairment->announced, HEARTBEAT_MS / 2)) {
         return false;
     }
-    shard->impairment->announced = shard_now(shard);
+    impairment->announced = shard_now(shard);
+    impairment->slowness = slowness;
+    if (slowness == SLOWNESS_NONE) {
+        impairment->own_fault_until = instant_after_ms(shard_now(shard), ANNOUNCEMENT_LASTS_MS);
+    }
     mark_impaired(shard, peer_of(shard, shard->self), ANNOUNCEMENT_LASTS_MS, symptom);
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
         struct link *link = CONTAINER_OF(node, struct lane, all)->link;
@@ -146,10 +159,26 @@ static bool announce(struct shard *shard, const char *symptom) {
 }
 
 void impairment_receive(struct shard *shard, const struct source *source, struct view body) {
-    if (source->lane != NULL) {
-        mark_impaired(shard, source->lane->peer, message_decode_impaired(body), NULL);
-    } else {
-        (void)announce(shard, NULL);
+    const struct message_impaired message = message_decode_impaired(body);
+    if (source->lane == NULL) {
+        (void)announce(shard, message.slowness, NULL);
+        return;
+    }
+    if (message.slowness == SLOWNESS_NONE) {
+        shard->impairment->peer_fault_until = instant_after_ms(shard_now(shard), ANNOUNCEMENT_LASTS_MS);
+    }
+    mark_impaired(shard, source->lane->peer, message.lasts_ms, NULL);
+}
+
+static void announce_from_all_shards(struct shard *shard, enum slowness slowness, const char *symptom) {
+    if (!announce(shard, slowness, symptom)) {
+        return;
+    }
+    for (uint32_t index = 0; index < shard->options.shard_count; index++) {
+        if (index != shard->options.shard_index) {
+            message_encode_impaired(mail_output(shard, index),
+                                    (struct message_impaired){ANNOUNCEMENT_LASTS_MS, slowness});
+        }
     }
 }
 
@@ -165,22 +194,28 @@ static void observe(struct impairment *impairment, uint64_t second, const char *
 
 void impairment_tick(struct shard *shard) {
     struct impairment *impairment = shard->impairment;
-    if (ring_replica_count(shard->ring) < 3 || shard->options.is_never_impaired) {
+    const bool may_yield = ring_replica_count(shard->ring) >= 3 && !shard->options.is_never_impaired;
+    speed_tick(shard, may_yield && shard_now(shard).ns >= impairment->own_fault_until.ns);
+    if (!may_yield) {
         impairment->history = 0;
+        impairment->speed.probes_disk = false;
         return;
     }
     observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
     const bool is_lasting = load_disk_is_full(&shard->load) || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
-    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting && announce(shard, impairment->symptom)) {
-        for (uint32_t index = 0; index < shard->options.shard_count; index++) {
-            if (index != shard->options.shard_index) {
-                message_encode_impaired(mail_output(shard, index), ANNOUNCEMENT_LASTS_MS);
-            }
-        }
+    const enum slowness slowness = impairment->speed.slowness.verdict;
+    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting) {
+        announce_from_all_shards(shard, SLOWNESS_NONE, impairment->symptom);
+    } else if (slowness != SLOWNESS_NONE && shard_now(shard).ns >= impairment->peer_fault_until.ns) {
+        announce_from_all_shards(shard, slowness,
+                                 slowness == SLOWNESS_CPU
+                                     ? "it computes several times more slowly than the other members"
+                                     : "its fsyncs take several times as long as those of the other members");
     }
 }
 
 bool impairment_probes_disk(const struct shard *shard) {
-    return (shard->impairment->history & LAST_TWO_SECONDS) != 0 && !load_disk_is_full(&shard->load) &&
-           !shard->load.memory_is_short;
+    const bool is_in_doubt =
+        (shard->impairment->history & LAST_TWO_SECONDS) != 0 || shard->impairment->speed.probes_disk;
+    return is_in_doubt && !load_disk_is_full(&shard->load) && !shard->load.memory_is_short;
 }

@@ -4,14 +4,19 @@
  *
  *     healthy --symptoms in 3 of the last 10 seconds--> impaired --no symptom for 3 to 4 seconds--> healthy
  *
- * A full disk does not pass by itself, so it impairs the node at once.
+ * A full disk does not pass by itself, so it impairs the node at once. Load is no symptom: waiting for a busy shard
+ * counts against neither a link nor a disk, and a disk may stall for as long as those of the peers do.
+ *
+ * A node without such a *fault* is also impaired while it is much slower than its peers (links/speed.h). It can still
+ * serve, so it takes its keys back when another member has a fault.
  *
  * Only the node itself decides, and it repeats its announcement in every tick. All members therefore
  * change a key's coordinator at nearly the same moment. If half of a partition's replicas are impaired, as when all
- * disks are slow or full, none of them yields. */
+ * disks are full, none of them yields. */
 #ifndef GRAMME_CORE_LINKS_IMPAIRMENT_H
 #define GRAMME_CORE_LINKS_IMPAIRMENT_H
 
+#include "links/speed.h"
 #include "shared/alarm.h"
 #include "shared/origin.h"
 
@@ -23,7 +28,10 @@ struct impairment {
     uint32_t history;    /* a bit for each recent second in which this shard had a symptom; the latest is lowest */
     const char *symptom; /* the latest */
     struct instant announced;
-    struct alarm recovery; /* of the next member */
+    struct alarm recovery;                            /* of the next member */
+    struct instant own_fault_until, peer_fault_until; /* as announced */
+    enum slowness slowness;                           /* that a shard of this node has announced last */
+    struct speed speed;
 };
 
 void impairment_tick(struct shard *shard);
@@ -32,7 +40,9 @@ void impairment_receive(struct shard *shard, const struct source *source, struct
 void impairment_greet(struct shard *shard, struct link *link);
 /* Call it when the peer has restarted. Its new process takes its keys back at once, so this node must agree. */
 void impairment_forget(struct shard *shard, struct peer *peer);
-/* Whether the shard should keep writing to its disk, to find out if the disk is still slow. */
+/* NONE unless this node is impaired only because it is slower than its peers. */
+enum slowness impairment_slowness(const struct shard *shard);
+/* Whether the shard should keep writing to its disk, to find out if the disk is slow. */
 bool impairment_probes_disk(const struct shard *shard);
 
 #endif

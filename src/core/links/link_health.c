@@ -2,6 +2,7 @@
 
 #include "wire/text.h"
 #include "links/detection.h"
+#include "links/impairment.h"
 #include "shared/shard_state.h"
 
 enum { DOWN_CHECKS_MIN = 2, SLOW_MS_MIN = 100, DEADLINE_DIVISOR = 10 };
@@ -21,8 +22,8 @@ static void observe(const struct shard *shard, struct peer *peer, uint64_t slow_
 
 /* A very slow link yields few measurements, so its symptom takes long to rise. */
 static bool explains_impairment(const struct shard *shard, const struct peer *peer, uint64_t slow_ms) {
-    return peer_is_impaired(shard, shard->self) && ring_is_local(shard->ring, peer->member) &&
-           peer->echo_ns >= slow_ms * NS_PER_MS;
+    return peer_is_impaired(shard, shard->self) && impairment_slowness(shard) == SLOWNESS_NONE &&
+           ring_is_local(shard->ring, peer->member) && peer->echo_ns >= slow_ms * NS_PER_MS;
 }
 
 void link_health_check(struct shard *shard, struct health_report *report) {
@@ -36,13 +37,14 @@ void link_health_check(struct shard *shard, struct health_report *report) {
         if (index == shard->self.value || !ring_is_awaited(shard->ring, peer->member)) {
             continue;
         }
+        const uint64_t limit_ms = slow_ms + speed_backlog_ms(shard, peer->member);
         /* No request waits for another region, and a link that cannot keep up shows as lag. */
-        observe(shard, peer, ring_is_local(shard->ring, peer->member) ? slow_ms : UINT32_MAX);
+        observe(shard, peer, ring_is_local(shard->ring, peer->member) ? limit_ms : UINT32_MAX);
         if (peer->health.down_checks >= DOWN_CHECKS_MIN) {
             bool is_dead = detection_verdict(shard, peer->member).verdict == VERDICT_DEAD;
             health_report_add(is_dead ? &dead : report,
                               (struct health_entry){.kind = FINDING_LINK_DOWN, .peer = peer->id});
-        } else if (peer->health.slow.is_raised || explains_impairment(shard, peer, slow_ms)) {
+        } else if (peer->health.slow.is_raised || explains_impairment(shard, peer, limit_ms)) {
             health_report_add(report, (struct health_entry){FINDING_LINK_SLOW, peer->id, buffer_view(&limit)});
         }
     }

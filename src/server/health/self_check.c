@@ -4,6 +4,7 @@
 #include "admin/stop_check.h"
 #include "base/heap.h"
 #include "base/numbers.h"
+#include "links/impairment.h"
 #include "links/link_health.h"
 #include "members/advance.h"
 #include "members/member_records.h"
@@ -136,6 +137,7 @@ static struct trend_sample take_sample(struct self_check *check, const struct lo
             sample.vitals[i] += atomic_load(&shard->vitals[i]);
         }
     }
+    sample.has_slow_cpu = impairment_slowness(loop->shard) == SLOWNESS_CPU;
     sample.is_catching_up =
         node_figures(check->node).health.readiness != READINESS_READY || sample.vitals[VITAL_CATCHING_UP] > 0;
     return sample;

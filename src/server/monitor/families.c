@@ -117,7 +117,7 @@ static const struct {
     {"gramme_health_requests", "", ""},
     {"gramme_clock_off", NULL, "1 if this node's clock differs from most others by more than a minute"},
     {"gramme_clock_correction_ms", NULL, "How far this node corrects its clock to agree with most members"},
-    {"gramme_impaired", NULL, "1 if this node has a full, failed or slow disk, full memory or slow links"},
+    {"gramme_impaired", NULL, "1 if this node has a full, failed or slow disk, full memory, a slow CPU or slow links"},
     {"gramme_requests_failed", NULL, "Requests of this node's clients that failed for lack of replicas, space or time"},
     {"gramme_started_clean", NULL, "1 if the node shut down cleanly before this start"},
     {"gramme_tls_days_left", "", ""},
