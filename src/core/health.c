@@ -120,6 +120,7 @@ void shard_vitals(struct shard *shard, uint64_t ret_vitals[VITAL_COUNT]) {
                                        [VITAL_FAILED] = VIEW("gramme_requests_failed"),
                                        [VITAL_IN_DOUBT] = VIEW("gramme_error_indoubt"),
                                        [VITAL_REJECTED] = VIEW("gramme_requests_turned_away"),
+                                       [VITAL_OVERLOADED_SHARDS] = VIEW("gramme_overloaded_shards"),
                                        [VITAL_TIMED_REQUESTS] = VIEW("gramme_requests_timed"),
                                        [VITAL_SLOW_REQUESTS] = VIEW("gramme_requests_slow"),
                                        [VITAL_KEYSPACE_FULL] = VIEW("gramme_cache_full"),

@@ -2,6 +2,17 @@
 
 enum { HOUR_MS = 3600 * 1000, CATCHING_UP_MS = 60 * 1000, IN_DOUBT_MS = 600 * 1000, PURGE_MS = 12 * HOUR_MS };
 
+/* Each change of the report is gossiped, so equally heavy clients must not take turns every second. */
+static void report_overload(struct trends *trends, const struct trend_sample *sample, struct health_report *report) {
+    enum { NAME_KEPT_MS = 5000 };
+    if (sample->at_ms >= trends->named_until_ms) {
+        trends->named_client = sample->heaviest_client;
+        trends->named_until_ms = sample->at_ms + NAME_KEPT_MS;
+    }
+    health_report_add(
+        report, (struct health_entry){.kind = FINDING_OVERLOADED, .detail = view_of_string(trends->named_client.text)});
+}
+
 static void check_requests(struct trends *trends, const struct trend_sample *sample, struct health_report *report) {
     uint64_t added[VITAL_COUNT];
     for (size_t i = 0; i < VITAL_COUNT; i++) {
@@ -9,13 +20,18 @@ static void check_requests(struct trends *trends, const struct trend_sample *sam
     }
     bool is_failing = added[VITAL_FAILED] > 0;
     bool is_slow = added[VITAL_SLOW_REQUESTS] * 100 > added[VITAL_TIMED_REQUESTS];
+    /* Pipelines are never rejected, so only their waiting shows an overload. */
+    bool is_behind = added[VITAL_REJECTED] > 0 || sample->vitals[VITAL_OVERLOADED_SHARDS] > 0;
     if (added[VITAL_IN_DOUBT] > 0) {
         trends->in_doubt_until_ms = sample->at_ms + IN_DOUBT_MS;
     }
-    const bool is_overloaded = symptom_observe(&trends->overloaded, SYMPTOM_SHORT, added[VITAL_REJECTED] > 0);
+    const bool is_rejecting = symptom_observe(&trends->rejecting, SYMPTOM_SHORT, added[VITAL_REJECTED] > 0);
+    const bool is_overloaded = symptom_observe(&trends->overloaded, SYMPTOM_SHORT, is_behind);
     health_report_add_if(report, FINDING_REQUESTS_FAILING,
-                         symptom_observe(&trends->failing, SYMPTOM_SHORT, is_failing) && !is_overloaded);
-    health_report_add_if(report, FINDING_OVERLOADED, is_overloaded);
+                         symptom_observe(&trends->failing, SYMPTOM_SHORT, is_failing) && !is_rejecting);
+    if (is_overloaded) {
+        report_overload(trends, sample, report);
+    }
     health_report_add_if(report, FINDING_REQUESTS_SLOW, symptom_observe(&trends->slow, SYMPTOM_LONG, is_slow));
     health_report_add_if(report, FINDING_KEYSPACE_FULL, sample->vitals[VITAL_KEYSPACE_FULL] > 0);
     health_report_add_if(report, FINDING_WRITES_IN_DOUBT, sample->at_ms < trends->in_doubt_until_ms);

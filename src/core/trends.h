@@ -6,6 +6,10 @@
 #include "links/symptom.h"
 #include "wire/health_report.h"
 
+struct client_name {
+    char text[HEALTH_DETAIL_BYTES_MAX + 1]; /* may be empty */
+};
+
 struct trend_sample {
     uint64_t at_ms;               /* monotonic */
     uint64_t vitals[VITAL_COUNT]; /* added up over the shards */
@@ -13,15 +17,18 @@ struct trend_sample {
     bool has_slow_cpu;            /* compared with its peers (links/speed.h) */
     bool is_stalling;             /* a thread has missed many of its ticks since the previous sample */
     bool is_catching_up;
+    struct client_name heaviest_client;
 };
 
 /* Starts as all zeros. */
 struct trends {
     struct trend_sample previous;
-    struct symptom stalling, failing, overloaded, slow;
+    struct symptom stalling, failing, rejecting, overloaded, slow;
     /* For how long each state has lasted. */
     uint64_t catching_up_ms, holding_hints_ms, change_idle_ms, purge_idle_ms;
     uint64_t in_doubt_until_ms;
+    struct client_name named_client;
+    uint64_t named_until_ms;
 };
 
 /* Call about once a second. */

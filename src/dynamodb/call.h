@@ -7,6 +7,7 @@
 
 #include "dynamodb/request/item_json.h"
 #include "dynamodb/service.h"
+#include "dynamodb/used_keys.h"
 #include "tables/tables.h"
 
 enum api_error {
@@ -63,6 +64,8 @@ struct call_attempt {
     size_t violation_count;
     struct used_table *tables;
     size_t table_count;
+    struct used_key *keys;
+    size_t key_count;
     struct throughput_limit *limits; /* throttling.h */
     enum capacity_report report;
     bool has_used_cache;

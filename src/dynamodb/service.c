@@ -188,6 +188,8 @@ static void report_call(struct api_call *call) {
     }
     const struct call_report report = {.request = &call->request,
                                        .operation = call->operation != NULL ? call->operation->name : "(unknown)",
+                                       .keys = call->attempt.keys,
+                                       .key_count = call->attempt.key_count,
                                        .tables = call->named_tables,
                                        .table_count = call->named_table_count,
                                        .end = end_of(&call->attempt),

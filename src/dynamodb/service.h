@@ -14,6 +14,7 @@ struct api_call;
 struct rate_limiter;
 struct service;
 struct shard;
+struct used_key;
 
 enum { REQUEST_BYTES_MAX = 24 * 1024 * 1024 }; /* a batch of 16 MiB, if all of it is binary and so in base64 */
 
@@ -62,6 +63,8 @@ struct call_report {
     const char *operation; /* a constant */
     const struct named_table *tables;
     size_t table_count;
+    const struct used_key *keys;
+    size_t key_count;
     enum call_end end;
     uint64_t took_us;
     uint64_t work_ns; /* its cost in all shards */

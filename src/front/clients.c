@@ -3,6 +3,18 @@
 #include "front/tracking/cache_clients.h"
 #include "front/users.h"
 
+enum { FLAGS_MAX = 7 };
+
+uint64_t clients_next_id(struct front *front) {
+    return ++front->next_session;
+}
+
+void client_count_output(struct session *session, size_t bytes) {
+    session->sent_bytes += bytes;
+}
+
+/* ---- descriptions ---- */
+
 static void append_text_field(struct buffer *text, struct view name, struct view value) {
     buffer_append_byte(text, ' ');
     buffer_append_view(text, name);
@@ -19,11 +31,11 @@ static uint64_t seconds_since(struct instant then, struct instant now) {
     return now.ns > then.ns ? (now.ns - then.ns) / NS_PER_S : 0;
 }
 
-static void append_flags(struct buffer *text, const struct session *session) {
+static struct view flags_of(const struct session *session, uint8_t letters[FLAGS_MAX]) {
     const struct {
         bool is_set;
         struct view letter;
-    } flags[] = {
+    } flags[FLAGS_MAX] = {
         {session_monitors(session), VIEW("O")},
         {listening_count(&session->listening) > 0, VIEW("P")},
         {session->batch != NULL, VIEW("x")},
@@ -32,61 +44,114 @@ static void append_flags(struct buffer *text, const struct session *session) {
         {session_redirect_is_broken(session), VIEW("R")},
         {session_tracking_mode(session) == TRACK_BCAST, VIEW("B")},
     };
-    bool has_any = false;
-    append_text_field(text, VIEW("flags"), (struct view){0});
-    for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
-        buffer_append_view(text, flags[i].is_set ? flags[i].letter : VIEW(""));
-        has_any = has_any || flags[i].is_set;
+    size_t count = 0;
+    for (size_t i = 0; i < FLAGS_MAX; i++) {
+        if (flags[i].is_set) {
+            letters[count++] = flags[i].letter.data[0];
+        }
     }
-    buffer_append_view(text, has_any ? VIEW("") : VIEW("N"));
+    return view_of(letters, count);
+}
+
+/* Memory for the views of a description. */
+struct client_texts {
+    char command[COMMAND_NAME_BYTES];
+    uint8_t flags[FLAGS_MAX];
+};
+
+static struct client_info describe(const struct session *session, struct client_texts *texts) {
+    const struct command *command = session->last_command;
+    const bool is_tracking = session_tracking_mode(session) != TRACK_OFF;
+    return (struct client_info){
+        .id = session->id,
+        .api = VIEW("redis"),
+        .address = blob_view(&session->address),
+        .local_address = blob_view(&session->local_address),
+        .descriptor = session->descriptor,
+        .name = blob_view(&session->name),
+        .library_name = blob_view(&session->library_name),
+        .library_version = blob_view(&session->library_version),
+        .user = session->user != NULL ? session_user_name(session) : VIEW(""),
+        .command = view_of(texts->command, command != NULL ? command_full_name(command, texts->command) : 0),
+        .flags = flags_of(session, texts->flags),
+        .opened = session->opened,
+        .last_input = session->last_input,
+        .database = session->database,
+        .protocol = (uint8_t)session->protocol,
+        .channels = session->listening.counts[CHANNEL_PLAIN],
+        .patterns = session->listening.counts[CHANNEL_PATTERN],
+        .shard_channels = session->listening.counts[CHANNEL_SHARDED],
+        .is_subscriber = listening_count(&session->listening) > 0,
+        .is_in_multi = session->batch != NULL,
+        .is_tracking = is_tracking,
+        .queued_commands = session->batch != NULL ? session->batch->count : 0,
+        .commands_in_flight = session->in_flight,
+        .redirect = is_tracking ? session->cache->redirect : 0,
+        .input_bytes = buffer_size(&session->input),
+        .free_input_bytes = session->input.capacity - session->input.end,
+        .argument_bytes = session->parser.places.capacity + session->parser.unquoted.capacity,
+        .queued_bytes = session->batch != NULL ? session->batch->commands.capacity : 0,
+        .output_bytes = buffer_size(&session->output),
+        .output_capacity = session->output.capacity,
+        .held_output_bytes = session->held_bytes,
+        .memory_bytes = sizeof(*session) + session->input.capacity + session->output.capacity + session->held_bytes,
+        .totals = {session->received_bytes, session->sent_bytes, session->commands, session->flow.used_ns},
+    };
+}
+
+static void append_optional_field(struct buffer *text, struct view name, bool is_present, uint64_t value) {
+    if (is_present) {
+        append_number_field(text, name, value);
+    } else {
+        append_text_field(text, name, VIEW("-1"));
+    }
+}
+
+/* Every line has all fields, because client libraries fail on a line that lacks one. */
+static void append_line(struct buffer *text, const struct client_info *client, struct instant now) {
+    buffer_append_view(text, VIEW("id="));
+    text_append_number(text, client->id);
+    append_text_field(text, VIEW("addr"), client->address);
+    append_text_field(text, VIEW("laddr"), client->local_address);
+    append_number_field(text, VIEW("fd"), client->descriptor < 0 ? 0 : (uint64_t)client->descriptor);
+    append_text_field(text, VIEW("name"), client->name);
+    append_number_field(text, VIEW("age"), seconds_since(client->opened, now));
+    append_number_field(text, VIEW("idle"), seconds_since(client->last_input, now));
+    append_text_field(text, VIEW("flags"), client->flags.size > 0 ? client->flags : VIEW("N"));
+    append_number_field(text, VIEW("db"), client->database);
+    append_number_field(text, VIEW("sub"), client->channels);
+    append_number_field(text, VIEW("psub"), client->patterns);
+    append_number_field(text, VIEW("ssub"), client->shard_channels);
+    append_optional_field(text, VIEW("multi"), client->is_in_multi, client->queued_commands);
+    append_number_field(text, VIEW("qbuf"), client->input_bytes);
+    append_number_field(text, VIEW("qbuf-free"), client->free_input_bytes);
+    append_number_field(text, VIEW("argv-mem"), client->argument_bytes);
+    append_number_field(text, VIEW("multi-mem"), client->queued_bytes);
+    append_number_field(text, VIEW("rbs"), client->output_capacity);
+    append_number_field(text, VIEW("rbp"), client->output_capacity);
+    append_number_field(text, VIEW("obl"), client->output_bytes);
+    append_number_field(text, VIEW("oll"), client->commands_in_flight);
+    append_number_field(text, VIEW("omem"), client->output_capacity + client->held_output_bytes);
+    append_number_field(text, VIEW("tot-mem"), client->memory_bytes);
+    append_text_field(text, VIEW("events"), VIEW("r"));
+    append_text_field(text, VIEW("cmd"), client->command.size > 0 ? client->command : VIEW("NULL"));
+    append_text_field(text, VIEW("user"), client->user.size > 0 ? client->user : VIEW("default"));
+    append_optional_field(text, VIEW("redir"), client->is_tracking, client->redirect);
+    append_number_field(text, VIEW("resp"), client->protocol);
+    append_text_field(text, VIEW("lib-name"), client->library_name);
+    append_text_field(text, VIEW("lib-ver"), client->library_version);
+    append_number_field(text, VIEW("tot-net-in"), client->totals.input_bytes);
+    append_number_field(text, VIEW("tot-net-out"), client->totals.output_bytes);
+    append_number_field(text, VIEW("tot-cmds"), client->totals.commands);
+    append_number_field(text, VIEW("tot-work-us"), client->totals.work_ns / NS_PER_US);
+    append_text_field(text, VIEW("api"), client->api);
+    buffer_append_byte(text, '\n');
 }
 
 void client_append(struct buffer *text, const struct session *session, struct instant now) {
-    char command[COMMAND_NAME_BYTES];
-    size_t command_size = session->last_command == NULL ? 0 : command_full_name(session->last_command, command);
-    uint64_t output = buffer_size(&session->output);
-    buffer_append_view(text, VIEW("id="));
-    text_append_number(text, session->id);
-    append_text_field(text, VIEW("addr"), blob_view(&session->address));
-    append_text_field(text, VIEW("laddr"), blob_view(&session->local_address));
-    append_number_field(text, VIEW("fd"), session->descriptor < 0 ? 0 : (uint64_t)session->descriptor);
-    append_text_field(text, VIEW("name"), blob_view(&session->name));
-    append_number_field(text, VIEW("age"), seconds_since(session->opened, now));
-    append_number_field(text, VIEW("idle"), seconds_since(session->last_input, now));
-    const uint32_t *listens = session->listening.counts;
-    append_flags(text, session);
-    append_number_field(text, VIEW("db"), session->database);
-    append_number_field(text, VIEW("sub"), listens[CHANNEL_PLAIN]);
-    append_number_field(text, VIEW("psub"), listens[CHANNEL_PATTERN]);
-    append_number_field(text, VIEW("ssub"), listens[CHANNEL_SHARDED]);
-    if (session->batch != NULL) {
-        append_number_field(text, VIEW("multi"), session->batch->count);
-    } else {
-        append_text_field(text, VIEW("multi"), VIEW("-1"));
-    }
-    append_number_field(text, VIEW("qbuf"), buffer_size(&session->input));
-    append_number_field(text, VIEW("qbuf-free"), session->input.capacity - session->input.end);
-    append_number_field(text, VIEW("argv-mem"), session->parser.places.capacity + session->parser.unquoted.capacity);
-    append_number_field(text, VIEW("multi-mem"), session->batch == NULL ? 0 : session->batch->commands.capacity);
-    append_number_field(text, VIEW("rbs"), session->output.capacity);
-    append_number_field(text, VIEW("rbp"), session->output.capacity);
-    append_number_field(text, VIEW("obl"), output);
-    append_number_field(text, VIEW("oll"), session->in_flight);
-    append_number_field(text, VIEW("omem"), session->output.capacity + session->held_bytes);
-    append_number_field(text, VIEW("tot-mem"),
-                        sizeof(*session) + session->input.capacity + session->output.capacity + session->held_bytes);
-    append_text_field(text, VIEW("events"), VIEW("r"));
-    append_text_field(text, VIEW("cmd"), command_size > 0 ? view_of(command, command_size) : VIEW("NULL"));
-    append_text_field(text, VIEW("user"), session_user_name(session));
-    if (session_tracking_mode(session) != TRACK_OFF) {
-        append_number_field(text, VIEW("redir"), session->cache->redirect);
-    } else {
-        append_text_field(text, VIEW("redir"), VIEW("-1"));
-    }
-    append_number_field(text, VIEW("resp"), (uint64_t)session->protocol);
-    append_text_field(text, VIEW("lib-name"), blob_view(&session->library_name));
-    append_text_field(text, VIEW("lib-ver"), blob_view(&session->library_version));
-    buffer_append_byte(text, '\n');
+    struct client_texts texts;
+    const struct client_info client = describe(session, &texts);
+    append_line(text, &client, now);
 }
 
 /* ---- filters ---- */
@@ -133,47 +198,71 @@ static struct client_filter filter_read(struct reader *question) {
     return filter;
 }
 
-static bool is_listed(const struct session *session, struct view ids) {
+static bool is_listed(const struct client_info *client, struct view ids) {
     struct reader list = reader_of(ids);
     bool is_there = ids.size == 0;
     while (!is_there && reader_left(&list) > 0 && !list.failed) {
         uint64_t id;
-        is_there = view_to_uint64(read_sized(&list), &id) && id == session->id;
+        is_there = view_to_uint64(read_sized(&list), &id) && id == client->id;
     }
     return is_there;
 }
 
-static bool is_meant(const struct session *session, const struct client_filter *filter) {
-    bool is_listener = listening_count(&session->listening) > 0;
-    return !filter->wants_none && (!filter->wants_listeners || is_listener) &&
-           (!filter->wants_normal || !is_listener) && (!filter->skips_asker || session->id != filter->asker) &&
-           (!filter->has_address || view_equal(filter->address, blob_view(&session->address))) &&
-           (!filter->has_local_address || view_equal(filter->local_address, blob_view(&session->local_address))) &&
-           (filter->user.size == 0 ||
-            (session->user != NULL && view_equal(filter->user, session_user_name(session)))) &&
-           is_listed(session, filter->ids);
+static bool is_meant(const struct client_info *client, const struct client_filter *filter) {
+    return !filter->wants_none && (!filter->wants_listeners || client->is_subscriber) &&
+           (!filter->wants_normal || !client->is_subscriber) && (!filter->skips_asker || client->id != filter->asker) &&
+           (!filter->has_address || view_equal(filter->address, client->address)) &&
+           (!filter->has_local_address || view_equal(filter->local_address, client->local_address)) &&
+           (filter->user.size == 0 || view_equal(filter->user, client->user)) && is_listed(client, filter->ids);
+}
+
+/* ---- listing and closing ---- */
+
+struct search {
+    struct client_filter filter;
+    struct instant now;
+    struct buffer *lines;
+    uint64_t killed;
+};
+
+static void visit_clients(struct front *front, client_visitor *visitor, struct search *search) {
+    LIST_FOR_EACH (struct session, session, link, &front->sessions) {
+        struct client_texts texts;
+        const struct client_info client = describe(session, &texts);
+        if (visitor(search, &client)) {
+            session_kill(front, session, session->id == search->filter.asker);
+        }
+    }
+    if (front->other_clients.visit != NULL) {
+        front->other_clients.visit(front->other_clients.self, visitor, search);
+    }
+}
+
+static bool list_client(void *context, const struct client_info *client) {
+    const struct search *search = context;
+    if (is_meant(client, &search->filter)) {
+        append_line(search->lines, client, search->now);
+    }
+    return false;
 }
 
 void clients_list(struct front *front, struct reader *question, struct buffer *text) {
-    struct client_filter filter = filter_read(question);
-    struct list *sessions = &front->sessions;
-    LIST_FOR_EACH (const struct session, session, link, sessions) {
-        if (is_meant(session, &filter)) {
-            client_append(text, session, front->now);
-        }
-    }
+    struct search search = {.filter = filter_read(question), .now = front->now, .lines = text};
+    visit_clients(front, list_client, &search);
+}
+
+static bool kill_client(void *context, const struct client_info *client) {
+    struct search *search = context;
+    const bool kills =
+        is_meant(client, &search->filter) && seconds_since(client->opened, search->now) >= search->filter.age_min_s;
+    search->killed += kills ? 1 : 0;
+    return kills;
 }
 
 uint64_t clients_kill(struct front *front, struct reader *question) {
-    struct client_filter filter = filter_read(question);
-    struct list *sessions = &front->sessions;
-    uint64_t count = 0;
-    LIST_FOR_EACH (struct session, session, link, sessions) {
-        if (!question->failed && is_meant(session, &filter) &&
-            seconds_since(session->opened, front->now) >= filter.age_min_s) {
-            session_kill(front, session, session->id == filter.asker);
-            count++;
-        }
+    struct search search = {.filter = filter_read(question), .now = front->now};
+    if (!question->failed) {
+        visit_clients(front, kill_client, &search);
     }
-    return count;
+    return search.killed;
 }

@@ -1,4 +1,4 @@
-/* The sessions of a thread as CLIENT LIST and CLIENT KILL see them. */
+/* The connections of a shard, of both APIs, as CLIENT LIST and CLIENT KILL see them. */
 #ifndef GRAMME_FRONT_CLIENTS_H
 #define GRAMME_FRONT_CLIENTS_H
 
@@ -22,6 +22,9 @@ struct client_filter {
     uint64_t asker;     /* its session's id; it is closed behind its reply */
 };
 
+/* Connections of both APIs take their ids from here. */
+uint64_t clients_next_id(struct front *front);
+void client_count_output(struct session *session, size_t bytes);
 void client_append(struct buffer *text, const struct session *session, struct instant now);
 
 void client_filter_write(struct buffer *question, const struct client_filter *filter);

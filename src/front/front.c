@@ -43,6 +43,7 @@ struct front *front_new(struct front_options options, struct front_port port) {
     subscriptions_init(&front->subscriptions);
     front_users_init(front);
     latency_init(front);
+    usage_init(&front->usage, options.client_id_base);
     return front;
 }
 
@@ -60,6 +61,7 @@ void front_free(struct front *front) {
     front_users_release(front);
     function_index_release(&front->functions);
     latency_release(front);
+    usage_release(&front->usage);
     pool_release(&front->session_pool);
     pool_release(&front->pending_pool);
     pool_release(&front->batch_pool);

@@ -5,11 +5,15 @@
 #define DURABILITY ": Gramme persists writes according to the durability setting; use 'gramme backup' for a snapshot"
 #define MEMBERSHIP ": Gramme assigns slots and tracks members itself; use 'gramme cluster' to see and change them"
 #define DIAGNOSIS  ": use INFO, SLOWLOG GET or 'gramme cluster check' to examine a node"
+#define ALWAYS_ON  ": Gramme tracks hot keys all the time; use HOTKEYS GET"
 #define NO_MODULES ": Gramme does not have modules"
 
 static const struct refusal table[] = {
     {"pfdebug", ": this command tests Redis internals"},
     {"pfselftest", ": this command tests Redis internals"},
+
+    {"hotkeys|start", ALWAYS_ON},
+    {"hotkeys|stop", ALWAYS_ON},
 
     {"swapdb", ": databases span all nodes and cannot be swapped atomically; have clients SELECT the other database"},
     {"migrate", ": Gramme moves keys between its nodes automatically; use DUMP and RESTORE to copy a key elsewhere"},

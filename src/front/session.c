@@ -9,10 +9,12 @@
  * session that may go on after one is woken, and its driver calls front_resume(). */
 #include "front/session.h"
 
+#include "front/clients.h"
 #include "front/commands/commands.h"
 #include "front/runs.h"
 #include "front/tracking/cache_clients.h"
 #include "front/tracking/invalidations.h"
+#include "front/usage/sessions.h"
 #include "front/users.h"
 #include "front/watched.h"
 
@@ -181,6 +183,9 @@ static enum input_step input_run_next(struct front *front, struct session *sessi
     if (status == RESP_COMMAND && !begin_command(front, session, &command, *input, consumed, turn)) {
         return INPUT_WAITS;
     }
+    if (status == RESP_COMMAND) {
+        usage_count_command(front, session, &command);
+    }
     if (status == RESP_REFUSED) {
         call_refuse_unread(front, session, resp_refusal(&session->parser), turn);
     }
@@ -278,7 +283,7 @@ struct session *front_open(struct front *front, void *handle, const struct clien
     front->now = now;
     session->front = front;
     session->handle = handle;
-    session->id = ++front->next_session;
+    session->id = clients_next_id(front);
     session->protocol = 2;
     session->opened = now;
     session->last_input = now;

@@ -25,8 +25,10 @@
 #include "front/sentinel.h"
 #include "front/subscriptions.h"
 #include "front/texts.h"
+#include "front/usage/usage.h"
 #include "front/user_rate.h"
 #include "script/function_table.h"
+#include "wire/client_info.h"
 #include "wire/resp.h"
 #include "wire/wait_message.h"
 
@@ -249,6 +251,9 @@ struct session {
     size_t held_bytes;  /* of replies that wait for those before them */
     struct buffer told; /* messages that wait for the commands before them (subscriptions.h) */
     uint64_t received_bytes;
+    uint64_t sent_bytes;
+    uint64_t commands;
+    uint64_t charged_commands, charged_ns; /* usage/sessions.h */
     struct wall_time last_input_wall;
     uint64_t filled_keys; /* the key_bit() of each collection that its current pipeline may have added to */
     struct backlog backlog;
@@ -366,9 +371,11 @@ struct front {
     struct buffer ids;            /* of clients, on their way into a question */
     struct instant now;           /* of this step */
     struct latency latency;
-    struct instant paused_until; /* CLIENT PAUSE: until then commands wait, ... */
-    bool pauses_writes_alone;    /* ... or only those that write */
-    bool holds_sessions;         /* some wait for that */
+    struct usage usage;
+    struct client_source other_clients; /* of the shard's other front end; optional */
+    struct instant paused_until;        /* CLIENT PAUSE: until then commands wait, ... */
+    bool pauses_writes_alone;           /* ... or only those that write */
+    bool holds_sessions;                /* some wait for that */
     struct backlogs backlogs;
     struct reservations reservations;
     struct buffer users; /* the table of users (users/table.h), ... */

@@ -9,6 +9,7 @@
 #include "front/lookup.h"
 #include "front/monitors.h"
 #include "front/sentinel_clients.h"
+#include "front/usage/sessions.h"
 #include "wire/listing_message.h"
 
 /* ---- asking ---- */
@@ -211,6 +212,12 @@ bool front_asked(struct front *front, struct view bytes, struct instant now, str
         break;
     case THREAD_FIGURES:
         figures_tell(front, answer);
+        break;
+    case THREAD_USAGE:
+        front_report_usage(front, now, answer);
+        break;
+    case THREAD_HOT_KEYS_RESET:
+        top_counts_release(&front->usage.top[USAGE_KEYS]);
         break;
     case THREAD_MONITOR:
         monitors_are_at(front, read_u8(&question));

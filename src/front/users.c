@@ -3,6 +3,7 @@
 #include "front/denials.h"
 #include "front/commands/functions.h"
 #include "front/scheduling.h"
+#include "front/usage/sessions.h"
 
 enum { RIGHTS_PER_SLAB = 16 };
 
@@ -95,6 +96,7 @@ void strangers_look(struct front *front) {
 /* ---- who a session is ---- */
 
 void session_leave_user(struct front *front, struct session *session) {
+    usage_charge_session(front, session);
     list_remove_if_linked(&session->rate.waiting);
     session->rate.is_limited = false;
     if (session->user != NULL) {

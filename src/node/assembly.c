@@ -3,6 +3,8 @@
 #include "core/snapshot.h"
 #include "dynamodb/transport/session.h"
 #include "front/figures.h"
+#include "front/usage/sessions.h"
+#include "node/call_usage.h"
 #include "members/rate_limits.h"
 
 static void list_dynamodb_metrics(const void *self, const struct figure_list *list) {
@@ -17,6 +19,7 @@ static void observe_call(void *self, const struct call_report *report) {
     const struct moment moment = core_moment(assembly->core);
     if (request->source != SOURCE_STATUS_PAGE) {
         table_metrics_count(&assembly->table_metrics, report, moment.now);
+        usage_count_call(&assembly->redis.front->usage, report);
     }
     if (request->source != SOURCE_HTTP) {
         return; /* GRAMME.DYNAMODB enters the slow log like any other Redis command */
@@ -54,6 +57,7 @@ static void start_dynamodb(struct assembly *assembly, const struct dynamodb_opti
     table_metrics_init(&assembly->table_metrics);
     service_observe(assembly->dynamodb, observe_call, assembly);
     transport_init(&assembly->transport, &transport);
+    assembly->redis.front->other_clients = (struct client_source){&assembly->transport, http_sessions_visit};
     if (options->serves) {
         core_add_listener(assembly->core, &(struct core_listener){.self = &assembly->transport, .on_table = on_table});
     }
@@ -140,12 +144,20 @@ void assembly_http_close(struct assembly *assembly, struct http_session *session
     http_session_close(session);
 }
 
+void assembly_write_usage(struct assembly *assembly, struct buffer *reports) {
+    struct buffer report = {0};
+    front_report_usage(assembly->redis.front, core_moment(assembly->core).now, &report);
+    write_sized(reports, buffer_view(&report));
+    buffer_release(&report);
+}
+
 void assembly_write_snapshot(struct assembly *assembly, struct buffer *text) {
     struct buffer figures = {0};
     struct buffer slow = {0};
     figures_tell(assembly->redis.front, &figures);
     latency_tell_slow(assembly->redis.front, &slow);
     write_sized(text, service_bucket_reports(assembly->dynamodb));
+    assembly_write_usage(assembly, text);
     shard_tell_snapshot(assembly->core, buffer_view(&figures), buffer_view(&slow), text);
     buffer_release(&figures);
     buffer_release(&slow);

@@ -57,7 +57,9 @@ void assembly_http_input(struct assembly *assembly, struct http_session *session
 void assembly_http_resume(struct assembly *assembly, struct http_session *session, struct moment moment);
 void assembly_http_close(struct assembly *assembly, struct http_session *session, struct moment moment);
 
-/* Appends the sized service_bucket_reports(), and what core/snapshot.h reads. */
+/* Appends a sized report for front/usage/ranking.h. */
+void assembly_write_usage(struct assembly *assembly, struct buffer *reports);
+/* Appends the sized service_bucket_reports(), the usage, and what core/snapshot.h reads. */
 void assembly_write_snapshot(struct assembly *assembly, struct buffer *text);
 
 #endif

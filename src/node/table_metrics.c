@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/heap.h"
+#include "base/numbers.h"
 #include "node/table_series.h"
 
 void table_metrics_init(struct table_metrics *metrics) {
@@ -70,6 +71,7 @@ static void count_call(struct table_series *series, const struct call_report *re
     series->times.total_us += report->took_us;
     series->times.buckets[latency_bucket(report->took_us)]++;
     series->ends[report->end]++;
+    series->work_ns += report->work_ns / max_u64(report->table_count, 1);
 }
 
 void table_metrics_count(struct table_metrics *metrics, const struct call_report *report, struct instant now) {
@@ -102,6 +104,7 @@ void table_metrics_move(struct table_metrics *to, struct table_metrics *from) {
             move_counts(&total->times.total_us, &series->times.total_us, 1);
             move_counts(total->times.buckets, series->times.buckets, LATENCY_BUCKETS);
             move_counts(total->ends, series->ends, CALL_ENDS);
+            move_counts(&total->work_ns, &series->work_ns, 1);
         }
     }
 }

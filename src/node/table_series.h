@@ -13,6 +13,7 @@ struct table_series {
     struct instant last_used;
     struct figures_command times; /* only the calls, their total time and the buckets */
     uint64_t ends[CALL_ENDS];
+    uint64_t work_ns;
 };
 
 #endif

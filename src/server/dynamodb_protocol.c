@@ -1,6 +1,7 @@
 #include "server/dynamodb_protocol.h"
 
 #include "dynamodb/transport/session.h"
+#include "front/clients.h"
 #include "server/connection.h"
 #include "server/hashing.h"
 #include "server/host_names.h"
@@ -68,7 +69,13 @@ void dynamodb_write_secret_key(void *self, struct view id, struct buffer *secret
 
 static void dynamodb_open(struct connection *connection, const struct arrival *arrival) {
     struct loop *loop = connection->loop;
-    struct http_client client = {.handle = connection, .address = arrival->address, .origin = HTTP_FROM_TRUSTED};
+    struct http_client client = {.handle = connection,
+                                 .id = clients_next_id(loop->assembly.redis.front),
+                                 .address = arrival->address,
+                                 .local_address = view_of_string(arrival->local_address),
+                                 .descriptor = arrival->descriptor,
+                                 .opened = loop_step(loop).now,
+                                 .origin = HTTP_FROM_TRUSTED};
     if (config_is_loopback(arrival->address)) {
         client.origin = HTTP_FROM_LOOPBACK;
     } else if (arrival_is_stranger(arrival, loop->node->config)) {
@@ -99,7 +106,7 @@ static struct buffer *dynamodb_output(void *session) {
 
 static void dynamodb_sent(struct connection *connection, size_t bytes) {
     if (bytes > 0) {
-        http_session_sent(connection->session);
+        http_session_sent(connection->session, bytes);
     }
 }
 

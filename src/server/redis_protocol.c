@@ -2,6 +2,7 @@
 #include "server/client_protocol.h"
 
 #include "base/codec.h"
+#include "front/clients.h"
 #include "front/session.h"
 #include "server/encryption.h"
 #include "tls/names.h"
@@ -72,6 +73,7 @@ static struct buffer *redis_output(void *session) {
 
 static void redis_sent(struct connection *connection, size_t bytes) {
     front_counters(connection->loop->assembly.redis.front)->output_bytes += bytes;
+    client_count_output(connection->session, bytes);
 }
 
 static bool redis_is(const void *session, enum client_condition condition) {

@@ -78,9 +78,9 @@ static const struct {
     [FINDING_REQUESTS_SLOW] =
         {"requests-slow", SEVERITY_WARNING,
          "takes over 250 ms for more than 1% of its requests: SLOWLOG GET shows where the time goes"},
-    [FINDING_OVERLOADED] =
-        {"overloaded", SEVERITY_CRITICAL,
-         "keeps rejecting requests with BUSY: spread the clients over all nodes, reduce their load, or add a node"},
+    [FINDING_OVERLOADED] = {"overloaded", SEVERITY_CRITICAL,
+                            "is overloaded, so commands wait or get BUSY{; its heaviest client is $}: run GRAMME.LOAD "
+                            "on each node, and reduce that load, spread the clients over all nodes, or add a node"},
     [FINDING_WRITES_IN_DOUBT] =
         {"writes-in-doubt", SEVERITY_NOTE,
          "answered INDOUBT in the last 10 minutes: those writes may or may not have been applied"},
@@ -210,7 +210,9 @@ void finding_explain(const struct finding *finding, struct buffer *text) {
             buffer_append_view(text, finding->peer.size > 0 ? finding->peer : VIEW("a former member"));
         } else if (*at == '$') {
             buffer_append_view(text, finding->detail);
-        } else {
+        } else if (*at == '{') {
+            at += finding->detail.size > 0 ? 0 : view_find(view_of_string(at), '}');
+        } else if (*at != '}') {
             buffer_append_byte(text, (uint8_t)*at);
         }
     }

@@ -88,7 +88,8 @@ const char *finding_name(enum finding_kind kind);
 enum finding_kind finding_kind_of(struct view name);
 enum severity finding_severity(enum finding_kind kind);
 const char *severity_name(enum severity severity);
-/* What is wrong and what to do, to follow the subject of the sentence. '@' stands for the peer, '$' for the detail. */
+/* What is wrong and what to do, to follow the subject of the sentence. '@' stands for the peer, '$' for the detail.
+ * A part in braces is left out if there is no detail. */
 const char *finding_template(enum finding_kind kind);
 /* Appends the whole sentence, without a full stop. */
 void finding_explain(const struct finding *finding, struct buffer *text);

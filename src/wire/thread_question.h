@@ -36,6 +36,8 @@ enum thread_question {
     THREAD_MASTER_NAME,    /* what a Sentinel client has asked for (front/sentinel_clients.h) */
     THREAD_BARRIER, /* the shard answers, when the stores have the writes of its intent lists (queries/barriers.h) */
     THREAD_LOADED_TEXTS, /* u32 page; the first shard answers with texts_write_page() */
+    THREAD_USAGE,        /* a report of front/usage/usage.h; only shards of the same node ask these two */
+    THREAD_HOT_KEYS_RESET,
 };
 
 /* Reads the next shard's answer. Returns false after the last. */

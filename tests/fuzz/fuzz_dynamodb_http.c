@@ -1,5 +1,6 @@
 /* The HTTP session of the DynamoDB API, and its reader of signatures. Any bytes get replies in bounded memory, and the
  * service gets the same calls however the bytes are divided and whenever it replies. */
+#include "base/ascii.h"
 #include "base/heap.h"
 #include "dynamodb/transport/session.h"
 
@@ -74,8 +75,9 @@ static void wake(void *self, void *handle) {
 static void settle(struct run *run, struct http_session *session, struct moment moment) {
     for (;;) {
         ENSURE(buffer_size(http_session_output(session)) < 2 * (size_t)HTTP_UNSENT_BYTES_MAX);
+        const size_t bytes = buffer_size(http_session_output(session));
         buffer_clear(http_session_output(session));
-        http_session_sent(session);
+        http_session_sent(session, bytes);
         if (run->owes_reply) {
             run->owes_reply = false;
             run->caller.reply(run->caller.self, 200, VIEW("{}"));
@@ -86,6 +88,12 @@ static void settle(struct run *run, struct http_session *session, struct moment 
             return;
         }
     }
+}
+
+static bool check_client(void *context, const struct client_info *client) {
+    (void)context;
+    ENSURE(ascii_is_graphic(client->command));
+    return false;
 }
 
 static uint64_t serve(struct view bytes, size_t piece_bytes, bool defers) {
@@ -103,6 +111,7 @@ static uint64_t serve(struct view bytes, size_t piece_bytes, bool defers) {
     for (size_t at = 0; at < bytes.size; at += piece_bytes) {
         const size_t left = bytes.size - at;
         http_session_input(session, view_slice(bytes, at, left < piece_bytes ? left : piece_bytes), moment);
+        http_sessions_visit(&transport, check_client, NULL);
         settle(&run, session, moment);
     }
     moment.now.ns += UINT64_C(3600000) * NS_PER_MS;

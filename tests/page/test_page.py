@@ -89,6 +89,7 @@ def test_what_clients_write_stays_text():
         wait_until(lambda: page.texts("#slow code"), "slow commands are shown")
         assert any(text.startswith(f"SET {hostile[:60]}") for text in page.texts("#slow code")), page.texts("#slow code")
         assert '<b>"bold"</b>:' in page.texts("#keyspaces th"), page.texts("#keyspaces th")
+        wait_until(lambda: node.ask("TYPE", hostile) and hostile[:60] in page.text("#load-keys"), "the key is hot")
         assert "eventual" in page.text("#keyspaces"), page.text("#keyspaces")
         assert page.run("return document.querySelectorAll('main script, main img, main b').length") == 0
         assert page.text("h1") == "Clients are served." and page.run("return document.title").startswith("Clients are")

@@ -98,6 +98,12 @@ static void add_finding(void *json, const struct finding *finding) {
     buffer_release(&sentence);
 }
 
+static void add_anonymous_finding(void *json, const struct finding *finding) {
+    struct finding anonymous = *finding;
+    anonymous.detail = finding->kind == FINDING_OVERLOADED ? VIEW("") : finding->detail;
+    add_finding(json, &anonymous);
+}
+
 static void add_region_of(const struct shard *shard, struct json *json, struct member_index member) {
     if (ring_has_regions(shard->ring)) {
         add_string(json, "region", ring_region_name(shard->ring, ring_region_of(shard->ring, member)));
@@ -264,7 +270,7 @@ static void add_stop_verdict(const struct shard *shard, struct json *json) {
     buffer_release(&reason);
 }
 
-void members_describe(const struct shard *shard, struct buffer *text) {
+static void describe(const struct shard *shard, bool names_clients, struct buffer *text) {
     struct member_index waited;
     struct digest ring = ring_digest(shard->ring);
     struct json *json = &(struct json){.output = text};
@@ -296,9 +302,13 @@ void members_describe(const struct shard *shard, struct buffer *text) {
     }
     json_end(json, ']');
     json_begin(json, VIEW("findings"), '[');
-    findings_each(shard, add_finding, json);
+    findings_each(shard, names_clients ? add_finding : add_anonymous_finding, json);
     json_end(json, ']');
     json_end(json, '}');
+}
+
+void members_describe(const struct shard *shard, struct buffer *text) {
+    describe(shard, false, text);
 }
 
 static void answer_text(struct shard *shard, const struct origin *origin, struct buffer *text) {
@@ -407,7 +417,7 @@ void members_asked(struct shard *shard, const struct operation *operation, const
     struct buffer text = {0};
     uint8_t question = read_u8(&reader);
     if (question == MEMBERS_STATUS) {
-        members_describe(shard, &text);
+        describe(shard, true, &text);
         answer_text(shard, origin, &text);
     } else if (question == MEMBERS_LOG) {
         membership_encode(&text, &shard->roster->log, read_u64(&reader));

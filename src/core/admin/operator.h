@@ -26,7 +26,7 @@ struct shard;
 /* A SEEK with this id only checks its cluster id and secret, and is not listed as a node that waits to join. */
 #define MEMBERS_INQUIRY_ID ((struct node_id){"only an inquiry"})
 
-/* Appends what STATUS answers. First shard. */
+/* Appends what STATUS answers, but names no client, because any monitoring user may read it. First shard. */
 void members_describe(const struct shard *shard, struct buffer *text);
 
 void members_asked(struct shard *shard, const struct operation *operation, const struct origin *origin);

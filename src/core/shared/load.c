@@ -185,6 +185,7 @@ void load_figures(const struct shard *shard, const struct figure_list *list) {
     const struct load *load = &shard->load;
     figure_level(list, VIEW("gramme_requests_now"), load->requests);
     figure_level(list, VIEW("gramme_request_bytes_now"), load->bytes);
+    figure_level(list, VIEW("gramme_overloaded_shards"), run_queue_is_overloaded(&load->queue) ? 1 : 0);
     figure_count(list, VIEW("gramme_requests_timed"), load->timed);
     figure_count(list, VIEW("gramme_requests_failed"), load->failed);
     figure_count(list, VIEW("gramme_requests_slow"), load->very_slow);

@@ -82,6 +82,14 @@ bool item_requests_have_duplicates(struct api_call *call, const struct item_requ
     return false;
 }
 
+static void use_keys(struct api_call *call, const struct item_request *requests, size_t count) {
+    for (size_t i = 0; i < count; i++) {
+        const struct action *action = &requests[i].action;
+        call_use_key(call, (struct used_key){
+                               .table = action->table, .index = table_primary(action->table), .item = action->item});
+    }
+}
+
 /* ---- throughput limits ---- */
 
 static uint32_t halves_of(const struct item_request *request) {
@@ -187,6 +195,7 @@ void items_get(struct api_call *call, struct item_request *requests, size_t coun
     for (size_t i = 0; i < group_count; i++) {
         reads[i].operation = read_of(call, &groups[i]);
     }
+    use_keys(call, requests, count);
     task_submit(&call->task, reads, group_count);
     for (size_t i = 0; i < group_count; i++) {
         struct row_page pages[GETS_PER_READ + 1];
@@ -338,6 +347,7 @@ static void set_wants(struct item_request *requests, size_t count) {
 void items_write(struct api_call *call, struct item_request *requests, size_t count) {
     size_t group_count;
     struct group *groups = group_by_bucket(call, requests, count, &group_count);
+    use_keys(call, requests, count);
     set_wants(requests, count);
     (void)run_groups(call, groups, group_count, VIEW(""), HALVES_OF_UNIT);
     /* Only the leader knows the size of the stored items, so a group can turn out too large for one write. */
@@ -362,6 +372,7 @@ bool items_transact(struct api_call *call, struct item_request *requests, size_t
     if (all.bytes > ACTIONS_BYTES_MAX) {
         return api_check(call, VIEW(ACTIONS_TOO_LARGE));
     }
+    use_keys(call, requests, count);
     if (call->enforces_limits && !admit_transaction(call, requests, count)) {
         return call_cancel(call, requests, count);
     }

@@ -104,6 +104,11 @@ static bool apply_token(struct api_call *call, struct view token, struct select_
 }
 
 static bool read_page(struct api_call *call, const struct select_plan *plan, struct range_page *page) {
+    for (size_t i = 0; i < plan->count && !plan->is_scan; i++) {
+        const struct range_read *range = &plan->ranges[i];
+        call_use_key(call, (struct used_key){
+                               .table = range->table, .index = range->index, .partition_key = range->partition_key});
+    }
     return plan->merge.count > 0 ? range_merge_read_page(call, &plan->merge, plan->ranges, plan->count, page)
                                  : ranges_read_page(call, plan->ranges, plan->count, page);
 }

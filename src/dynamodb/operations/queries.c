@@ -189,7 +189,7 @@ static bool set_key_range(struct query *query) {
     if (!api_check(call, key_conditions_problem(index, of_key, parts->count, call->arena))) {
         return false;
     }
-    struct attribute values[KEYS_MAX] = {0};
+    struct attribute *values = arena_take_zeroed(call->arena, KEYS_MAX * sizeof(*values));
     uint32_t value_count = 0;
     const struct expression *sort_condition = NULL;
     for (uint32_t place = 0; place < KEYS_MAX && of_key[place] != NULL; place++) {
@@ -203,6 +203,7 @@ static bool set_key_range(struct query *query) {
         }
     }
     range_set_key(&query->read, values, value_count, sort_condition, call->arena);
+    call_use_key(call, (struct used_key){.table = query->read.table, .index = index, .partition_key = values});
     return true;
 }
 

@@ -15,7 +15,7 @@ struct range_read {
     struct view end;
     uint64_t footprint;                    /* of its one partition key, or 0 */
     size_t partition_bytes;                /* how much of `first` stands for that partition key, or 0 */
-    const struct attribute *partition_key; /* its values; only a merge (range_merge.h) needs them */
+    const struct attribute *partition_key; /* its values; only the ranges of a SELECT have them */
     bool is_backwards;
     bool is_consistent;
     uint64_t limit; /* on the items that are read */

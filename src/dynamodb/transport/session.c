@@ -1,5 +1,6 @@
 #include "dynamodb/transport/session.h"
 
+#include "base/ascii.h"
 #include "base/heap.h"
 #include "dynamodb/transport/gzip.h"
 #include "users/dynamodb_rules.h"
@@ -23,6 +24,12 @@ enum body_encoding { BODY_PLAIN, BODY_GZIP, BODY_UNSUPPORTED };
 struct http_session {
     struct transport *transport;
     void *handle;
+    struct list_node link;
+    uint64_t id;
+    int descriptor;
+    struct instant opened, last_input;
+    uint64_t received_bytes, sent_bytes, requests;
+    struct buffer local_address;
     struct buffer address;
     enum http_origin origin;
     struct instant stranger_deadline; /* 0 until the first tick */
@@ -31,6 +38,7 @@ struct http_session {
     enum phase phase;
     bool is_last; /* the next reply ends the session */
     bool is_draining;
+    bool is_killed;       /* in any phase, because a call may still reply before the driver closes the session */
     struct moment moment; /* of the latest input */
     struct instant read_deadline;
     struct instant write_deadline; /* 0 unless a tick has found unsent output */
@@ -59,6 +67,9 @@ static bool is_receiving(const struct http_session *session) {
 }
 
 static bool can_parse(const struct http_session *session) {
+    if (session->is_killed) {
+        return false;
+    }
     return is_receiving(session) ||
            (session->phase == PHASE_IDLE && buffer_size(&session->output) <= HTTP_UNSENT_BYTES_MAX);
 }
@@ -106,6 +117,7 @@ static void end_request(struct http_session *session) {
     session->phase = session->is_last ? PHASE_ENDED : PHASE_IDLE;
     session->head.method = VIEW("");
     session->head_bytes = 0;
+    session->requests++;
 }
 
 /* The present request has its reply before its end. The connection can serve another once the rest has been read. */
@@ -458,6 +470,8 @@ static size_t parse(struct http_session *session, struct view bytes) {
 
 void http_session_input(struct http_session *session, struct view bytes, struct moment moment) {
     session->moment = moment;
+    session->last_input = moment.now;
+    session->received_bytes += bytes.size;
     const size_t used = buffer_size(&session->input) == 0 ? parse(session, bytes) : 0;
     buffer_append_view(&session->input, view_slice(bytes, used, bytes.size - used));
     account(session);
@@ -477,6 +491,12 @@ struct http_session *http_session_open(struct transport *transport, const struct
     session->handle = client->handle;
     session->origin = client->origin;
     buffer_append_view(&session->address, view_of_string(client->address));
+    buffer_append_view(&session->local_address, client->local_address);
+    session->id = client->id;
+    session->descriptor = client->descriptor;
+    session->opened = client->opened;
+    session->last_input = client->opened;
+    list_push_back(&transport->sessions, &session->link);
     llhttp_init(&session->parser, HTTP_REQUEST, &parser_settings);
     session->parser.data = session;
     transport->sessions_open++;
@@ -493,6 +513,8 @@ void http_session_close(struct http_session *session) {
     transport->sessions_open--;
     identity_release(&session->identity, &transport->authenticator);
     head_release(&session->head);
+    list_remove(&session->link);
+    buffer_release(&session->local_address);
     buffer_release(&session->address);
     buffer_release(&session->body);
     buffer_release(&session->input);
@@ -544,7 +566,8 @@ struct buffer *http_session_output(struct http_session *session) {
     return &session->output;
 }
 
-void http_session_sent(struct http_session *session) {
+void http_session_sent(struct http_session *session, size_t bytes) {
+    session->sent_bytes += bytes;
     session->write_deadline.ns = 0;
     account(session);
 }
@@ -574,5 +597,54 @@ bool http_session_wants_close(const struct http_session *session) {
 }
 
 bool http_session_must_close(const struct http_session *session) {
-    return session->phase == PHASE_ABORTED;
+    return session->phase == PHASE_ABORTED || session->is_killed;
+}
+
+/* ---- CLIENT LIST and CLIENT KILL ---- */
+
+/* The latest operation as ACL rules name it, or nothing. The client may have put any text into the header. */
+static struct view latest_command(const struct http_session *session, struct buffer *name) {
+    if (session->phase == PHASE_HEAD || has_ended(session)) {
+        return VIEW(""); /* the head may be incomplete */
+    }
+    struct view operation = head_value(&session->head, VIEW("x-amz-target"));
+    (void)view_take_until(&operation, '.');
+    buffer_set(name, VIEW("dynamodb|"));
+    for (size_t i = 0; i < operation.size; i++) {
+        buffer_append_byte(name, ascii_lower(operation.data[i]));
+    }
+    return operation.size > 0 && dynamodb_command_exists(buffer_view(name)) ? buffer_view(name) : VIEW("");
+}
+
+static struct client_info describe(const struct http_session *session) {
+    return (struct client_info){
+        .id = session->id,
+        .api = VIEW("dynamodb"),
+        .address = buffer_view(&session->address),
+        .local_address = buffer_view(&session->local_address),
+        .descriptor = session->descriptor,
+        .user = session->has_authenticated ? buffer_view(&session->identity.user_name) : VIEW(""),
+        .command = latest_command(session, &session->transport->scratch),
+        .opened = session->opened,
+        .last_input = session->last_input,
+        .commands_in_flight = session->phase == PHASE_CALLING ? 1 : 0,
+        .input_bytes = buffer_size(&session->input),
+        .free_input_bytes = session->input.capacity - session->input.end,
+        .argument_bytes = session->body.capacity,
+        .output_bytes = buffer_size(&session->output),
+        .output_capacity = session->output.capacity,
+        .memory_bytes = sizeof(*session) + session->input.capacity + session->body.capacity + session->output.capacity,
+        .totals = {session->received_bytes, session->sent_bytes, session->requests, session->costs.used_ns},
+    };
+}
+
+void http_sessions_visit(void *self, client_visitor *visitor, void *context) {
+    struct transport *transport = self;
+    LIST_FOR_EACH (struct http_session, session, link, &transport->sessions) {
+        const struct client_info client = describe(session);
+        if (!session->is_killed && visitor(context, &client)) {
+            session->is_killed = true;
+            transport->options.driver.wake(transport->options.driver.self, session->handle);
+        }
+    }
 }

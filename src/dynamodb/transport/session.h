@@ -15,6 +15,7 @@
 
 #include "core/api.h"
 #include "dynamodb/transport/transport.h"
+#include "wire/client_info.h"
 
 enum {
     /* For a request's head, and for any pause in its body. */
@@ -41,6 +42,11 @@ struct http_client {
     void *handle;        /* the driver's */
     const char *address; /* is copied */
     enum http_origin origin;
+    /* These are only for CLIENT LIST and CLIENT KILL. */
+    uint64_t id;
+    struct view local_address; /* is copied */
+    int descriptor;
+    struct instant opened;
 };
 
 struct http_session;
@@ -48,6 +54,8 @@ struct http_session;
 struct http_session *http_session_open(struct transport *transport, const struct http_client *client);
 /* Abandons a call that is in progress. */
 void http_session_close(struct http_session *session);
+/* The `visit` of a struct client_source, whose `self` is a transport. */
+void http_sessions_visit(void *self, client_visitor *visitor, void *context);
 
 void http_session_input(struct http_session *session, struct view bytes, struct moment moment);
 /* Goes on with the input that the session has kept, if http_session_has_more(). */
@@ -61,7 +69,7 @@ void http_session_drain(struct http_session *session);
 
 /* The driver consumes what it sends, and then calls http_session_sent(). */
 struct buffer *http_session_output(struct http_session *session);
-void http_session_sent(struct http_session *session);
+void http_session_sent(struct http_session *session, size_t bytes);
 
 struct view http_session_address(const struct http_session *session);
 bool http_session_wants_input(const struct http_session *session);
@@ -72,7 +80,7 @@ bool http_session_is_idle(const struct http_session *session);
 bool http_session_is_between_requests(const struct http_session *session);
 /* The driver should close the connection after the output. */
 bool http_session_wants_close(const struct http_session *session);
-/* The driver should close the connection at once, because the client does not read. */
+/* The driver should close the connection at once, because the client does not read or has been killed. */
 bool http_session_must_close(const struct http_session *session);
 
 #endif

@@ -4,6 +4,7 @@ void transport_init(struct transport *transport, const struct transport_options 
     *transport = (struct transport){
         .options = *options,
         .authenticator = {.cryptography = options->driver.cryptography, .secret = options->driver.secret}};
+    list_init(&transport->sessions);
 }
 
 void transport_release(struct transport *transport) {

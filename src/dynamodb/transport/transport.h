@@ -2,6 +2,7 @@
 #ifndef GRAMME_DYNAMODB_TRANSPORT_TRANSPORT_H
 #define GRAMME_DYNAMODB_TRANSPORT_TRANSPORT_H
 
+#include "base/list.h"
 #include "base/memory_budget.h"
 #include "dynamodb/service.h"
 #include "dynamodb/transport/authenticator.h"
@@ -38,6 +39,7 @@ struct transport {
     struct transport_options options;
     struct authenticator authenticator;
     struct buffer scratch;
+    struct list sessions;
     size_t held_bytes; /* by all sessions */
     struct memory_account account;
     uint64_t replies;
@@ -46,6 +48,7 @@ struct transport {
     uint64_t rejections[REJECTION_COUNT];
 };
 
+/* The transport must not move afterwards. */
 void transport_init(struct transport *transport, const struct transport_options *options);
 /* All sessions must have been closed. */
 void transport_release(struct transport *transport);

@@ -9,6 +9,7 @@
 #include "front/shared_settings.h"
 #include "front/state.h"
 #include "front/tracking/port.h"
+#include "front/usage/sessions.h"
 #include "ring/page.h"
 #include "script/function_table.h"
 
@@ -54,6 +55,7 @@ static const struct client_memory client_memory = {reserve_read, reserve_write, 
 static void on_tick(void *self) {
     front_beat(front_of(self), moment_of(self).now);
     figures_tick(front_of(self), moment_of(self).now);
+    front_usage_tick(front_of(self), moment_of(self).now);
     script_copy_tick(front_of(self));
     user_rates_tick(front_of(self));
     sentinel_tick(front_of(self), moment_of(self).now);

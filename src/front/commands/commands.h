@@ -190,6 +190,11 @@ void run_gramme_accesskey_create(struct call *call);
 void run_gramme_accesskey_list(struct call *call);
 void run_gramme_accesskey_delete(struct call *call);
 
+/* load.c */
+void run_hotkeys_get(struct call *call);
+void run_hotkeys_reset(struct call *call);
+void run_gramme_load(struct call *call);
+
 /* keyspaces.c */
 void run_gramme_keyspaces(struct call *call);
 void run_gramme_keyspace_set(struct call *call);

@@ -90,6 +90,11 @@ static const struct command gramme_rows[] = {
      "leader, and starts no election. `gramme key explain` formats the reply.",
      LEAF},
 
+    {"gramme.load", run_gramme_load, -1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, TIP_RANDOM_OUTPUT, "0.6.0",
+     "Lists this node's heaviest users, clients, connections and tables", "O(N) for N connections",
+     "Takes `[COUNT n]`, by default 16. See [Find the cause of a "
+     "load](../operations/monitoring.md#find-the-cause-of-a-load).",
+     LEAF},
     {"gramme.keyspaces", run_gramme_keyspaces, 1, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "0.1.0",
      "Lists the keyspaces and the version of their table", "O(N) for N keyspaces", NOTE_NONE, LEAF},
     {"gramme.keyspace", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "0.1.0", "Commands for managing keyspaces",

@@ -94,6 +94,17 @@ static const struct command debug_table[] = {
     HELP_OF("debug", 0),
 };
 
+static const struct command hotkeys_table[] = {
+    {"get", run_hotkeys_get, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, TIP_RANDOM_OUTPUT, "9.2.0",
+     "Lists the 16 keys and items that this node's clients use most", "O(N) for N connections",
+     "Replies as in Valkey, and is always on. See [Find the cause of a "
+     "load](../operations/monitoring.md#find-the-cause-of-a-load).",
+     PART_OF("hotkeys")},
+    {"reset", run_hotkeys_reset, 2, ADMIN_FLAGS, GROUP_SERVER, NO_KEYS, NULL, "9.2.0", "Forgets this node's hot keys",
+     COST_CONSTANT, NOTE_NONE, PART_OF("hotkeys")},
+    HELP_OF("hotkeys", 0),
+};
+
 static const struct command slowlog_table[] = {
     {"get", run_slowlog_get, -2, COMMAND_ADMIN | ANY_FLAGS, GROUP_SERVER, NO_KEYS,
      "request_policy:all_nodes nondeterministic_output", "2.2.12", "Lists this node's slow commands, newest first",
@@ -177,6 +188,8 @@ static const struct command cluster_table[] = {
 static const struct command inspection_rows[] = {
     {"debug", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "1.0.0", "Commands for testing", UNDOCUMENTED,
      PARENT_OF(debug_table)},
+    {"hotkeys", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "9.2.0", "Commands for finding hot keys", UNDOCUMENTED,
+     PARENT_OF(hotkeys_table)},
     {"slowlog", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "2.2.12", "Commands for the slow log", UNDOCUMENTED,
      PARENT_OF(slowlog_table)},
     {"latency", NULL, -2, 0, GROUP_SERVER, NO_KEYS, NULL, "2.8.13", "Commands for latency statistics", UNDOCUMENTED,

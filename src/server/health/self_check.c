@@ -4,6 +4,7 @@
 #include "admin/stop_check.h"
 #include "base/heap.h"
 #include "base/numbers.h"
+#include "front/usage/ranking.h"
 #include "links/impairment.h"
 #include "links/link_health.h"
 #include "members/advance.h"
@@ -25,6 +26,7 @@ enum {
     CHECK_MS = 1000,
     POLL_MS = 2000,
     TICKS_PER_VITALS = 3,
+    TICKS_PER_USAGE = 10,
     STALLING_TICKS_PERCENT = 60, /* a thread that gets no more of its ticks than this is stalling */
     NEARLY_FULL_PERCENT = 90,
 };
@@ -33,6 +35,7 @@ struct shard_progress {
     _Atomic uint64_t ticks;
     _Atomic uint64_t vitals[VITAL_COUNT];
     uint64_t checked_ticks; /* at the last check */
+    struct buffer usage;    /* under the mutex */
 };
 
 struct self_check {
@@ -41,6 +44,7 @@ struct self_check {
     int64_t polled_ms;
     struct shard_progress shards[LIMIT_SHARDS];
     _Atomic uint8_t stop_obstacle;
+    _Atomic bool wants_usage; /* there have been signs of an overload */
 
     /* Only the first loop uses these. */
     struct trends trends;
@@ -67,6 +71,9 @@ struct self_check *self_check_new(struct node *node, struct view users) {
 
 void self_check_free(struct self_check *check) {
     if (check != NULL) {
+        for (size_t index = 0; index < LIMIT_SHARDS; index++) {
+            buffer_release(&check->shards[index].usage);
+        }
         config_watch_free(check->config);
         pthread_mutex_destroy(&check->mutex);
         heap_give(check);
@@ -124,6 +131,33 @@ uint8_t self_check_stop_obstacle(const struct self_check *check) {
     return atomic_load(&check->stop_obstacle);
 }
 
+static void publish_usage(struct self_check *check, struct loop *loop) {
+    struct buffer usage = {0};
+    if (atomic_load(&check->wants_usage)) {
+        assembly_write_usage(&loop->assembly, &usage);
+    }
+    pthread_mutex_lock(&check->mutex);
+    buffer_swap(&check->shards[loop->index].usage, &usage);
+    pthread_mutex_unlock(&check->mutex);
+    buffer_release(&usage);
+}
+
+static struct client_name find_heaviest_client(struct self_check *check) {
+    struct client_name name = {{0}};
+    struct buffer reports = {0};
+    struct arena arena = {0};
+    pthread_mutex_lock(&check->mutex);
+    for (uint32_t index = 0; index < check->node->shard_count; index++) {
+        buffer_append_view(&reports, buffer_view(&check->shards[index].usage));
+    }
+    pthread_mutex_unlock(&check->mutex);
+    view_store(name.text,
+               view_truncated(ranking_heaviest_client(buffer_view(&reports), &arena), sizeof(name.text) - 1));
+    arena_release(&arena);
+    buffer_release(&reports);
+    return name;
+}
+
 static struct trend_sample take_sample(struct self_check *check, const struct loop *loop, uint64_t now_ms) {
     struct trend_sample sample = {.at_ms = now_ms, .change_progress = shard_change_progress(loop->shard)};
     uint64_t elapsed_ms = now_ms - check->trends.previous.at_ms;
@@ -140,6 +174,7 @@ static struct trend_sample take_sample(struct self_check *check, const struct lo
     sample.has_slow_cpu = impairment_slowness(loop->shard) == SLOWNESS_CPU;
     sample.is_catching_up =
         node_figures(check->node).health.readiness != READINESS_READY || sample.vitals[VITAL_CATCHING_UP] > 0;
+    sample.heaviest_client = find_heaviest_client(check);
     return sample;
 }
 
@@ -190,6 +225,7 @@ static void make_report(struct self_check *check, struct loop *loop, uint64_t no
     /* Once a command has changed the users, all members share one table. */
     report.users_hash = cluster.users_version == 0 ? check->users_hash : 0;
     trends_check(&check->trends, &sample, &report);
+    atomic_store(&check->wants_usage, check->trends.overloaded.history != 0);
     check_resources(loop, &sample, &report);
     config_watch_check(check->config, &cluster, &report);
     link_health_check(loop->shard, &report);
@@ -201,7 +237,11 @@ static void make_report(struct self_check *check, struct loop *loop, uint64_t no
 
 void self_check_tick(struct self_check *check, struct loop *loop) {
     struct shard_progress *shard = &check->shards[loop->index];
-    if (atomic_fetch_add(&shard->ticks, 1) % TICKS_PER_VITALS == 0) {
+    const uint64_t ticks = atomic_fetch_add(&shard->ticks, 1);
+    if (ticks % TICKS_PER_USAGE == 0) {
+        publish_usage(check, loop);
+    }
+    if (ticks % TICKS_PER_VITALS == 0) {
         uint64_t vitals[VITAL_COUNT];
         shard_vitals(loop->shard, vitals);
         for (size_t i = 0; i < VITAL_COUNT; i++) {

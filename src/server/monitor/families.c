@@ -150,6 +150,7 @@ static const struct {
     {"gramme_work_window_us", NULL, "Expected CPU time of the commands that a shard may have in progress"},
     {"gramme_shard_delay_us", NULL, "Work that a message waits for at the busiest shard"},
     {"gramme_requests_timed", NULL, "Coordinated requests whose latency was measured"},
+    {"gramme_overloaded_shards", NULL, "Shards in which commands have waited for most of the last three seconds"},
     {"gramme_requests_slow", NULL, "Coordinated requests that took over 250 ms"},
     {"gramme_usual_latency_us", NULL, "Typical latency of requests that involve other nodes"},
     {"gramme_batched_reads", NULL, "Coordinated reads that shared their messages to the replicas with other reads"},

@@ -5,6 +5,7 @@
 #include "server/information.h"
 #include "server/memory.h"
 #include "server/monitor/families.h"
+#include "server/monitor/load.h"
 #include "tables/sweep.h"
 #include "wire/troubles.h"
 
@@ -121,6 +122,7 @@ static struct exposition_sample table_sample(const char *name, const struct tabl
 
 static void write_tables(struct buffer *text, const struct table_metrics *tables) {
     static const char duration[] = "gramme_dynamodb_request_duration_seconds";
+    static const char work[] = "gramme_dynamodb_work_seconds_total";
     static const char errors[] = "gramme_dynamodb_request_errors_total";
     static const char *const kinds[CALL_ENDS] = {[CALL_CONDITION_FAILED] = "condition",
                                                  [CALL_CLIENT_ERROR] = "client",
@@ -130,6 +132,13 @@ static void write_tables(struct buffer *text, const struct table_metrics *tables
            "Latency of DynamoDB requests; a request counts for each of its tables");
     for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
         write_duration(text, table_sample(duration, series), &series->times);
+    }
+    family(text, work, EXPOSITION_COUNTER, "Work of DynamoDB requests; a request's tables share its work equally");
+    for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
+        struct exposition_sample used = table_sample(work, series);
+        used.value = series->work_ns / NS_PER_US;
+        used.decimals = MICROSECONDS;
+        exposition_sample(text, &used);
     }
     family(text, errors, EXPOSITION_COUNTER, "DynamoDB requests that were answered with an error");
     for (const struct table_series *series = NULL; (series = table_metrics_next(tables, series)) != NULL;) {
@@ -286,7 +295,8 @@ static void write_regions(struct buffer *text, const struct overview *overview) 
     }
 }
 
-void metrics_write(const struct node *node, const struct overview *overview, struct buffer *text) {
+void metrics_write(const struct node *node, const struct overview *overview, enum slow_detail slow_detail,
+                   struct buffer *text) {
     struct figure_list list = {.self = text, .take = take_figure};
     write_process(node, text);
     single(text, "gramme_loading", EXPOSITION_GAUGE, "1 while the node is loading its data and not yet serving clients",
@@ -303,6 +313,7 @@ void metrics_write(const struct node *node, const struct overview *overview, str
     write_commands(text, &overview->figures);
     write_tables(text, &overview->tables);
     write_buckets(text, overview);
+    load_write_metrics(overview, slow_detail, text);
     write_keys(text, &overview->figures);
     write_members(text, overview);
     write_troubles(node, text);

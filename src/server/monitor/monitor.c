@@ -84,7 +84,7 @@ static void answer_with(struct monitor *monitor, struct visitor *visitor, const 
     struct buffer *text = &monitor->text;
     buffer_clear(text);
     if (view_equal(path, VIEW("/metrics"))) {
-        metrics_write(monitor->node, overview, text);
+        metrics_write(monitor->node, overview, visitor->slow_detail, text);
         answer(visitor, 200, EXPOSITION_TYPE, buffer_view(text));
     } else if (view_equal(path, VIEW("/state.json"))) {
         state_write(monitor->node, overview, visitor->slow_detail, text);

@@ -16,7 +16,8 @@ struct overview {
     uint32_t silent; /* shards that told nothing new when they were asked last */
     struct figures figures;
     struct table_metrics tables;
-    struct ring *ring; /* NULL: nothing is known yet */
+    struct buffer usage; /* for front/usage/ranking.h */
+    struct ring *ring;   /* NULL: nothing is known yet */
 };
 
 /* Starts with zeros. */

@@ -4,6 +4,7 @@
 #include "http/json.h"
 #include "ring/keyspace_name.h"
 #include "server/information.h"
+#include "server/monitor/load.h"
 #include "wire/troubles.h"
 
 enum { SLOW_SHOWN = 16 };
@@ -243,6 +244,7 @@ void state_write(const struct node *node, const struct overview *overview, enum 
         write_table_requests(&json, &overview->tables);
         write_keyspaces(&json, overview);
         write_troubles(&json);
+        load_write_state(overview, slow_detail, &json);
         if (slow_detail != SLOW_HIDDEN) {
             write_slow(&json, overview, slow_detail);
         }

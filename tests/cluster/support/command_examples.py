@@ -73,7 +73,7 @@ client tracking off; client trackinginfo; client getredir; client caching yes; c
 subscribe c; unsubscribe; psubscribe *; punsubscribe; ssubscribe c; sunsubscribe; publish c v; spublish c v
 pubsub channels; pubsub numpat; pubsub numsub c; pubsub shardchannels; pubsub shardnumsub c
 config get *; config set slowlog-max-len 128; config resetstat; config rewrite
-slowlog get -1; slowlog len; slowlog reset; debug sleep 0; module list
+slowlog get -1; slowlog len; slowlog reset; debug sleep 0; module list; hotkeys get; hotkeys reset; gramme.load
 latency histogram; latency history command; latency latest; latency reset
 command; command count; command docs get; command info get; command list; command getkeys get KEY
 command getkeysandflags get KEY

@@ -111,8 +111,9 @@ static void expect_reply(const char *text) {
     if (count_in_output("HTTP/1.1 ") != 1 || count_in_output(text) != 1) {
         fail_msg("expected %s in: %.*s", text, (int)buffer_size(output), (const char *)buffer_view(output).data);
     }
+    const size_t bytes = buffer_size(output);
     buffer_clear(output);
-    http_session_sent(rig.session);
+    http_session_sent(rig.session, bytes);
 }
 
 static void test_a_reply_has_dynamodbs_headers(void **state) {
@@ -370,6 +371,25 @@ static void test_dates(void **state) {
     buffer_release(&text);
 }
 
+static bool kill_client(void *count, const struct client_info *client) {
+    assert_int_equal(client->commands_in_flight, 1);
+    ++*(int *)count;
+    return true;
+}
+
+static void test_a_killed_session_starts_no_more_requests(void **state) {
+    (void)state;
+    int count = 0;
+    rig.defers = true;
+    send_text(REQUEST REQUEST);
+    http_sessions_visit(&rig.transport, kill_client, &count);
+    http_sessions_visit(&rig.transport, kill_client, &count);
+    assert_true(count == 1 && rig.wakes == 1);
+    rig.caller.reply(rig.caller.self, 200, VIEW("{}"));
+    http_session_resume(rig.session, rig.moment);
+    assert_true(rig.calls == 1 && http_session_must_close(rig.session));
+}
+
 #define WITH_RIG(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)
 
 int main(void) {
@@ -387,6 +407,7 @@ int main(void) {
         WITH_RIG(test_only_half_sent_requests_time_out),
         WITH_RIG(test_a_client_that_does_not_read_is_stopped),
         WITH_RIG(test_a_stopping_node_announces_the_end),
+        WITH_RIG(test_a_killed_session_starts_no_more_requests),
         WITH_RIG(test_who_may_act_as_default),
         WITH_RIG(test_the_service_asks_for_the_users_rights),
         cmocka_unit_test(test_dates),

@@ -61,7 +61,8 @@ static void test_client(void **state) {
     struct view list = world_take(world);
     assert_true(
         view_has(list, "id=1 addr=127.0.0.1:5555 laddr=127.0.0.1:6379 fd=9 name=joe age=3 idle=0 flags=N db=0 "));
-    assert_true(view_has(list, "cmd=client|list user=default redir=-1 resp=2 lib-name=lib lib-ver=1.0\n"));
+    assert_true(view_has(list, "cmd=client|list user=default redir=-1 resp=2 lib-name=lib lib-ver=1.0 "));
+    assert_true(view_has(list, " tot-cmds=8 tot-work-us=0 api=redis\n"));
     assert_true(view_has(list, "\nid=2 addr=127.0.0.1:5555 laddr=127.0.0.1:6379 fd=9 name= age=3 idle=3 "));
     world_send(world, "CLIENT LIST ID 2 7\r\n");
     list = world_take(world);

@@ -58,6 +58,34 @@ static void only_lasting_symptoms_are_reported(void **state) {
     }
 }
 
+static bool overload_says(struct timeline *timeline, const char *start) {
+    struct health_report report = {0};
+    struct health_entry entry;
+    struct buffer text = {0};
+    trends_check(&timeline->trends, &timeline->sample, &report);
+    struct reader entries = health_report_entries(&report);
+    assert_true(health_report_next(&entries, &entry));
+    finding_explain(&(struct finding){.kind = entry.kind, .detail = entry.detail}, &text);
+    const struct view common = VIEW("the cluster is overloaded, so commands wait or get BUSY");
+    const bool says = view_starts_with(view_from(buffer_view(&text), common.size), view_of_string(start));
+    buffer_release(&text);
+    return says;
+}
+
+static void waiting_commands_are_an_overload_with_a_name(void **state) {
+    (void)state;
+    struct timeline timeline = {.sample.vitals[VITAL_OVERLOADED_SHARDS] = 1};
+    assert_int_equal(pass(&timeline, 7, NO_VITAL), 0);
+    assert_int_equal(pass(&timeline, 1, NO_VITAL), bit(FINDING_OVERLOADED));
+    timeline.sample.heaviest_client = (struct client_name){"host name={$@}"};
+    assert_true(overload_says(&timeline, ": run"));
+    assert_int_equal(pass(&timeline, 5, NO_VITAL), bit(FINDING_OVERLOADED));
+    assert_true(overload_says(&timeline, "; its heaviest client is host name={$@}: run"));
+    assert_int_equal(pass(&timeline, 8, VITAL_FAILED), bit(FINDING_OVERLOADED) | bit(FINDING_REQUESTS_FAILING));
+    timeline.sample.vitals[VITAL_OVERLOADED_SHARDS] = 0;
+    assert_int_equal(pass(&timeline, 3, NO_VITAL), 0);
+}
+
 static void a_write_in_doubt_is_noted_for_ten_minutes(void **state) {
     (void)state;
     struct timeline timeline = {0};
@@ -106,6 +134,7 @@ static void a_disk_is_nearly_full_only_if_the_room_matters(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_lasting_symptoms_are_reported),
+        cmocka_unit_test(waiting_commands_are_an_overload_with_a_name),
         cmocka_unit_test(a_write_in_doubt_is_noted_for_ten_minutes),
         cmocka_unit_test(background_work_is_reported_when_it_stands_still),
         cmocka_unit_test(the_warning_comes_before_clients_are_refused),

@@ -20,9 +20,11 @@
  * @typedef {{prefix: string, read: number, write: number, conflict: string, durability: string, scope?: string,
  *            home?: string, consistency: string, switching: boolean, has_tables: boolean}} Keyspace
  * @typedef {{at: number, us: number, client: string, words: string[], more: number}} Slow
+ * @typedef {{name: string, qps: number, work_us_per_s?: number, db?: number}} Usage
  * @typedef {{node: Node, ring: number, figures: Record<string, number>, cluster: Cluster, verdicts: Verdict[],
  *            hints: {for: string, count: number}[], uninformed: number[], commands: Command[], table_requests?: TableRequests[],
- *            errors: Record<string, number>, keyspaces: Keyspace[], databases: number[], slow?: Slow[]}} State
+ *            errors: Record<string, number>, keyspaces: Keyspace[], databases: number[], slow?: Slow[],
+ *            load?: Record<string, Usage[] | undefined>}} State
  *
  * @typedef {'well' | 'degraded' | 'down' | 'unknown'} Tone
  * @typedef {{tone: Tone, sentence: string, advice: string[]}} Judgement

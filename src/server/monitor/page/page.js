@@ -410,6 +410,20 @@ function showSlow(state) {
 }
 
 /** @param {State} state */
+function showLoad({load = {}}) {
+    for (const kind of ['clients', 'connections', 'users', 'tables', 'keys']) {
+        const rows = load[kind] ?? [];
+        at(`load-${kind}`).hidden = rows.length === 0;
+        fillRows(`load-${kind}-rows`, rows.map(({name, qps, work_us_per_s: work, db}) =>
+            [name, work === undefined ? String(db ?? '–') : `${(work / 1e4).toFixed(1)} %`, number(qps)]));
+    }
+    setText(at('load-words'), load.users === undefined ? 'Clients and keys are shown only to users who may run SLOWLOG.' :
+        load.users.length === 0 ? 'None in the last few seconds.' :
+            'Requests in the last few seconds, and their work as a share of one core.' +
+                (load.keys === undefined ? ' Keys are shown only to users with the rule %R~*.' : ''));
+}
+
+/** @param {State} state */
 function showKeyspaces(state) {
     const durabilities = /** @type {Record<string, string>} */ (
         {sync: 'synced to disk', interval: 'written; synced within a second', none: 'in memory'});
@@ -465,6 +479,7 @@ function show() {
         showMembers(state);
         showCommands(state);
         showSlow(state);
+        showLoad(state);
         showTables(state);
         showKeyspaces(state);
     }
