@@ -73,7 +73,7 @@ bench-regions: dependencies
 	@bench/regions $(OPTIONS)
 
 figures: dependencies
-	@scripts/build bench gramme gramme-load scale-bench
+	@scripts/build bench gramme gramme-load scale-bench pool-load loop-probe
 	@bench/figures $(OPTIONS)
 	@bench/chart >docs/performance.svg
 
@@ -193,7 +193,7 @@ help:
 	@echo
 	@echo "Measure:"
 	@echo "  make bench            compare Gramme with redis-server; OPTIONS=--help lists the options"
-	@echo "  make figures          measure most tables of docs/performance.md, and rewrite them (about two hours)"
+	@echo "  make figures          measure most tables of docs/performance.md, and rewrite them (about 2.5 hours)"
 	@echo "  make bench-large      compare with Redis and Kvrocks at up to ten million keys (hours); see OPTIONS=--help"
 	@echo "  make bench-cache      compare the hit ratio of a cache with that of Redis, also with a node down"
 	@echo "  make bench-regions    measure what a second region costs: local latency, lag and idle traffic"

@@ -44,3 +44,7 @@ endif()
 if(TARGET scale-bench)
     target_link_libraries(scale-bench PRIVATE gramme_node simulated_disk)
 endif()
+
+add_library(loop-probe MODULE EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/bench/loop-probe.c)
+set_target_properties(loop-probe PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR})
+add_dependencies(benchmarks loop-probe)

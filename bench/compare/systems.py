@@ -37,6 +37,7 @@ class System:
         self.ports = [port]
         self.processes = []
         self.folder = None
+        self.wrapper = []  # words to put before each command, such as `env NAME=VALUE`
 
     def missing(self):
         """Why it cannot be started here, or None."""
@@ -48,7 +49,7 @@ class System:
         os.makedirs(folder)
 
     def _run(self, command):
-        self.processes.append(processes.start(command, os.path.join(self.folder, "log")))
+        self.processes.append(processes.start([*self.wrapper, *command], os.path.join(self.folder, "log")))
 
     def is_ready(self):
         return ask(self.ports[0], "PING").startswith(b"+PONG")
