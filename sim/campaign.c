@@ -64,6 +64,7 @@ static void print_workload(const struct run_options *options) {
     printf("%s", options->has_bad_machines ? " --bad-machines" : "");
     printf("%s", options->has_small_disks ? " --small-disks" : "");
     printf("%s%s", options->checks_events ? " --events" : "", options->has_tables ? " --dynamodb" : "");
+    printf("%s%s", options->checks_overload ? " --overload" : "", options->has_peaks ? " --peaks" : "");
     printf("%s", options->has_recovery ? " --recovery" : "");
     printf("%s%s", options->is_linearizable ? " --linearizable" : "",
            options->is_linearizable ? switches[options->switches] : "");

@@ -95,6 +95,7 @@ void cluster_init(struct cluster *cluster, struct world *world, struct cluster_o
         node->standing = index < options.node_count ? NODE_IN : NODE_SPARE;
         node->welcome = (struct membership){0};
         node->shard_count = options.shard_count;
+        node->cpu_slowdown = options.cpu_slowdown;
         give_place(node);
         rng_fill(&cluster->rng, node->id.bytes, sizeof(node->id.bytes));
         node->disk_rng = rng_split(&cluster->rng);

@@ -1,6 +1,6 @@
 /* The simulated cluster: nodes that run the shipped shards and stores on a simulated disk and network. A node is a
  * driver of shards, as the server is: every event is a step of a shard, then the turn ends, and outputs go out
- * together. */
+ * together. That takes no time, unless the cluster has a `cpu_slowdown` (sim/cpu/turn.h). */
 #ifndef GRAMME_SIM_CLUSTER_H
 #define GRAMME_SIM_CLUSTER_H
 
@@ -8,6 +8,7 @@
 #include "dynamodb/service.h"
 #include "node/assembly.h"
 #include "ring/regions.h"
+#include "sim/cpu/turn.h"
 #include "sim/disk_watch.h"
 #include "sim/network.h"
 #include "sim/world.h"
@@ -15,7 +16,7 @@
 #include "store/store.h"
 #include "wire/member_record.h"
 
-enum { SIM_SHARDS_MOST = 4, SIM_PLACE_SEED = 7, SIM_SCRUB_PERIOD_MS = 15000 };
+enum { SIM_PLACE_SEED = 7, SIM_SCRUB_PERIOD_MS = 15000 };
 enum { LONG_TASK_REST_NS = 200 * 1000 }; /* so that other events come between the turns of a task */
 
 struct node;
@@ -37,6 +38,12 @@ struct sim_session {
     void (*received)(struct sim_session *session, struct view bytes);
     void (*ended)(struct sim_session *session);
     void *client;
+    /* The rest is used only where work costs time. */
+    bool is_http; /* set by the client: the connection has `http` in place of `session` */
+    enum { INPUT_OPEN, INPUT_END_UNREAD, INPUT_END_READ } input_end;
+    struct http_session *http;
+    struct socket_input input;
+    size_t charged_bytes; /* of its output */
 };
 
 struct sim_shard {
@@ -52,6 +59,7 @@ struct sim_shard {
     struct list dirty_sessions; /* struct sim_session */
     struct list sessions;
     struct watched_record record;
+    struct turn turn;
 };
 
 struct disk_faults {
@@ -89,7 +97,8 @@ struct node {
     uint64_t forced_room_bytes;
     struct disk_space disk_space; /* as last measured (sim/disk_size.h) */
     struct world_event disk_measurement;
-    bool refuses_clients; /* open connections stay */
+    uint32_t cpu_slowdown; /* begins as that of the cluster, and may change unless that is 0 */
+    bool refuses_clients;  /* open connections stay */
     struct memory_budget memory_budget;
     struct instant started;   /* last */
     struct instant recovered; /* its last start after a fault */
@@ -141,7 +150,8 @@ struct cluster_options {
     size_t tree_step_bytes;
     uint32_t long_write_elements;
     uint32_t scan_records;
-    bool slow_reads; /* gets take time too */
+    uint32_t cpu_slowdown; /* multiplies the prices in sim/cpu/cost.h; 0: work takes no time */
+    bool slow_reads;       /* gets take time too */
 };
 
 struct cluster {
@@ -164,6 +174,7 @@ struct cluster {
     uint32_t replicas_min;   /* the operator switches N between these two, and keeps this many members */
     uint32_t replicas_max;
     struct disk_faults disk;
+    uint64_t longest_turn_ns;
     struct pool handle_pool;
     struct pool operation_pool;
     uint32_t node_count;
@@ -256,6 +267,9 @@ void node_pools_init(struct cluster *cluster);
 bool node_session_open(struct node *node, uint32_t shard, struct sim_session *session);
 void node_session_send(struct sim_session *session, struct view bytes);
 void node_session_stall(struct sim_session *session, bool is_stalled);
+/* The client closes its end. As with a server, the node still reads what was sent before, and `ended` follows when it
+ * has closed the connection too. This needs a `cpu_slowdown`. */
+void node_session_hang_up(struct sim_session *session);
 void node_session_close(struct sim_session *session);
 
 /* Whether node_session_open() would succeed. Only such a node may get a DynamoDB call. */
@@ -269,6 +283,8 @@ void node_call_api(struct node *node, uint32_t shard, const struct api_request *
 struct link *node_link_accept(struct node *node, uint32_t shard, struct connection *connection);
 void node_link_connected(struct node *node, uint32_t shard, struct link *link, struct connection *connection);
 void node_link_input(struct node *node, uint32_t shard, struct link *link, struct view bytes);
+/* The end of a connection must wait until the shard has read what came before it. */
+bool node_link_has_input(const struct link *link);
 void node_link_closed(struct node *node, uint32_t shard, struct link *link);
 
 #endif

@@ -1,7 +1,7 @@
 #include "sim/disk_watch.h"
 
 #include "replica/tree_nodes.h"
-#include "sim/cluster.h"
+#include "sim/cpu/cost.h"
 #include "store/object_buffer.h"
 #include "store/seal.h"
 #include "shared/shard_state.h"
@@ -132,6 +132,7 @@ static enum storage_status change_record(struct store *store, enum storage_famil
     struct watched_record *record = &shard->record;
     const struct storage storage = store_storage(store);
     const bool is_key = storage_holds_keys(partition);
+    cost_add(shard, PRICE_STORAGE_WRITE_NS + bytes.size * PRICE_BYTE_NS);
     if (storage_holds_nodes(partition)) {
         keep(&shard->node->disk_watch.written, key, bytes);
     } else if (is_key) {
@@ -192,9 +193,18 @@ static enum storage_status drop(void *self, struct partition partition, bool wit
     return status;
 }
 
+static enum storage_status read_at_a_cost(void *self, enum storage_family family, struct partition partition,
+                                          struct view key, struct view *ret_record) {
+    const enum storage_status status = store_storage(self).read(self, family, partition, key, ret_record);
+    const size_t bytes = status == STORAGE_FOUND ? ret_record->size : 0;
+    cost_add(shard_of_store(self), PRICE_STORAGE_READ_NS + bytes * PRICE_BYTE_NS);
+    return status;
+}
+
 struct storage disk_watch_storage(struct sim_shard *shard) {
     struct storage storage = store_storage(shard->store);
     watched_cluster = shard->node->cluster;
+    storage.read = watched_cluster->options.cpu_slowdown != 0 ? read_at_a_cost : storage.read;
     storage.write = write_record;
     storage.remove = remove_record;
     storage.unstage = unstage;

@@ -33,6 +33,7 @@ static const char *const usage_text =
     "  --time T         simulated time with faults, such as 90s, 10m or 1h; default 1m\n"
     "  --faults A,B     enable only these fault classes; the summary of --seeds lists their names\n"
     "  --many-faults    inject faults eight times as often\n"
+    "  --peaks          make the CPUs slow, and overload them again and again during the faults\n"
     "  --no-faults      inject no faults\n"
     "  --planned        no faults, but rolling restarts and membership changes, which excuse nothing\n"
     "  --outage         crash some nodes at the end, and check that the others keep serving (1/2)\n"
@@ -77,6 +78,8 @@ static const char features_text[] =
     "  --switches       with --linearizable: switch the keyspace to eventual and back (1/4); or --no-switches\n"
     "  --bad-machines   after the faults, break machines: a majority must serve, and the status be true\n"
     "  --small-disks    clients fill the disks: after deletions, expiry, a flush or a join, writes must work again\n"
+    "  --overload       no faults, but heavy clients on slow CPUs for --time: no node may look faulty, and quiet\n"
+    "                   clients must get no error. It runs alone; use --peaks with other workloads\n"
     "  --combined       let the seed choose features (1/2), --regions (1/3), --upgrade and --reconfigure\n"
     "\n";
 
@@ -172,6 +175,8 @@ enum option_code {
     OPTION_RECOVERY,
     OPTION_BAD_MACHINES,
     OPTION_SMALL_DISKS,
+    OPTION_OVERLOAD,
+    OPTION_PEAKS,
     OPTION_REGIONS,
     OPTION_REGION_FAULTS,
     OPTION_LONG_TASKS,
@@ -242,6 +247,8 @@ static const struct option long_options[] = {
     {"linearizable", no_argument, NULL, OPTION_LINEARIZABLE},
     {"bad-machines", no_argument, NULL, OPTION_BAD_MACHINES},
     {"small-disks", no_argument, NULL, OPTION_SMALL_DISKS},
+    {"overload", no_argument, NULL, OPTION_OVERLOAD},
+    {"peaks", no_argument, NULL, OPTION_PEAKS},
     {"dynamodb", no_argument, NULL, OPTION_DYNAMODB},
     {"recovery", no_argument, NULL, OPTION_RECOVERY},
     {"events", no_argument, NULL, OPTION_EVENTS},
@@ -313,6 +320,7 @@ static bool take_feature_option(struct run_options *run, int option) {
         [OPTION_LINEARIZABLE] = &run->is_linearizable,
         [OPTION_BAD_MACHINES] = &run->has_bad_machines,
         [OPTION_SMALL_DISKS] = &run->has_small_disks,
+        [OPTION_PEAKS] = &run->has_peaks,
         [OPTION_DYNAMODB] = &run->has_tables,
         [OPTION_RECOVERY] = &run->has_recovery,
     };
@@ -426,6 +434,8 @@ static const char *take_option(struct command *command, int option, const char *
         return NULL;
     case OPTION_NO_FAULTS:
     case OPTION_PLANNED:
+    case OPTION_OVERLOAD:
+        run->checks_overload |= option == OPTION_OVERLOAD;
         run->has_planned_work |= option == OPTION_PLANNED;
         run->is_quiet_network = true;
         return NULL;
@@ -482,8 +492,17 @@ static int list_mutants(void) {
     return EXIT_SUCCESS;
 }
 
+static bool has_more_than_overload(struct run_options run) {
+    run.checks_overload = false;
+    return run_has_features(&run) || run.is_combined || run.has_peaks || run.faults != 0 || run.has_regions ||
+           run.has_upgrade || run.reads_one || run.has_one_replica;
+}
+
 /* Returns NULL if the options can be used together. */
 static const char *find_conflict(const struct run_options *run) {
+    if (run->checks_overload && has_more_than_overload(*run)) {
+        return "--overload cannot be used with faults, regions, upgrades, other quorums or other features; use --peaks";
+    }
     if (run->has_regions && run->node_count != 0) {
         return "--regions cannot be used with --nodes";
     }

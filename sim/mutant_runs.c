@@ -4,7 +4,7 @@
 #include "sim/scenarios.h"
 #include "sim/serial/requests.h"
 
-enum { NODES = 4, BUSIER = 3, SHORTER = 3 };
+enum { NODES = 4, BUSIER = 3, SHORTER = 3, PEAK_SHORTER = 30 };
 
 enum workload_kind {
     STRINGS,
@@ -27,6 +27,7 @@ enum workload_kind {
     SERIAL_LINEARIZABLE,
     BAD_MACHINES,
     SMALL_DISKS,
+    OVERLOAD,
     DYNAMODB
 };
 
@@ -53,6 +54,7 @@ static const struct mutant_run {
 } runs[MUTANT_COUNT] = {
     [MUTANT_REWIND_REVIVES] = {1, BAD_MACHINES, NO_FAULTS, 3, 0},
     [MUTANT_FAULT_UNANNOUNCED] = {9, BAD_MACHINES, NO_FAULTS, 3, 0},
+    [MUTANT_NO_RUN_QUEUE] = {4, OVERLOAD, NO_FAULTS, 3, 0},
     [MUTANT_SKIP_SECOND_ROUND] = {20, STRINGS, FAULT_BIT(MEMORY), 3, STRICT | MANY_FAULTS},
     [MUTANT_CLOCK_BELOW_BOUND] = {45, STRINGS, FAULT_BIT(CLOCK) | FAULT_BIT(STOP), 3, MANY_FAULTS},
     [MUTANT_FIELD_TTL_REWRITES_VALUE] = {18, FIELD_TTLS, FAULT_BIT(PARTITION), 5, MANY_FAULTS},
@@ -154,7 +156,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.node_count = run.has_regions ? 0 : row->nodes != 0 ? row->nodes : NODES;
     run.shard_count = 1;
     run.operations_per_s *= workload == USERS || (row->traits & CALM) != 0 ? 1 : BUSIER;
-    run.time_ns /= (row->traits & LONG) != 0 ? 1 : SHORTER;
+    run.time_ns /= (row->traits & LONG) != 0 ? 1 : workload == OVERLOAD ? PEAK_SHORTER : SHORTER;
     run.has_strict_quorums = (row->traits & STRICT) != 0;
     run.has_frequent_faults = (row->traits & MANY_FAULTS) != 0;
     run.has_frequent_flushes = (row->traits & MANY_FLUSHES) != 0;
@@ -174,6 +176,7 @@ struct run_options mutant_run_options(const struct run_options *given, enum muta
     run.has_tables = workload == DYNAMODB;
     run.has_bad_machines = workload == BAD_MACHINES;
     run.has_small_disks = workload == SMALL_DISKS;
+    run.checks_overload = workload == OVERLOAD;
     run.switches = SWITCHES_NONE;
     run.hashes = workload == ELEMENTS ? HASHES_ALONE : HASHES_NONE;
     run.transactions = workload == TRANSACTIONS || workload == QUEUES ? TRANSACTIONS_SOME : TRANSACTIONS_NONE;

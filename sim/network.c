@@ -181,6 +181,10 @@ static void deliver(struct world *world, struct world_event *event) {
         world_schedule(world, &delivery->event, NS_PER_MS - world->now.ns % NS_PER_MS);
         return;
     }
+    if (delivery->kind == DELIVERY_END && end->node != NULL && end->link != NULL && node_link_has_input(end->link)) {
+        world_schedule(world, &delivery->event, NS_PER_MS);
+        return;
+    }
     end->is_within_message = delivery->has_more_packets;
     network->deliveries++;
     world_note(world, "deliver", connection->number, delivery->to, blob_view(&delivery->bytes));

@@ -3,25 +3,19 @@
 #include "base/mutant.h"
 #include "core/health.h"
 #include "core/shard.h"
+#include "dynamodb/transport/session.h"
 #include "links/lane.h"
 #include "members/roster.h"
 #include "members/witness.h"
 #include "replica/tree_nodes.h"
 #include "shared/shard_state.h"
+#include "sim/cpu/cost.h"
 #include "sim/invariants.h"
+#include "sim/node_parts.h"
 #include "wire/member_record.h"
 #include "sim/speed_meter.h"
 #include "sim/summary_check.h"
 #include "sim/machine_faults.h"
-
-/* What the driver keeps of a link of a shard. */
-struct link_handle {
-    struct list_node dirty;
-    struct link *link;
-    struct connection *connection;
-    bool from_dialer;
-    bool is_dirty;
-};
 
 /* A read or a batch of a leaf under way. */
 struct disk_operation {
@@ -59,18 +53,23 @@ struct wall_time node_wall(struct node *node) {
     return (struct wall_time){node_wall_ms(node)};
 }
 
-static struct moment node_moment(struct node *node) {
+struct moment node_moment(struct node *node) {
     return (struct moment){.now = node_now(node), .wall = node_wall(node)};
+}
+
+static bool work_costs_time(const struct node *node) {
+    return node->cluster->options.cpu_slowdown != 0;
 }
 
 /* ---- the disk ---- */
 
 static void disk_done(struct world *world, struct world_event *event);
 
-static void disk_schedule(struct sim_shard *shard) {
+void node_submit_to_disk(struct sim_shard *shard) {
     struct node *node = shard->node;
     struct cluster *cluster = node->cluster;
     struct memory_leaf_operation operation;
+    store_end_turn(shard->store);
     while (memory_leaf_next_operation(shard->port, &operation)) {
         struct disk_operation *under_way = pool_take(&cluster->operation_pool);
         const struct disk_faults *disk = &cluster->disk;
@@ -117,47 +116,53 @@ static void shard_flush_sessions(struct sim_shard *shard) {
             node_session_close(session);
             session->ended(session);
         } else {
-            assembly_resume(&shard->assembly, session->session, node_moment(shard->node));
+            assembly_resume(&shard->assembly, session->session, turn_step(shard));
         }
     }
 }
 
-static void shard_flush_links(struct sim_shard *shard) {
+void node_flush_links(struct sim_shard *shard) {
     struct list_node *at;
     while ((at = list_take_first(&shard->dirty_links)) != NULL) {
         struct link_handle *handle = CONTAINER_OF(at, struct link_handle, dirty);
         struct buffer *output = link_output(handle->link);
         handle->is_dirty = false;
+        handle->charged_bytes = 0;
+        cost_add(shard, PRICE_SYSTEM_CALL_NS);
         network_send(&shard->node->cluster->network, handle->connection, handle->from_dialer, buffer_view(output));
         buffer_clear(output);
     }
 }
 
-static void shard_drain_store(struct sim_shard *shard) {
+void node_drain_store(struct sim_shard *shard) {
     struct store_event event;
     while (store_next_event(shard->store, &event)) {
         if (event.kind == STORE_EVENT_READ) {
-            shard_storage_read(shard->shard, event.partition, event.key, event.status, node_moment(shard->node));
+            shard_storage_read(shard->shard, event.partition, event.key, event.status, turn_step(shard));
         } else if (event.kind == STORE_EVENT_SCANNED) {
-            shard_storage_scanned(shard->shard, &event.page, node_moment(shard->node));
+            cost_add(shard, (uint64_t)event.page.count * PRICE_STORAGE_READ_NS);
+            shard_storage_scanned(shard->shard, &event.page, turn_step(shard));
         } else {
-            shard_storage_written(shard->shard, event.token, event.status, node_moment(shard->node));
+            shard_storage_written(shard->shard, event.token, event.status, turn_step(shard));
         }
     }
 }
 
 static void turn_end(struct sim_shard *shard) {
     struct node *node = shard->node;
-    shard_drain_store(shard);
-    store_end_turn(shard->store);
-    disk_schedule(shard);
-    shard_drain_store(shard);
+    if (work_costs_time(node)) {
+        disk_watch_report(shard);
+        turn_wake(shard);
+        return;
+    }
+    node_drain_store(shard);
+    node_submit_to_disk(shard);
+    node_drain_store(shard);
     disk_watch_report(shard);
     shard_flush_sessions(shard);
     disk_watch_report(shard);
-    store_end_turn(shard->store); /* flushing may have resumed a session */
-    disk_schedule(shard);
-    shard_flush_links(shard);
+    node_submit_to_disk(shard); /* flushing may have resumed a session */
+    node_flush_links(shard);
     invariants_ensure(shard->shard);
     struct instant due = shard_next_deadline(shard->shard);
     uint64_t now_ns = node_now(node).ns;
@@ -228,7 +233,7 @@ static void carry_mail(struct world *world, struct world_event *event) {
 }
 
 void node_mail_input(struct node *node, uint32_t shard, struct view bytes) {
-    shard_mail_input(node->shards[shard].shard, shard, bytes, node_moment(node));
+    shard_mail_input(node->shards[shard].shard, shard, bytes, turn_step(&node->shards[shard]));
     turn_end(&node->shards[shard]);
 }
 
@@ -240,14 +245,23 @@ static enum client_presence driver_session_presence(void *self, const struct ses
     return at.ns != 0 && at.ns <= shard->node->cluster->world->now.ns ? CLIENT_HUNG_UP : CLIENT_CONNECTED;
 }
 
-static void driver_session_wake(void *self, struct session *session) {
-    struct sim_shard *shard = self;
-    struct sim_session *handle = session_handle(session);
-    handle->has_blocked |= session_sleeps(session);
-    if (!handle->is_dirty) {
-        handle->is_dirty = true;
-        list_push_back(&shard->dirty_sessions, &handle->dirty);
+void node_session_mark_dirty(struct sim_session *session) {
+    if (!session->is_dirty && session->node != NULL) {
+        session->is_dirty = true;
+        list_push_back(&session->node->shards[session->shard].dirty_sessions, &session->dirty);
     }
+}
+
+static void driver_http_wake(void *self, void *handle) {
+    (void)self;
+    node_session_mark_dirty(handle);
+}
+
+static void driver_session_wake(void *self, struct session *session) {
+    struct sim_session *handle = session_handle(session);
+    (void)self;
+    handle->has_blocked |= session_sleeps(session);
+    node_session_mark_dirty(handle);
 }
 
 static void driver_link_dial(void *self, struct link *link, const char *address) {
@@ -270,6 +284,7 @@ static void handle_free(struct cluster *cluster, struct link_handle *handle) {
     if (handle->is_dirty) {
         list_remove(&handle->dirty);
     }
+    socket_input_drop(&handle->input);
     pool_give(&cluster->handle_pool, handle);
 }
 
@@ -284,7 +299,7 @@ static void driver_link_close(void *self, struct link *link) {
 static void driver_mail_wake(void *self, uint32_t to_shard) {
     struct sim_shard *shard = self;
     struct sim_shard *to = &shard->node->shards[to_shard];
-    if (to->mail.timer.position == 0) {
+    if (to->mail.timer.position == 0 && !work_costs_time(shard->node)) {
         world_schedule(shard->node->cluster->world, &to->mail, 5 * NS_PER_US);
     }
 }
@@ -318,20 +333,30 @@ static struct link_handle *handle_new(struct node *node, struct connection *conn
 
 struct link *node_link_accept(struct node *node, uint32_t shard, struct connection *connection) {
     struct link_handle *handle = handle_new(node, connection, false);
-    handle->link = shard_link_accept(node->shards[shard].shard, handle, node_moment(node));
+    handle->link = shard_link_accept(node->shards[shard].shard, handle, turn_step(&node->shards[shard]));
     return handle->link;
 }
 
 void node_link_connected(struct node *node, uint32_t shard, struct link *link, struct connection *connection) {
     struct link_handle *handle = handle_new(node, connection, true);
     handle->link = link;
-    shard_link_connected(node->shards[shard].shard, link, handle, node_moment(node));
+    shard_link_connected(node->shards[shard].shard, link, handle, turn_step(&node->shards[shard]));
     turn_end(&node->shards[shard]);
 }
 
 void node_link_input(struct node *node, uint32_t shard, struct link *link, struct view bytes) {
-    shard_link_input(node->shards[shard].shard, link, bytes, node_moment(node));
+    struct link_handle *handle = link_handle(link);
+    if (work_costs_time(node)) {
+        socket_input_add(&handle->input, &node->shards[shard].turn.readable_links, bytes);
+    } else {
+        shard_link_input(node->shards[shard].shard, link, bytes, node_moment(node));
+    }
     turn_end(&node->shards[shard]);
+}
+
+bool node_link_has_input(const struct link *link) {
+    const struct link_handle *handle = link_handle(link);
+    return handle != NULL && list_node_linked(&handle->input.readable);
 }
 
 void node_link_closed(struct node *node, uint32_t shard, struct link *link) {
@@ -339,7 +364,7 @@ void node_link_closed(struct node *node, uint32_t shard, struct link *link) {
     if (handle != NULL) {
         handle_free(node->cluster, handle);
     }
-    shard_link_closed(node->shards[shard].shard, link, node_moment(node));
+    shard_link_closed(node->shards[shard].shard, link, turn_step(&node->shards[shard]));
     turn_end(&node->shards[shard]);
 }
 
@@ -353,7 +378,7 @@ void node_call_api(struct node *node, uint32_t shard, const struct api_request *
                    const struct api_caller *caller, struct api_call **ret_call) {
     struct sim_shard *at = &node->shards[shard % node->shard_count];
     world_note(node->cluster->world, "call", node->index, at->index, request->body);
-    shard_begin_client_step(at->shard, node_moment(node));
+    shard_begin_client_step(at->shard, turn_step(at));
     *ret_call = service_call(at->assembly.dynamodb, request, caller);
     shard_end_client_step(at->shard);
     turn_end(at);
@@ -372,8 +397,16 @@ bool node_session_open(struct node *node, uint32_t shard, struct sim_session *se
     session->dirty = (struct list_node){0};
     session->all = (struct list_node){0};
     list_push_back(&at->sessions, &session->all);
+    session->input_end = INPUT_OPEN;
+    session->charged_bytes = 0;
+    if (session->is_http) {
+        ENSURE(work_costs_time(node));
+        const struct http_client client = {.handle = session, .address = "simulated", .origin = HTTP_FROM_TRUSTED};
+        session->http = http_session_open(&at->assembly.transport, &client);
+        return true;
+    }
     const struct client_ends ends = {"simulated", "simulated", -1};
-    session->session = assembly_open(&at->assembly, session, &ends, node_moment(node));
+    session->session = assembly_open(&at->assembly, session, &ends, turn_step(at));
     return true;
 }
 
@@ -382,8 +415,23 @@ void node_session_send(struct sim_session *session, struct view bytes) {
     struct sim_shard *shard = &node->shards[session->shard];
     world_note(node->cluster->world, "request", node->index, session->shard, bytes);
     session->has_blocked = false;
-    assembly_input(&shard->assembly, session->session, bytes, node_moment(node));
+    if (work_costs_time(node)) {
+        socket_input_add(&session->input, &shard->turn.readable_sessions, bytes);
+    } else {
+        assembly_input(&shard->assembly, session->session, bytes, node_moment(node));
+    }
     turn_end(shard);
+}
+
+void node_session_hang_up(struct sim_session *session) {
+    ENSURE(work_costs_time(session->node));
+    session->hangs_up_at = session->node->cluster->world->now;
+    session->input_end = INPUT_END_UNREAD;
+    node_session_send(session, VIEW(""));
+}
+
+struct buffer *node_session_output(const struct sim_session *session) {
+    return session->is_http ? http_session_output(session->http) : session_output(session->session);
 }
 
 void node_session_stall(struct sim_session *session, bool is_stalled) {
@@ -406,7 +454,16 @@ void node_session_close(struct sim_session *session) {
     }
     list_remove(&session->all);
     session->node = NULL;
-    assembly_close(&node->shards[session->shard].assembly, session->session, node_moment(node));
+    socket_input_drop(&session->input);
+    struct sim_shard *shard = &node->shards[session->shard];
+    if (session->is_http) {
+        assembly_http_close(&shard->assembly, session->http, turn_step(shard));
+    } else {
+        assembly_close(&shard->assembly, session->session, turn_step(shard));
+    }
+    if (work_costs_time(node)) {
+        turn_wake(shard);
+    }
 }
 
 /* ---- life ---- */
@@ -452,6 +509,7 @@ static struct shard_driver driver_of(struct sim_shard *shard) {
                                  .link_wake = driver_link_wake,
                                  .link_close = driver_link_close,
                                  .mail_wake = driver_mail_wake,
+                                 .clock = work_costs_time(shard->node) ? cost_read_clock : NULL,
                                  .trace = driver_trace,
                                  .trace_keys = true};
 }
@@ -461,6 +519,7 @@ static void shard_prepare(struct node *node, struct sim_shard *shard) {
     list_init(&shard->dirty_links);
     list_init(&shard->dirty_sessions);
     list_init(&shard->sessions);
+    turn_init(shard);
     shard->store = store_new(shard->port, (struct store_options){.buffer_bytes = node->cluster->options.buffer_bytes,
                                                                  .hash_seed = SIM_PLACE_SEED,
                                                                  .shard_index = shard->index});
@@ -493,13 +552,13 @@ static void shard_launch(struct node *node, struct sim_shard *shard, const struc
                                         .max_pipelined = 64};
     const struct front_driver driver = {
         .self = shard, .session_wake = driver_session_wake, .session_presence = driver_session_presence};
-    assembly_init(&shard->assembly, options, front, &driver, &(struct dynamodb_options){.serves = false},
-                  node_moment(node));
+    const struct dynamodb_options dynamodb = {.serves = work_costs_time(node), .driver.wake = driver_http_wake};
+    assembly_init(&shard->assembly, options, front, &driver, &dynamodb, node_moment(node));
     shard->shard = shard->assembly.core;
     sim_speed_meter_attach(shard);
     shard->tick.happen = tick;
     shard->mail.happen = carry_mail;
-    world_schedule(node->cluster->world, &shard->tick, 0);
+    world_schedule(node->cluster->world, work_costs_time(node) ? &shard->turn.event : &shard->tick, 0);
 }
 
 /* A cluster whose nodes change their protocol at every start counts as founded by the oldest release. */
@@ -668,8 +727,13 @@ static void node_end(struct node *node) {
         while ((at = list_take_first(&shard->sessions)) != NULL) {
             struct sim_session *session = CONTAINER_OF(at, struct sim_session, all);
             session->node = NULL;
+            socket_input_drop(&session->input);
+            if (session->is_http) {
+                assembly_http_close(&shard->assembly, session->http, turn_step(shard));
+            }
             session->ended(session);
         }
+        turn_release(shard);
         world_cancel(cluster->world, &shard->tick);
         world_cancel(cluster->world, &shard->mail);
         disk_watch_report(shard);
@@ -714,7 +778,7 @@ static bool node_drain(struct node *node) {
 void node_leave(struct node *node) {
     world_trace(node->cluster->world, "node %u leaves", node->index);
     for (uint32_t index = 0; index < node->shard_count; index++) {
-        shard_leave(node->shards[index].shard, node_moment(node));
+        shard_leave(node->shards[index].shard, turn_step(&node->shards[index]));
         turn_end(&node->shards[index]);
     }
 }
@@ -730,7 +794,7 @@ bool node_passes_probe(const struct node *node) {
 bool node_has_left(const struct node *node) {
     bool has_left = true;
     for (uint32_t index = 0; index < node->shard_count; index++) {
-        has_left = has_left && shard_has_left(node->shards[index].shard);
+        has_left = has_left && shard_has_left(node->shards[index].shard) && !node->shards[index].turn.is_busy;
     }
     return has_left;
 }

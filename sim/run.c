@@ -43,6 +43,7 @@ static void init_cluster(struct run *run, const struct run_options *options) {
         .slow_reads = rng_chance(&run->rng, 500000),
     };
     plan_trees(plan, &cluster);
+    cluster.cpu_slowdown = options->has_peaks ? PEAKS_SLOWDOWN : 0;
     cluster.slow_reads = cluster.slow_reads && plan->may_read_slowly;
     if (options->has_regions) {
         region_plan_cluster(&run->region_plan, options, &cluster, &keyspaces);
@@ -155,6 +156,7 @@ static void run_release(struct run *run) {
     guests_stop(&run->guests);
     guests_release(&run->guests);
     cluster_release(&run->cluster);
+    peaks_release(&run->peaks);
     workload_release(&run->workload);
     element_account_release(&run->elements);
     account_release(&run->account);
@@ -440,6 +442,9 @@ static void converge(struct run *run, struct run_result *result) {
 }
 
 static void pass_main_phase(struct run *run, const struct run_options *options, struct run_result *result) {
+    if (options->has_peaks) {
+        peaks_start(&run->peaks, &run->cluster, options->seed, false);
+    }
     if (run->regions != NULL) {
         region_run_faults(run->regions, options->time_ns);
     } else if (options->has_planned_work) {
@@ -450,6 +455,9 @@ static void pass_main_phase(struct run *run, const struct run_options *options, 
         }
     } else {
         pass(run, options->time_ns);
+    }
+    if (options->has_peaks) {
+        peaks_stop(&run->peaks);
     }
 }
 

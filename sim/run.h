@@ -55,6 +55,8 @@ struct run_options {
     bool has_recovery;
     bool has_bad_machines;  /* --bad-machines */
     bool has_small_disks;   /* --small-disks */
+    bool checks_overload;   /* --overload; implies `is_quiet_network` */
+    bool has_peaks;         /* sim/overload/peaks.h */
     bool has_outage;        /* sim/outage.h */
     bool reconfigures;      /* sim/cluster.h */
     bool has_regions;       /* sim/regions/region_run.h */
@@ -88,7 +90,7 @@ static inline bool run_has_eventual_features(const struct run_options *options) 
 /* Such a run needs three replicas, and a majority of them that keeps its data. */
 static inline bool run_has_linearizable_keys(const struct run_options *options) {
     return options->is_linearizable || options->has_tables || options->has_recovery || options->has_bad_machines ||
-           options->has_small_disks;
+           options->has_small_disks || options->checks_overload;
 }
 
 static inline bool run_has_features(const struct run_options *options) {

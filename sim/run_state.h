@@ -12,6 +12,7 @@
 #include "sim/guests.h"
 #include "sim/isolation.h"
 #include "sim/nemesis.h"
+#include "sim/overload/peaks.h"
 #include "sim/plan.h"
 #include "sim/redo_check.h"
 #include "sim/regions/region_run.h"
@@ -35,6 +36,7 @@ struct run {
     struct bank bank;
     struct bank_backups backups;
     struct groups groups;
+    struct peaks peaks;
     struct ambush ambush;
     struct redo_check redo_check;
     struct rng rng;

@@ -254,6 +254,8 @@ static void set_up(struct feature_run *run) {
     draw_plan(run);
     run->cluster_options = draw_cluster(run);
     /* The cache is checked last, because its check crashes a node. */
+    add_feature(run, options->checks_overload, &overload_feature);
+    add_feature(run, options->has_peaks, &peaks_feature);
     add_feature(run, options->has_client_caches, &client_caches_feature);
     add_feature(run, options->checks_events, &events_feature);
     add_feature(run, options->has_functions, &functions_feature);

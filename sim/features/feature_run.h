@@ -9,7 +9,7 @@
 #include "sim/regions/link_faults.h"
 #include "sim/upgrades.h"
 
-enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 10 };
+enum { FEATURE_RUN_SETTLE_S_MAX = 180, FEATURES_MAX = 12 };
 
 struct feature_run;
 
@@ -42,6 +42,8 @@ extern const struct feature events_feature;
 extern const struct feature field_ttls_feature;
 extern const struct feature functions_feature;
 extern const struct feature linearizable_feature;
+extern const struct feature overload_feature;
+extern const struct feature peaks_feature;
 extern const struct feature recovery_feature;
 extern const struct feature serial_order_feature;
 extern const struct feature small_disks_feature;

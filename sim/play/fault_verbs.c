@@ -200,6 +200,15 @@ static void set_bandwidth(struct player *player, struct view *line) {
     node_set_bandwidth(node, (uint32_t)play_take_number(player, line));
 }
 
+static void set_cpu_slowdown(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    const uint32_t slowdown = (uint32_t)play_take_number(player, line);
+    if (slowdown == 0 || node->cpu_slowdown == 0) {
+        play_fail(player, "the slowdown must be at least 1, both here and in the cluster's option cpu-slowdown");
+    }
+    node->cpu_slowdown = slowdown;
+}
+
 /* The build collects these NAME=NUMBER pairs from the headers in src/wire. Linters run without them. */
 #ifndef MESSAGE_KINDS
 #define MESSAGE_KINDS ""
@@ -278,6 +287,7 @@ const struct verb play_fault_verbs[] = {
     {"block", .run = block},
     {"delay", .run = delay},
     {"bandwidth", .run = set_bandwidth},
+    {"cpu-slowdown", .run = set_cpu_slowdown},
     {"hold", .run = hold},
     {"drop", .run = drop},
     {"duplicate", .run = duplicate},

@@ -1,5 +1,6 @@
 #include "shared/load.h"
 
+#include "base/mutant.h"
 #include "shared/shard_state.h"
 #include "wire/operation_cost.h"
 
@@ -7,7 +8,7 @@ void load_init(struct shard *shard) {
     const struct shard_options *options = &shard->options;
     shard->load.budget = options->budget.step_bytes != 0 ? options->budget : budget_for(0, options->shard_count);
     run_queue_init(&shard->load.queue, &shard->moment.now, options->max_requests / 2 + 1);
-    shard->load.queue.clock = options->driver.clock;
+    shard->load.queue.clock = MUTANT(NO_RUN_QUEUE) ? NULL : options->driver.clock;
     shard->load.queue.clock_self = options->driver.self;
     shard->load.share = LOAD_SHARE_WHOLE;
     shard->load.usual_ns = LOAD_USUAL_MS * NS_PER_MS;
