@@ -153,18 +153,31 @@ static void refuse_overdue(struct run_queue *queue) {
     }
 }
 
+/* Started commands that queue for a lock or a disk leave the turns short, so the window has let them all in. */
+static void narrow_window(struct run_queue *queue) {
+    struct work_window *window = &queue->window;
+    window->size_ns = min_u64(window->size_ns, max_u64(queue->started_ns / 4, WINDOW_FIRST_NS));
+    window->grows_from = instant_after_ms(*queue->now, RUN_PATIENCE_MAX_MS);
+}
+
 /* A command that starts just before its client's timeout is wasted, and soon all would be. */
 void flow_abandon(struct flow *flow, bool only_reads) {
     struct run_queue *queue = flow->queue;
-    const uint64_t waited_ns = list_node_linked(&flow->arrival) ? queue->now->ns - flow->asked_at.ns : 0;
+    const bool is_waiting = list_node_linked(&flow->arrival);
+    /* A flow that starts its work in parts has asked again for each, so its client's wait is unknown. */
+    const bool has_started = flow->operations > 0 && flow->need != FLOW_STARTS;
+    const uint64_t waited_ns = is_waiting || has_started ? queue->now->ns - flow->asked_at.ns : 0;
     if (waited_ns < GIVING_UP_MIN_MS * NS_PER_MS) {
         return;
     }
     queue->departures |= 1;
     if (__builtin_popcount(queue->departures & LAST_SECOND) >= DEPARTURE_TICKS_MIN) {
         queue->patience_ns = max_u64(min_u64(queue->patience_ns, waited_ns / 2), RUN_PATIENCE_MIN_MS * NS_PER_MS);
+        if (!is_waiting) {
+            narrow_window(queue);
+        }
     }
-    if (only_reads) {
+    if (only_reads && is_waiting) {
         refuse(flow);
     }
 }
@@ -239,12 +252,12 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
     flow->need = need;
     if (need != FLOW_CONTINUES) {
         learn_usual_cost(flow);
+        flow->asked_at = *queue->now;
     }
     const bool passes = may_pass_window(flow);
     if (passes && queue->ready.flows.size == 0 && run_queue_has_time(queue)) {
         return begin_slice(flow);
     }
-    flow->asked_at = *queue->now;
     enqueue(flow, passes ? FLOW_READY : FLOW_WAITING);
     if (need == FLOW_STARTS_OR_FAILS) {
         list_push_back(&queue->refusable, &flow->arrival);

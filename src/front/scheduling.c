@@ -9,6 +9,8 @@
     "BUSY the node is overloaded, and the command has waited too long for its turn; nothing was done. Retry after a "  \
     "pause"
 
+enum { NARROW_ARGUMENTS_MAX = 4, GUESS_PER_ARGUMENT_NS = 100000 };
+
 static void run_session(struct flow *flow) {
     struct session *session = CONTAINER_OF(flow, struct session, flow);
     struct shard *core = session->front->port.core;
@@ -51,10 +53,20 @@ static enum flow_need need_of(const struct call *call) {
                : FLOW_STARTS_OR_FAILS;
 }
 
+/* Clients that time out return on new connections, whose cost is unknown. If their wide commands counted as cheap, they
+ * would pass the quiet clients. So the guess is high, and fades as the connection gets a history. */
+static void guess_cost(struct flow *flow, size_t arguments) {
+    const uint64_t guess_ns = arguments * GUESS_PER_ARGUMENT_NS;
+    if (arguments > NARROW_ARGUMENTS_MAX && flow->used_ns < guess_ns) {
+        flow->usual_ns = max_u64(flow->usual_ns, guess_ns - flow->used_ns);
+    }
+}
+
 bool scheduling_admits(struct call *call) {
     struct session *session = call->session;
     const enum flow_need need = need_of(call);
     if (session->flow.state != FLOW_REFUSED || need != FLOW_STARTS_OR_FAILS) {
+        guess_cost(&session->flow, call->command->keys.last < 0 ? call->count : 0);
         /* A command that waited would lose the memory that it has been granted. */
         call->has_to_wait = session->reservation.granted_bytes == 0 && !flow_may_work(&session->flow, need);
         return !call->has_to_wait;

@@ -179,6 +179,20 @@ static void clients_that_give_up_shorten_the_queue(void **state) {
     assert_int_equal(light->refused, 0);
 }
 
+static void clients_that_give_up_on_started_commands_narrow_the_window(void **state) {
+    (void)state;
+    model.disk_ns = 3 * NS_PER_S;
+    struct client *clients = add_clients(1000, "app", 100 * NS_PER_US, 200 * NS_PER_US);
+    for (size_t i = 0; i < 1000; i++) {
+        clients[i].timeout_ns = NS_PER_S;
+    }
+    pass_ms(900);
+    assert_int_equal(model.queue.operations, 1000);
+    add_clients(500, "app", 100 * NS_PER_US, 2 * NS_PER_MS);
+    pass_ms(1500);
+    assert_in_range(model.queue.refused, 100, 10000);
+}
+
 static void one_process_that_ends_gets_nobody_else_refused(void **state) {
     (void)state;
     struct client *clients = add_clients(400, "app", HEAVY_NS, 0);
@@ -253,6 +267,7 @@ int main(void) {
         TEST(users_get_equal_time_whatever_their_connections_and_commands),
         TEST(waiting_for_a_disk_widens_the_window),
         TEST(clients_that_give_up_shorten_the_queue),
+        TEST(clients_that_give_up_on_started_commands_narrow_the_window),
         TEST(one_process_that_ends_gets_nobody_else_refused),
         TEST(only_single_commands_are_refused),
         TEST(a_turn_ends_when_its_time_is_used),
