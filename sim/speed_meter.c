@@ -1,14 +1,14 @@
 #include "sim/speed_meter.h"
 
+#include "base/numbers.h"
 #include "links/speed.h"
 #include "sim/cluster.h"
 
 enum { UNIT_NS = 1000 };
 
-/* Work takes no virtual time. */
 static uint64_t busy_ns(void *self) {
-    (void)self;
-    return 0;
+    const struct sim_shard *shard = self;
+    return shard->turn.total_ns;
 }
 
 static uint64_t fsync_ns(void *self) {
@@ -17,8 +17,12 @@ static uint64_t fsync_ns(void *self) {
 }
 
 static struct cpu_times cpu_times(void *self) {
-    (void)self;
-    return (struct cpu_times){.unit_ns = UNIT_NS};
+    const struct node *node = ((const struct sim_shard *)self)->node;
+    struct cpu_times times = {.thread_ns = busy_ns(self), .unit_ns = UNIT_NS * max_u64(node->cpu_slowdown, 1)};
+    for (uint32_t i = 0; i < node->shard_count; i++) {
+        times.process_ns += node->shards[i].turn.total_ns;
+    }
+    return times;
 }
 
 void sim_speed_meter_attach(struct sim_shard *shard) {

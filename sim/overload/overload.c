@@ -185,9 +185,11 @@ static void begin_heavy_load(struct overload *overload) {
     struct crowd *heavy = &overload->heavy;
     const uint32_t factor = (uint32_t)rng_between(&run->rng, 2, 5);
     crowd_run_closed_loop(heavy, CAPACITY_CONNECTIONS_PER_SHARD * count_shards(run));
+    feature_run_pass_s(run, heavy->form == &table_batch ? 2 : 0); /* writes are faster while the trees are shallow */
+    const uint64_t served_before = heavy->counts[ATTEMPT_SERVED];
     feature_run_pass_s(run, 1);
     overload->served_before_peak = heavy->counts[ATTEMPT_SERVED];
-    overload->capacity_per_s = (uint32_t)overload->served_before_peak;
+    overload->capacity_per_s = (uint32_t)(overload->served_before_peak - served_before);
     overload->may_refuse = true;
     heavy->retries = 2;
     crowd_set_rate(heavy, factor * overload->capacity_per_s);

@@ -41,6 +41,9 @@ BATCHES = {
     "--time 10s --recovery": 8,
     "--time 2s --nodes 3 --shards 1 --bad-machines": 14,
     "--time 10s --small-disks": 16,
+    "--time 2s --nodes 3 --shards 1 --overload": 2,
+    "--time 6s --nodes 3 --shards 1 --peaks": 1,
+    "--time 6s --nodes 3 --peaks --linearizable": 2,
     "--time 10s --combined --clients 4 --rate 30": 50,
 }
 
