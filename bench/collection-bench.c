@@ -255,7 +255,7 @@ static enum forest_status load_node(void *self, struct tree_node_id id, struct v
 
 static struct orset *open_set(struct bench *bench, struct replica *replica) {
     struct orset_options options = {
-        .source = {replica, load_node, NULL}, .limits = bench->options->limits, .step_bytes = STEP_BYTES};
+        .source = {replica, load_node}, .limits = bench->options->limits, .step_bytes = STEP_BYTES};
     struct orset *set = orset_open(read_record(replica, KEY), &options, &bench->arena);
     require(set != NULL, "a header is malformed");
     return set;

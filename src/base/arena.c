@@ -1,6 +1,7 @@
 #include "base/arena.h"
 
 #include "base/ensure.h"
+#include "base/pacer.h"
 #include "base/poison.h"
 
 #include <stdalign.h>
@@ -34,16 +35,17 @@ static void chunk_free(struct arena_chunk *chunk) {
     free(chunk);
 }
 
-static void chunks_free(struct arena_chunk *chunk) {
+static void chunks_free(const struct arena *arena, struct arena_chunk *chunk) {
     while (chunk != NULL) {
         struct arena_chunk *next = chunk->next;
+        pace_bytes(arena, chunk->capacity);
         chunk_free(chunk);
         chunk = next;
     }
 }
 
 void arena_release(struct arena *arena) {
-    chunks_free(arena->first);
+    chunks_free(arena, arena->first);
     *arena = (struct arena){0};
 }
 
@@ -62,7 +64,7 @@ void arena_reset(struct arena *arena) {
         memory_poison(chunk->data, chunk->capacity);
     }
     if (further > KEPT_BYTES) {
-        chunks_free(arena->first->next);
+        chunks_free(arena, arena->first->next);
         arena->first->next = NULL;
     }
     arena->current = arena->first;

@@ -6,6 +6,7 @@
 #include "base/buffer.h"
 
 struct arena_chunk;
+struct pacer;
 
 /* Starts as zero. */
 struct arena {
@@ -16,10 +17,11 @@ struct arena {
     /* May be NULL. Called once for every few megabytes, with the bytes that the arena may take before the next call. */
     void (*on_growth)(void *observer, size_t bytes);
     void *observer;
+    struct pacer *pacer; /* may be NULL (pacer.h) */
 };
 
 void arena_release(struct arena *arena);
-/* Ends every allocation; frees chunks beyond the first when they grew past 1 MiB in all. */
+/* Ends every allocation; frees chunks beyond the first when they grew past 1 MiB in all. Freeing is paced. */
 void arena_reset(struct arena *arena);
 /* 16-byte aligned, uninitialised, never NULL. */
 void *arena_take(struct arena *arena, size_t bytes);

@@ -28,7 +28,7 @@ enum memory_permit {
     PERMIT_RECEIVE, /* the rest of a large command */
     PERMIT_WRITE,   /* next, so that smaller writes cannot starve a large one */
     PERMIT_GATHER,  /* the rest of a long reply */
-    PERMIT_DECODE,  /* very many elements in one step */
+    PERMIT_DECODE,  /* very many elements at once */
     PERMIT_TASK,    /* the rest of a large DynamoDB request */
     PERMIT_COUNT,
 };

@@ -1,6 +1,7 @@
 #include "base/name_index.h"
 
 #include "base/hash.h"
+#include "base/pacer.h"
 
 static void make_slots(struct name_index *index, uint32_t mask) {
     index->mask = mask;
@@ -40,6 +41,7 @@ static void grow(struct name_index *index) {
     make_slots(index, mask);
     for (uint32_t place = 0; place < index->count; place++) {
         *find_slot(index, names[place]) = place + 1;
+        pace(index->arena, PACE_COMPARISON);
     }
 }
 

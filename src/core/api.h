@@ -108,6 +108,23 @@ bool core_queue_is_long(const struct shard *shard);
 /* Asks for a call of the listeners' `on_memory_poll` soon. */
 void core_poll_memory(struct shard *shard);
 
+/* Work of a front end that is too long for one step. */
+struct core_computation {
+    void *self;
+    uint64_t token;
+    struct wall_time wall;
+    size_t elements;
+    size_t bytes; /* an estimate of its memory */
+    /* Runs on a fiber, and pauses where it paces the arena (base/pacer.h). */
+    void (*run)(const struct core_computation *computation, struct arena *arena);
+    void (*complete)(const struct core_computation *computation, const struct result *result);
+};
+
+/* Whether work on that many elements is too long for one step. */
+bool core_is_long(const struct shard *shard, size_t elements);
+/* Copies the computation, which begins in a later step. `complete` follows unless the shard stops. */
+void core_compute(struct shard *shard, const struct core_computation *computation);
+
 /* ---- programs ---- */
 
 /* A transaction is an operation whose value is a `struct script_message`. The core reads its keys, its watched keys and

@@ -426,6 +426,7 @@ struct shard *shard_new(const struct shard_options *options, struct moment momen
 void shard_stop(struct shard *shard) {
     timers_stop(&shard->timers);
     transactions_release(shard);
+    long_tasks_release(shard);
     tracking_stop(shard);
 }
 
@@ -458,7 +459,6 @@ void shard_free(struct shard *shard) {
     expiry_announcer_release(shard);
     tree_nodes_release(shard);
     catch_ups_release(shard);
-    long_tasks_release(shard);
     unsynced_batches_release(shard);
     collection_work_release(shard);
     node_sweep_release(shard);

@@ -390,9 +390,10 @@ static void pending_take(struct front *front, struct answer *answer) {
         }
         return;
     }
-    if (pending->kind->gather != NULL) {
+    if (pending->kind->gather != NULL && !pending->is_computing) {
         pending->kind->gather(answer);
     }
+    pending->is_computing = false;
     struct operation operation;
     if (pending->kind->next != NULL && pending->kind->next(answer, &operation)) {
         pending_go_on(front, pending, &operation); /* it may be gone when this returns */
@@ -465,7 +466,7 @@ static const struct result *refusal_of_read(struct front *front, struct flight *
         .detail = {(const uint8_t *)CLIENT_MEMORY_FULL_ERROR, sizeof(CLIENT_MEMORY_FULL_ERROR) - 1}};
     const struct pending *pending = flight->pending;
     const bool was_reserved = postponed_release(front, flight);
-    if (!pending_is_long_read(pending, result->object.size)) {
+    if (!pending_is_long_read(pending, result->object.size) || pending->is_computing) {
         return NULL;
     }
     if (pending->pieces_bytes > front->options.reply_bytes) {

@@ -26,6 +26,8 @@ struct pending_kind {
     /* Of a chain: after gather(), the operation that comes next; false when that was the last. Its views are borrowed
      * from the front's encoding buffer or the step's arena. May be NULL. */
     bool (*next)(struct answer *answer, struct operation *ret_operation);
+    /* See computations.h. It may pause, so it must use neither the session nor the front's buffers. May be NULL. */
+    void (*compute)(struct answer *answer);
     /* Of a scatter, what becomes of each key: */
     struct operation operation; /* without a key and a value */
     bool has_values;   /* arguments are pairs of key and value; a read's value is empty, or a command on a collection */
@@ -78,11 +80,12 @@ struct pending {
     uint32_t answered;
     uint32_t option; /* the handler's */
     bool is_done;
-    bool is_blocked; /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
-    bool is_asleep;  /* nothing is in flight, and something else lets it go on */
-    bool is_muted;   /* its reply is dropped (CLIENT REPLY) */
-    bool writes;     /* one of its operations does */
-    int protocol;    /* of the session when the command came */
+    bool is_computing; /* computations.h */
+    bool is_blocked;   /* it waits for others, or has done so (commands/blocking.h): among front.blocked */
+    bool is_asleep;    /* nothing is in flight, and something else lets it go on */
+    bool is_muted;     /* its reply is dropped (CLIENT REPLY) */
+    bool writes;       /* one of its operations does */
+    int protocol;      /* of the session when the command came */
     enum pending_tracking tracking;
     struct tally tally;
     struct blob detail; /* of the worst failure, when that is REFUSED */

@@ -24,6 +24,11 @@ void rereads_keep(struct front *front, struct pending *pending, enum read_place 
     }
 }
 
+bool rereads_may_take_long(const struct pending *pending, const struct result *result) {
+    return pending->is_computing || (result->outcome == OUTCOME_DONE && pending->parts == 1 &&
+                                     pending->command != NULL && pending->command->group != GROUP_STRING);
+}
+
 static void replace_reply(struct front *front, struct pending *read, struct view reply) {
     read->session->held_bytes += reply.size - read->reply.size;
     blob_give(&front->blobs, &read->reply);

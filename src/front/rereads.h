@@ -6,7 +6,7 @@
  * may have missed a write that came before it. The reads behind that command are then repeated in one transaction, and
  * so is the command itself if it reads several keys. Their replies are held back meanwhile, and then replaced.
  *
- * If the transaction fails, the first replies stand. So they do if a read has outlasted its deadline, which takes a
+ * If the transaction fails, the first replies stand. So they do if a read has outlasted its deadline because of a
  * failure. Reads are therefore as available as they are without this. */
 #ifndef GRAMME_FRONT_REREADS_H
 #define GRAMME_FRONT_REREADS_H
@@ -16,10 +16,13 @@
 /* The pending command is that of the call which is being dispatched. */
 void rereads_keep(struct front *front, struct pending *pending, enum read_place place);
 
+/* A long read of a collection can outlast its deadline without any failure. */
+bool rereads_may_take_long(const struct pending *pending, const struct result *result);
+
 static inline void rereads_note_result(const struct front *front, struct pending *pending,
                                        const struct result *result) {
     const uint64_t taken_ns = front->now.ns - pending->begun.ns;
-    if (taken_ns > front->options.deadline_ms * NS_PER_MS) {
+    if (taken_ns > front->options.deadline_ms * NS_PER_MS && !rereads_may_take_long(pending, result)) {
         pending->is_recent = false;
     } else if (result->unchanged_us != 0 && result->unchanged_us * NS_PER_US <= taken_ns + NS_PER_US) {
         pending->is_recent = pending->read != READ_UNORDERED;

@@ -151,17 +151,11 @@ static enum forest_status load(void *self, struct tree_node_id id, struct view *
     return source->env->load(source->env->self, source->part->generation, id, ret_node);
 }
 
-static void before_load(void *self) {
-    const struct part_source *source = self;
-    source->env->before_load(source->env->self);
-}
-
 struct orset *part_open(const struct object *object, struct part_env *env, struct arena *arena) {
     const struct collection_part *part = object->collection;
     struct part_source *source = ARENA_ARRAY(arena, struct part_source, 1);
     *source = (struct part_source){part, env};
-    const struct orset_options options = {
-        {source, load, env->before_load != NULL ? before_load : NULL}, env->limits, env->floor, env->step_bytes};
+    const struct orset_options options = {{source, load}, env->limits, env->floor, env->step_bytes};
     const struct view header = part != NULL ? part->bytes : (struct view){0};
     struct orset *set = part == NULL || part->form == PART_HEADER ? orset_open(header, &options, arena) : NULL;
     if (set == NULL) {

@@ -14,7 +14,6 @@
 struct part_env {
     /* Loads a stored node, like a forest_source. */
     enum forest_status (*load)(void *self, uint64_t generation, struct tree_node_id id, struct view *ret_node);
-    void (*before_load)(void *self); /* optional, like that of a forest_source */
     void *self;
     struct forest_limits limits;
     struct hybrid_time floor;

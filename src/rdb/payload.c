@@ -2,13 +2,24 @@
 
 #include "base/codec.h"
 #include "base/crc64.h"
+#include "base/pacer.h"
 #include "rdb/format.h"
 
 enum { FOOTER_BYTES = 2 + RDB_CHECKSUM_BYTES };
 
-void rdb_payload_finish(struct buffer *payload, uint32_t version) {
+void rdb_payload_finish_paced(struct buffer *payload, uint32_t version, const struct arena *arena) {
     write_u16(payload, (uint16_t)version);
-    write_u64(payload, crc64(0, buffer_view(payload)));
+    uint64_t checksum = 0;
+    for (struct reader rest = reader_of(buffer_view(payload)); reader_left(&rest) > 0;) {
+        const size_t bytes = reader_left(&rest) < PACE_PIECE_BYTES ? reader_left(&rest) : PACE_PIECE_BYTES;
+        checksum = crc64(checksum, read_bytes(&rest, bytes));
+        pace_bytes(arena, bytes);
+    }
+    write_u64(payload, checksum);
+}
+
+void rdb_payload_finish(struct buffer *payload, uint32_t version) {
+    rdb_payload_finish_paced(payload, version, &(struct arena){0});
 }
 
 bool rdb_payload_open(struct view payload, struct rdb_input *ret_input) {

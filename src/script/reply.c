@@ -120,6 +120,7 @@ static void push_bulk(struct reading *reading, char marker, int64_t size) {
     }
     struct view bytes = view_of(reading->at, (size_t)size);
     reading->at += size + 2;
+    script_spend(lua, bytes.size / BYTES_A_STEP);
     if (marker == '$') {
         push_view(lua, bytes);
         return;
@@ -147,6 +148,7 @@ static void push_value(struct reading *reading) {
     struct view text = view_slice(line, 1, line.size - 1);
     int64_t number = 0;
     char marker = (char)line.data[0];
+    script_spend(lua, 1 + line.size / BYTES_A_STEP);
     switch (marker) {
     case '+':
         push_view(lua, text);
@@ -198,7 +200,6 @@ enum reply_kind reply_push(lua_State *lua, struct view reply, int protocol) {
         refuse_reply(lua);
     }
     struct reading reading = {lua, reply.data, reply.data + reply.size, protocol, 0};
-    script_spend(lua, reply.size / BYTES_A_STEP);
     luaL_checkstack(lua, STACK_SLOTS, "cannot convert the command's reply");
     push_value(&reading);
     return reply.data[0] == '-' ? REPLY_ERROR : REPLY_VALUE;

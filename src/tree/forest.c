@@ -1,6 +1,7 @@
 #include "tree/forest.h"
 
 #include "base/ensure.h"
+#include "base/pacer.h"
 #include "tree/pointer.h"
 #include "tree/records.h"
 
@@ -47,6 +48,7 @@ static void grow_table(struct forest *forest) {
     forest->slots = ARENA_ZEROED(forest->arena, struct forest_record *, forest->slot_count);
     for (struct forest_record *record = forest->first; record != NULL; record = record->next) {
         *find_slot(forest, record->node.id) = record;
+        pace(forest->arena, PACE_COMPARISON);
     }
 }
 
@@ -79,9 +81,7 @@ static void prefetch_lines(struct view node) {
 
 struct forest_record *forest_load(struct forest *forest, struct tree_node_id id) {
     bool is_added;
-    if (forest->source.before_load != NULL) {
-        forest->source.before_load(forest->source.self);
-    }
+    pace(forest->arena, PACE_TREE_NODE);
     struct forest_record *record = find_or_add(forest, id, &is_added);
     if (is_added && may_be_stored(forest, id)) {
         struct view bytes = {0};

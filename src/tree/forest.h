@@ -20,8 +20,6 @@ struct forest_source {
     void *self;
     /* FOREST_COMPLETE: the bytes are in `ret_node`, and stay valid for as long as the forest is used. */
     enum forest_status (*load)(void *self, struct tree_node_id id, struct view *ret_node);
-    /* Optional. It is called whenever a node is needed, even one that the forest has, so it can pause long work. */
-    void (*before_load)(void *self);
 };
 
 /* A node splits when it grows past its limit. Tests use tiny limits to get deep trees from a few entries. The limits

@@ -1,5 +1,6 @@
 #include "types/bounded_source.h"
 
+#include "base/pacer.h"
 #include "wire/transfer_message.h"
 
 /* The first elements show how large they are. Reading more at once could load far more than the budget. */
@@ -9,6 +10,7 @@ struct bounded_source {
     struct element_source source;
     struct element_source *inner;
     struct read_budget *budget;
+    const struct arena *arena;
     size_t read_cost; /* of the `read_count` elements that were read by rank */
     size_t read_count;
 };
@@ -50,6 +52,7 @@ static uint32_t read(struct element_source *source, enum element_order order, st
             size_t cost = listed_element_cost(items[i].name, items[i].bytes);
             self->read_cost += cost;
             self->budget->cost += cost;
+            pace(self->arena, PACE_COMPARISON);
         }
         self->read_count += count;
         total += count;
@@ -64,7 +67,7 @@ static uint32_t read(struct element_source *source, enum element_order order, st
 /* COUNT is only a hint, so a huge one gets a shorter batch and no error. */
 static struct scan_step scan(struct element_source *source, uint64_t cursor, uint64_t wanted) {
     struct bounded_source *self = self_of(source);
-    uint64_t wanted_max = self->budget->count_max != 0 ? self->budget->count_max / 4 + 1 : UINT64_MAX;
+    uint64_t wanted_max = self->budget->scan_max != 0 ? self->budget->scan_max : UINT64_MAX;
     return self->inner->functions->scan(self->inner, cursor, wanted < wanted_max ? wanted : wanted_max);
 }
 
@@ -79,7 +82,7 @@ static const struct element_source_functions functions = {find, rank, read, scan
 struct element_source *bounded_source_of(struct element_source *source, struct read_budget *budget,
                                          struct arena *arena) {
     struct bounded_source *self = ARENA_ARRAY(arena, struct bounded_source, 1);
-    *self = (struct bounded_source){.source = *source, .inner = source, .budget = budget};
+    *self = (struct bounded_source){.source = *source, .inner = source, .budget = budget, .arena = arena};
     self->source.functions = &functions;
     return &self->source;
 }

@@ -11,6 +11,7 @@ struct read_budget {
     size_t cost;
     size_t count_max; /* of the elements that are read by rank; 0: no limit */
     size_t count;
+    size_t scan_max; /* of the COUNT of a scan; 0: no limit */
 };
 
 /* The last few elements were returned although they exceeded the budget. */

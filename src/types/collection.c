@@ -46,6 +46,7 @@ static bool change_is_present(const struct pending_change *change) {
 }
 
 static struct pending_change *find_change(const struct collection *collection, struct view name) {
+    pace(collection->arena, PACE_ELEMENT);
     uint32_t place = collection->index.count == 0 ? 0 : name_index_find(&collection->index, name);
     return place < collection->index.count ? collection->changes[place] : NULL;
 }
@@ -170,6 +171,7 @@ struct item collection_at(const struct collection *collection, enum element_orde
     struct item item;
     ensure_readable(collection, order);
     ENSURE(rank < collection->count);
+    pace(collection->arena, PACE_ELEMENT);
     if (read_span(collection, order, (struct span){rank, rank + 1}, FORWARDS, &item) == 0) {
         return (struct item){.name = VIEW(""), .bytes = VIEW("")};
     }
@@ -233,7 +235,12 @@ const struct item *collection_next(struct collection_cursor *cursor) {
     if (cursor->chunk_next == cursor->chunk_count && span_count(cursor->unread) > 0) {
         read_chunk(cursor);
     }
-    return cursor->chunk_next < cursor->chunk_count ? &cursor->chunk[cursor->chunk_next++] : NULL;
+    if (cursor->chunk_next == cursor->chunk_count) {
+        return NULL;
+    }
+    const struct item *item = &cursor->chunk[cursor->chunk_next++];
+    pace(cursor->collection->arena, PACE_ELEMENT + item_size(item) / PACE_BYTES_PER_UNIT);
+    return item;
 }
 
 /* ---- lists of elements ---- */
@@ -259,6 +266,7 @@ struct item_list item_list_sorted(struct item_list list, item_comparison *compar
     bool is_sorted = true;
     for (uint32_t i = 1; is_sorted && i < count; i++) {
         is_sorted = compare(items[i - 1], items[i]) <= 0;
+        pace(arena, PACE_COMPARISON);
     }
     if (is_sorted) {
         return list;
@@ -272,6 +280,7 @@ struct item_list item_list_sorted(struct item_list list, item_comparison *compar
             uint64_t b = middle;
             for (uint64_t to = from; to < end; to++) {
                 other[to] = items[b == end || (a < middle && compare(items[a], items[b]) <= 0) ? a++ : b++];
+                pace(arena, PACE_COMPARISON);
             }
         }
         const struct item **merged = other;
@@ -288,6 +297,7 @@ static struct item_list list_stored(const struct collection *collection, struct 
     struct item_list list = {ARENA_ARRAY(collection->arena, const struct item *, count), count};
     for (uint32_t i = 0; i < count; i++) {
         list.items[i] = &items[i];
+        pace(collection->arena, PACE_COMPARISON);
     }
     return is_ordered_by_name(collection) ? list : item_list_sorted(list, item_compare_dots, collection->arena);
 }
@@ -309,6 +319,7 @@ struct item_list collection_list(const struct collection *collection) {
     }
     for (uint32_t i = 0; i < collection->index.count; i++) {
         const struct pending_change *change = collection->changes[i];
+        pace(collection->arena, PACE_COMPARISON);
         if (change->stored_size == 0 && change_is_present(change)) {
             list.items[list.count++] = &change->item;
         }
@@ -321,6 +332,7 @@ static struct item_list list_unexpired(const struct collection *hash, struct sca
     uint32_t count = hash->source->functions->read(hash->source, ORDER_WITH_EXPIRED, step.span, FORWARDS, items);
     struct item_list list = {ARENA_ARRAY(hash->arena, const struct item *, count), 0};
     for (uint32_t i = 0; i < count; i++) {
+        pace(hash->arena, PACE_COMPARISON);
         if (!expiry_is_due(items[i].expires_at, step.expired_by)) {
             list.items[list.count++] = &items[i];
         }
@@ -345,6 +357,7 @@ struct item_list collection_scan(const struct collection *collection, uint64_t c
 /* Returns the name's change, and adds one if there is none. A caller that has the stored element passes it as `known`,
  * which saves a lookup. */
 static struct pending_change *change_of(struct collection *collection, struct view name, const struct item *known) {
+    pace(collection->arena, PACE_ELEMENT);
     uint32_t count = collection->index.count;
     if (count == 0) {
         collection->index = name_index_new(CHANGES_FIRST, collection->index.seed, collection->arena);
@@ -534,16 +547,18 @@ bool collection_changes(const struct collection *collection, struct element_writ
     uint32_t count = 0;
     for (uint32_t i = 0; i < pending; i++) {
         const struct pending_change *change = collection->changes[i];
+        pace(collection->arena, PACE_COMPARISON);
         if (change->stored_size > 0 && change->state != CHANGE_HIDDEN) {
             stored.items[stored.count++] = &change->item;
         }
     }
     stored = item_list_sorted(stored, item_compare_dots, collection->arena);
     for (uint32_t i = 0; i < stored.count; i++) {
-        changes[count++] = element_change_of((const struct pending_change *)stored.items[i]);
+        changes[count++] = element_change_of((const struct pending_change *)item_list_at(stored, i, collection->arena));
     }
     for (uint32_t i = 0; i < pending; i++) {
         const struct pending_change *change = collection->changes[i];
+        pace(collection->arena, PACE_COMPARISON);
         if (change->stored_size == 0 && change_is_present(change)) {
             changes[count++] = element_change_of(change);
         }
@@ -564,6 +579,7 @@ int64_t collection_growth(const struct collection *collection) {
     int64_t bytes = 0;
     for (uint32_t i = 0; i < collection->index.count; i++) {
         const struct pending_change *change = collection->changes[i];
+        pace(collection->arena, PACE_COMPARISON);
         size_t size = change->state == CHANGE_REMOVED ? 0 : item_size(&change->item);
         bytes += (int64_t)size - (int64_t)change->stored_size;
     }

@@ -12,6 +12,7 @@
 #define GRAMME_TYPES_COLLECTION_H
 
 #include "base/name_index.h"
+#include "base/pacer.h"
 #include "types/element_source.h"
 
 enum { ITEM_BYTES_MORE = 32 /* the overhead that size limits add to each element's name and value */ };
@@ -136,6 +137,13 @@ static inline bool collection_grew(const struct collection *collection) {
 
 static inline size_t item_size(const struct item *item) {
     return item->name.size + item->bytes.size + ITEM_BYTES_MORE;
+}
+
+/* A loop over a long list takes each item with this function, which paces it (base/pacer.h). Cursors, lookups and
+ * changes pace themselves. */
+static inline const struct item *item_list_at(struct item_list list, uint32_t index, const struct arena *arena) {
+    pace(arena, PACE_ELEMENT + item_size(list.items[index]) / PACE_BYTES_PER_UNIT);
+    return list.items[index];
 }
 
 /* ---- scores ---- */

@@ -421,7 +421,7 @@ static void reply_search(struct type_call *call, const struct search *search) {
     struct item_list found = find_places(call, search);
     resp_write_array(call->reply, found.count);
     for (uint32_t i = 0; i < found.count; i++) {
-        write_found(call, search, found.items[i]);
+        write_found(call, search, item_list_at(found, i, call->arena));
     }
 }
 

@@ -220,7 +220,7 @@ static void type_hgetall(struct type_call *call) {
     struct item_list fields = type_list_for_reply(call, hash);
     resp_write_map(call->reply, fields.count, call->protocol);
     for (uint32_t i = 0; i < fields.count; i++) {
-        write_pair(call, fields.items[i]);
+        write_pair(call, item_list_at(fields, i, call->arena));
     }
 }
 
@@ -232,7 +232,8 @@ static void write_names_or_values(struct type_call *call, bool wants_values) {
     struct item_list fields = type_list_for_reply(call, hash);
     resp_write_array(call->reply, fields.count);
     for (uint32_t i = 0; i < fields.count; i++) {
-        resp_write_bulk(call->reply, wants_values ? fields.items[i]->bytes : fields.items[i]->name);
+        const struct item *field = item_list_at(fields, i, call->arena);
+        resp_write_bulk(call->reply, wants_values ? field->bytes : field->name);
     }
 }
 

@@ -77,6 +77,7 @@ static void decode_elements(struct object_source *self, struct wall_time now) {
     const struct object *object = &self->object;
     enum value_type kind = self->source.kind;
     uint32_t value_count = count_values(object, kind);
+    pace(self->arena, (size_t)PACE_COMPARISON * value_count);
     struct group *groups = ARENA_ARRAY(self->arena, struct group, value_count);
     struct expiry expiry = object_hour(object);
     self->items = ARENA_ARRAY(self->arena, struct item, value_count);
@@ -99,12 +100,14 @@ static void decode_elements(struct object_source *self, struct wall_time now) {
         }
         item->time = value->time.value > item->time.value ? value->time : item->time;
         group_add(&groups[place], object, value);
+        pace(self->arena, PACE_ELEMENT);
     }
     for (uint32_t i = 0; i < self->source.count; i++) {
         struct item *item = &self->items[i];
         item->bytes =
             kind == VALUE_SCORE ? scored_bytes(&groups[i], item, self->arena) : field_bytes(&groups[i], self->arena);
         self->bytes += item_size(item);
+        pace(self->arena, PACE_COMPARISON);
     }
 }
 
@@ -173,6 +176,7 @@ static uint32_t object_source_read(struct element_source *source, enum element_o
     for (uint32_t i = 0; i < count; i++) {
         uint32_t rank = direction == FORWARDS ? span.from + i : span.to - 1 - i;
         items[i] = sorted == NULL ? self->items[rank] : *sorted[rank];
+        pace(self->arena, PACE_COMPARISON);
     }
     return count;
 }

@@ -1,6 +1,7 @@
 #include "types/orset_source.h"
 
 #include "base/mutant.h"
+#include "base/pacer.h"
 #include "base/sort.h"
 #include "orset/client_context.h"
 #include "orset/read.h"
@@ -53,6 +54,7 @@ static uint32_t read(struct element_source *source, enum element_order order, st
     uint32_t count = (uint32_t)orset_read(set, source->kind, orders[order], span.from, span_count(span), elements);
     for (uint32_t i = 0; i < count; i++) {
         items[direction == FORWARDS ? i : count - 1 - i] = item_of(elements[i].name, &elements[i].shown);
+        pace(set->arena, PACE_COMPARISON);
     }
     return count;
 }

@@ -1,5 +1,8 @@
 #include "types/random.h"
 
+#include "base/limits.h"
+#include "base/numbers.h"
+
 /* Numbers the ranks that a command has drawn, so that its memory grows with the draws and not with the collection. */
 static uint32_t number_of_rank(struct name_index *drawn, uint32_t rank) {
     struct view name = view_of(&rank, sizeof(rank));
@@ -45,7 +48,8 @@ static void write_repeating(struct type_call *call, const struct collection *col
                             bool with_value, write_item *write) {
     uint64_t distinct_max = wanted < collection->count ? wanted : collection->count;
     resp_write_array(call->reply, with_value && call->protocol < 3 ? 2 * wanted : wanted);
-    if (!type_reply_has_room(call, distinct_max)) {
+    if (!resp_fits(call->reply, min_u64(wanted, LIMIT_OUTPUT_BYTES)) || !type_fits_step(call, wanted) ||
+        !type_reply_has_room(call, distinct_max)) {
         return;
     }
     struct name_index drawn = name_index_new(distinct_max, call->now.ms, call->arena);
@@ -56,6 +60,7 @@ static void write_repeating(struct type_call *call, const struct collection *col
         uint32_t number = number_of_rank(&drawn, rank);
         if (number < known) {
             resp_write_raw(call->reply, formatted[number]);
+            pace(call->arena, PACE_ELEMENT + formatted[number].size / PACE_BYTES_PER_UNIT);
             continue;
         }
         size_t before = buffer_size(call->reply);
@@ -103,6 +108,6 @@ void random_reply(struct type_call *call, enum value_type kind, struct view with
         resp_write_null(call->reply, call->protocol);
     }
     for (uint32_t i = 0; i < chosen.count; i++) {
-        write_one(call, chosen.items[i], with_value, write);
+        write_one(call, item_list_at(chosen, i, call->arena), with_value, write);
     }
 }

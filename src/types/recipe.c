@@ -127,7 +127,7 @@ struct recipe_size recipe_least_size(const struct recipe *recipe, const uint64_t
 void recipe_list_elements(const struct collection *collection, struct buffer *elements) {
     struct item_list list = collection_list(collection);
     for (uint32_t i = 0; i < list.count; i++) {
-        const struct item *item = list.items[i];
+        const struct item *item = item_list_at(list, i, collection->arena);
         element_list_add_expiring(elements, item->name, element_bytes_for_copy(collection->source, item),
                                   item->expires_at);
     }
@@ -146,6 +146,7 @@ enum value_type recipe_run_command(const struct recipe *recipe, struct type_call
     }
     for (uint32_t i = 0; i < write.count; i++) {
         element_list_add(elements, write.changes[i].name, write.changes[i].bytes);
+        pace(call->arena, PACE_ELEMENT);
     }
     return write.kind;
 }

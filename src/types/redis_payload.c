@@ -269,7 +269,7 @@ static void write_stream(struct rdb_writer *writer, struct collection *elements,
     struct buffer views = {0};
     bool has_groups = false;
     for (uint32_t i = 0; i < list.count; i++) {
-        const struct item *item = list.items[i];
+        const struct item *item = item_list_at(list, i, elements->arena);
         if (stream_name_is_entry(item->name)) {
             write_entry(writer, item, &views);
         }
@@ -291,11 +291,11 @@ static void write_stream(struct rdb_writer *writer, struct collection *elements,
 static void write_items(struct rdb_writer *writer, enum rdb_kind kind, const struct collection *collection) {
     struct item_list list = collection_list(collection);
     for (uint32_t i = 0; i < list.count && kind == RDB_HASH && !writer->has_field_ttls; i++) {
-        writer->has_field_ttls = list.items[i]->expires_at.ms != 0;
+        writer->has_field_ttls = item_list_at(list, i, collection->arena)->expires_at.ms != 0;
     }
     writer->version = writer->has_field_ttls ? RDB_VERSION_REDIS_7_4 : writer->version;
     for (uint32_t i = 0; i < list.count; i++) {
-        const struct item *item = list.items[i];
+        const struct item *item = item_list_at(list, i, collection->arena);
         const struct view strings[] = {kind == RDB_LIST ? item->bytes : item->name, item->bytes};
         rdb_write_element(writer, &(struct rdb_element){.kind = kind,
                                                         .strings = strings,
@@ -337,6 +337,7 @@ void redis_payload_write(struct buffer *payload, const struct redis_value *value
         }
         prepend_head(&writer, kind);
     }
-    rdb_payload_finish(payload, writer.version);
+    rdb_payload_finish_paced(payload, writer.version,
+                             value->collection != NULL ? value->collection->arena : &(struct arena){0});
     rdb_writer_release(&writer);
 }

@@ -77,6 +77,9 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
     if (collection == NULL || (collection->count > 0 && !read_options(call, &options))) {
         return;
     }
+    if (!type_fits_step(call, options.count < collection->count ? (uint64_t)options.count : collection->count)) {
+        return;
+    }
     uint64_t next;
     struct item_list batch = collection_scan(collection, cursor, (uint64_t)options.count, &next);
     batch = encoding_sorted(kind, batch, collection->arena);
@@ -84,7 +87,8 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
     struct pattern_budget budget = pattern_budget_for(options.pattern);
     uint32_t count = 0;
     for (uint32_t i = 0; i < batch.count; i++) {
-        if (!options.has_pattern || pattern_matches_within(options.pattern, items[i]->name, CASE_COUNTS, &budget)) {
+        if (!options.has_pattern ||
+            pattern_matches_within(options.pattern, item_list_at(batch, i, call->arena)->name, CASE_COUNTS, &budget)) {
             items[count++] = items[i];
         }
     }
@@ -98,10 +102,11 @@ void scan_reply(struct type_call *call, enum value_type kind, size_t replies,
     resp_write_bulk(call->reply, view_of(cursor_text, (size_t)(cursor_end - cursor_text)));
     resp_write_array(call->reply, options.omits_values ? count : replies * count);
     for (uint32_t i = 0; i < count; i++) {
+        const struct item *item = item_list_at(batch, i, call->arena);
         if (options.omits_values) {
-            resp_write_bulk(call->reply, items[i]->name);
+            resp_write_bulk(call->reply, item->name);
         } else {
-            write(call, items[i]);
+            write(call, item);
         }
     }
 }

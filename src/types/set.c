@@ -18,7 +18,7 @@ static void write_member(struct type_call *call, const struct item *member) {
 static void write_members(struct type_call *call, struct item_list members) {
     resp_write_set(call->reply, members.count, call->protocol);
     for (uint32_t i = 0; i < members.count; i++) {
-        write_member(call, members.items[i]);
+        write_member(call, item_list_at(members, i, call->arena));
     }
 }
 

@@ -128,14 +128,14 @@ static bool sort(struct type_call *call, const struct collection *source, const 
     /* A set has no order of its own, but scripts and stored results need one that is the same on every node. */
     bool is_numeric = !sorting->is_alphabetic && !sorting->keeps_order;
     struct item_list keys;
-    if (!read_sort_keys(call, source, is_numeric, &keys)) {
+    if (!type_fits_step(call, source->count) || !read_sort_keys(call, source, is_numeric, &keys)) {
         return false;
     }
     keys = item_list_sorted(keys, is_numeric ? item_compare_scores : item_compare_names, call->arena);
     struct span span = sorting_span(sorting, keys.count);
     *ret = (struct texts){ARENA_ARRAY(call->arena, struct view, span_count(span)), span_count(span)};
     for (uint32_t i = 0; i < ret->count; i++) {
-        ret->views[i] = keys.items[sorting->is_descending ? span.to - 1 - i : span.from + i]->name;
+        ret->views[i] = item_list_at(keys, sorting->is_descending ? span.to - 1 - i : span.from + i, call->arena)->name;
     }
     return true;
 }
@@ -158,6 +158,7 @@ static void type_sort_ro(struct type_call *call) {
     resp_write_array(call->reply, texts.count * sorting.get_count);
     for (uint32_t i = 0; i < texts.count && resp_fits(call->reply, 0); i++) {
         for (size_t get = 0; get < sorting.get_count; get++) {
+            pace(call->arena, PACE_ELEMENT + texts.views[i].size / PACE_BYTES_PER_UNIT);
             if (view_equal(sorting.gets[get], VIEW("#"))) {
                 resp_write_bulk(call->reply, texts.views[i]);
             } else {

@@ -196,7 +196,7 @@ static void intersect(const struct combination *combination, struct collection *
     struct item_list members = collection_list(combination->sources[0].members);
     for (uint32_t i = 0; i < members.count; i++) {
         double score;
-        if (find_in_all(combination, members.items[i], &score)) {
+        if (find_in_all(combination, item_list_at(members, i, result->arena), &score)) {
             (void)collection_set(result, members.items[i]->name, score_bytes(score, result->arena));
         }
     }
@@ -229,7 +229,7 @@ static void reply_members(struct type_call *call, const struct collection *resul
     struct item_list members = item_list_sorted(collection_list(result), item_compare_scores, call->arena);
     scored_write_header(call, members.count, with_scores);
     for (uint32_t i = 0; i < members.count; i++) {
-        scored_write_member(call, members.items[i], with_scores);
+        scored_write_member(call, item_list_at(members, i, call->arena), with_scores);
     }
 }
 

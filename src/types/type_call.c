@@ -8,6 +8,8 @@
 #include "wire/limit_errors.h"
 
 enum { ARITY_MAX = 8 /* GEOSEARCHSTORE */ };
+/* Copying this many bytes takes about as long as reading one short element. */
+enum { BYTES_PER_SHORT_READ = 2048 };
 
 /* ---- for the commands ---- */
 
@@ -114,6 +116,15 @@ struct collection *type_replace(struct type_call *call, enum value_type kind) {
     return call->collection;
 }
 
+static bool must_be_short(const struct type_call *call) {
+    return call->short_reads_max != 0 && call->stored != NULL;
+}
+
+bool type_fits_step(struct type_call *call, uint64_t elements) {
+    call->is_long = call->is_long || (must_be_short(call) && elements > call->short_reads_max);
+    return !call->is_long;
+}
+
 bool type_reply_has_room(struct type_call *call, uint64_t elements) {
     struct read_budget *reads = call->reads;
     if (reads != NULL && elements > reads->count_max) {
@@ -128,7 +139,8 @@ struct item_list type_list_for_reply(struct type_call *call, const struct collec
 }
 
 const struct item *type_next_for_reply(struct type_call *call, struct collection_cursor *cursor) {
-    return resp_fits(call->reply, 0) ? collection_next(cursor) : NULL;
+    return resp_fits(call->reply, 0) && type_fits_step(call, span_count(cursor->unread)) ? collection_next(cursor)
+                                                                                         : NULL;
 }
 
 void type_remove_named(struct type_call *call, enum value_type kind, enum key_event event) {
@@ -196,16 +208,30 @@ struct view type_name(enum value_type kind) {
     return name == NULL ? VIEW("none") : view_of_string(name);
 }
 
-static void limit_reads(struct type_call *call) {
+/* Large values alone do not make a write long, because a long write cannot be postponed for lack of memory. */
+static size_t limit_bytes(const struct type_call *call, const struct type_command *command, size_t bytes_max) {
+    const size_t short_bytes = (size_t)call->short_reads_max * BYTES_PER_SHORT_READ;
+    return must_be_short(call) && command->use == TYPE_READS && short_bytes < bytes_max ? short_bytes : bytes_max;
+}
+
+static void limit_reads(struct type_call *call, const struct type_command *command) {
     call->reads = NULL;
     if (call->stored != NULL && call->read_bytes_max != 0) {
+        const size_t count_max = call->read_bytes_max / element_cost(ELEMENTS_LISTED, 1, 0);
+        const size_t cost_max = LIMIT_RESTORED_BYTES + call->read_bytes_max / element_cost(ELEMENTS_LISTED, 0, 1);
         call->reads = ARENA_ARRAY(call->arena, struct read_budget, 1);
         *call->reads = (struct read_budget){
-            .cost_max = LIMIT_RESTORED_BYTES + call->read_bytes_max / element_cost(ELEMENTS_LISTED, 0, 1),
-            .count_max = call->read_bytes_max / element_cost(ELEMENTS_LISTED, 1, 0),
+            .cost_max = limit_bytes(call, command, cost_max),
+            .count_max = must_be_short(call) && call->short_reads_max < count_max ? call->short_reads_max : count_max,
+            .scan_max = count_max / 4 + 1,
         };
         call->stored = bounded_source_of(call->stored, call->reads, call->arena);
     }
+}
+
+static bool exceeds_short_reads(const struct type_call *call, const struct type_command *command) {
+    return must_be_short(call) && call->reads != NULL &&
+           (call->reads->count > call->short_reads_max || call->reads->cost > limit_bytes(call, command, SIZE_MAX));
 }
 
 static bool exceeds_memory(const struct type_call *call) {
@@ -218,18 +244,23 @@ bool type_run(struct type_call *call, const struct type_command *command, struct
     size_t before = buffer_size(call->reply);
     call->collection = NULL;
     call->has_failed = false;
+    call->is_long = false;
     call->reason = REASON_NONE;
     call->events.count = 0;
     call->reserves = (struct view){0};
     call->releases = (struct view){0};
-    struct resp_limit limit =
-        resp_limit_begin(call->reply, call->reply_bytes_max != 0 ? call->reply_bytes_max : LIMIT_OUTPUT_BYTES);
+    const size_t reply_bytes_max = call->reply_bytes_max != 0 ? call->reply_bytes_max : LIMIT_OUTPUT_BYTES;
+    struct resp_limit limit = resp_limit_begin(call->reply, limit_bytes(call, command, reply_bytes_max));
     struct element_source *stored = call->stored;
-    limit_reads(call);
-    command->run(call);
+    limit_reads(call, command);
+    if (command->use != TYPE_READS || type_fits_step(call, call->count / 2)) {
+        command->run(call);
+    }
     call->stored = stored;
     bool is_too_long = !resp_limit_end(call->reply, limit);
-    if (is_too_long || exceeds_memory(call)) {
+    if (is_too_long || exceeds_memory(call) || call->is_long) {
+        call->is_long = call->is_long || exceeds_short_reads(call, command) ||
+                        (is_too_long && limit_bytes(call, command, reply_bytes_max) < reply_bytes_max);
         buffer_truncate(call->reply, before);
         call->has_failed = true;
         call->reason = is_too_long ? REASON_LIMIT : REASON_DECODE_LIMIT;

@@ -48,6 +48,8 @@ struct type_call {
     size_t read_bytes_max;
     /* A command that knows beforehand that it will change more elements may set `is_long` and stop; 0: no limit. */
     uint32_t short_changes_max;
+    /* A command that reads more elements of `stored`, or very large ones, stops with `is_long`; 0: no limit. */
+    uint32_t short_reads_max;
     int protocol;
     bool has_old_counters; /* some increments have not moved into the collection part yet */
     /* The positions of list items that are leased to other clients. The command does not see those items. */
@@ -62,7 +64,7 @@ struct type_call {
     struct key_events events;      /* for keyspace notifications; type_run() adds the `del` of an emptied key */
     enum reason reason;            /* of the error */
     bool has_failed;               /* the reply is an error */
-    bool is_long;                  /* see `short_changes_max`; the reply is void */
+    bool is_long;                  /* see `short_changes_max` and `short_reads_max`; the reply is void */
     bool is_conditional;           /* this run of a TYPE_SETS command depends on the stored elements after all */
     bool wakes_all; /* every client that is blocked on the key must look again, although nothing was added */
 };
@@ -116,6 +118,8 @@ struct collection *type_open(struct type_call *call, enum value_type kind);
 struct collection *type_open_source(struct type_call *call, size_t source, enum value_type kind);
 /* Returns an empty collection that replaces whatever the key holds when the command ends, as in SUNIONSTORE. */
 struct collection *type_replace(struct type_call *call, enum value_type kind);
+/* Call this before work on that many elements. If it returns false, the command is long, and should return. */
+bool type_fits_step(struct type_call *call, uint64_t elements);
 /* Whether that many elements can be read, and fit in the reply. If not, type_run() replaces the reply with an error. */
 bool type_reply_has_room(struct type_call *call, uint64_t elements);
 /* collection_list() for a reply with every element. The list is empty if the reply has no room for them. */

@@ -28,6 +28,9 @@ static void type_dump(struct type_call *call) {
         type_limit_error(call, VIEW(LIMIT_ERROR_REPLY));
         return;
     }
+    if (!type_fits_step(call, count)) {
+        return;
+    }
     if (kind == VALUE_STRING) {
         value.string = object_shown(call->object, call->now, call->arena)->bytes;
     } else if (call->stored != NULL) {

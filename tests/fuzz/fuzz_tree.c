@@ -44,8 +44,8 @@ static bool has_count(const void *context, const struct tree_summary *summary) {
 }
 
 static void open_forest(struct world *world) {
-    world->forest = forest_open((struct forest_source){world, load, NULL}, (struct forest_limits){48, 32, 64},
-                                world->state, &world->arena);
+    world->forest = forest_open((struct forest_source){world, load}, (struct forest_limits){48, 32, 64}, world->state,
+                                &world->arena);
     tree_open(&world->trees[0], world->forest, world->roots[0], measure, NULL);
     tree_open(&world->trees[1], world->forest, world->roots[1], NULL, NULL);
 }

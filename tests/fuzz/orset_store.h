@@ -23,7 +23,7 @@ static inline enum forest_status store_load(void *self, struct tree_node_id id, 
 }
 
 static inline struct orset *store_open(struct store *store) {
-    struct orset_options options = {{store, store_load, NULL}, {96, 96, 192}, {0}, STORE_STEP_BYTES};
+    struct orset_options options = {{store, store_load}, {96, 96, 192}, {0}, STORE_STEP_BYTES};
     return orset_open(store->header, &options, &store->arena);
 }
 

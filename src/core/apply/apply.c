@@ -4,6 +4,7 @@
 #include "apply/apply_collection.h"
 #include "apply/field_read.h"
 #include "apply/operation_events.h"
+#include "base/pacer.h"
 #include "orset/part_values.h"
 #include "orset/print.h"
 #include "types/stream_layout.h"
@@ -334,6 +335,7 @@ static struct result evaluate_command(const struct object *object, const struct 
     }
     bool may_be_long = env->short_changes_max != 0;
     call.short_changes_max = env->short_changes_max;
+    call.short_reads_max = env->short_reads_max;
     if (may_be_long && call.count / 2 > call.short_changes_max) {
         return too_long(effect);
     }
@@ -703,10 +705,15 @@ struct result apply(struct draft *draft, const struct operation *operation, cons
     struct effect effect;
     own_env.reply = &reply;
     struct result result = apply_evaluate(&draft->object, &kept, &own_env, &effect);
+    if (effect.is_long) {
+        *env->is_long = true;
+        buffer_release(&reply);
+        return incomplete();
+    }
     if (env->events != NULL) {
         *env->events = operation_events(&draft->object, &kept, result.outcome, &effect, env->now);
     }
-    result.object = result.object.data == env->encoded.data ? result.object : arena_copy(env->arena, result.object);
+    result.object = result.object.data == env->encoded.data ? result.object : paced_copy(env->arena, result.object);
     buffer_release(&reply);
     if (effect.kind == EFFECT_VALUE) {
         effect.value.bytes = arena_copy(env->arena, effect.value.bytes);

@@ -38,6 +38,8 @@ struct apply_env {
     struct part_env *trees;
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
+    uint32_t short_reads_max;  /* likewise, for the elements that it reads */
+    bool *is_long;             /* where apply() reports that; needed with either limit */
     size_t whole_bytes_max;    /* for OPERATION_READ_WHOLE */
     struct key_events *events; /* where apply() puts the keyspace events; NULL if nobody wants them */
 };

@@ -3,10 +3,10 @@
 #include "base/mutant.h"
 #include "coordinator/commit.h"
 #include "coordinator/key_lock.h"
-#include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/optimistic.h"
@@ -135,7 +135,9 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
     } else if (operation_is(&request->operation, TRAIT_COMMAND)) {
         bool writes = !operation_is_read(operation);
         env.reply_bytes_max = shard->load.budget.reply_bytes;
-        env.read_bytes_max = large_reads_decode_bytes(shard, operation, &request->origin);
+        env.read_bytes_max = shard->load.budget.command_bytes;
+        env.short_reads_max =
+            request->read.failed_tasks < LONG_READ_TASKS_MAX ? long_reads_short_max(shard, operation) : 0;
         env.short_changes_max = writes && operation->context.size == 0 ? shard->options.long_write_elements : 0;
         if (writes || operation_is(&request->operation, TRAIT_SLEEPS)) {
             env.leased_count = item_leases_of(shard, operation->key, &env.leased);
@@ -196,21 +198,19 @@ static uint64_t work_clock_ns(const struct shard *shard, const struct request *r
     return operation_is(&request->operation, TRAIT_COMMAND | TRAIT_TRANSACTION) ? shard_clock(shard).ns : 0;
 }
 
-bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy,
-                      struct result *ret_result) {
+bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy, struct result *ret_result,
+                      bool *ret_is_long) {
     struct effect effect;
-    do {
-        struct collection_access *access = copy->object.collection != NULL
-                                               ? collections_access(shard, request->partition, request->operation.key)
-                                               : NULL;
-        const struct apply_env env = env_of(shard, request, (struct view){0}, access != NULL ? &access->env : NULL);
-        const uint64_t began_ns = work_clock_ns(shard, request);
-        *ret_result = evaluate(shard, request, &copy->object, env, &effect);
-        request->work_us += reported_work_us(work_clock_ns(shard, request) - began_ns);
-        if (awaits_nodes(shard, request, access)) {
-            return false;
-        }
-    } while (large_reads_take_permit(shard, &request->operation, &request->origin, ret_result));
+    struct collection_access *access =
+        copy->object.collection != NULL ? collections_access(shard, request->partition, request->operation.key) : NULL;
+    const struct apply_env env = env_of(shard, request, (struct view){0}, access != NULL ? &access->env : NULL);
+    const uint64_t began_ns = work_clock_ns(shard, request);
+    *ret_result = evaluate(shard, request, &copy->object, env, &effect);
+    request->work_us += reported_work_us(work_clock_ns(shard, request) - began_ns);
+    if (awaits_nodes(shard, request, access)) {
+        return false;
+    }
+    *ret_is_long = effect.is_long;
     update_leases(shard, request, &effect);
     return true;
 }
@@ -619,6 +619,7 @@ static void commit_long(struct shard *shard, struct request *request, struct cop
         request_refuse_because(shard, request, write->result.reason, write->result.detail);
     } else if (!write->draft.is_changed) {
         request->write.has_no_op = operation_was_no_op(shard, &request->operation, &copy->object, &write->result);
+        update_leases(shard, request, &write->effect);
         request_finish(shard, request, &write->result);
     } else if (!participants_suffice_to_write(shard, request)) {
         request_fail(shard, request);

@@ -26,8 +26,9 @@ void batch_after_read(struct shard *shard, struct request *request, struct copy 
  * round. */
 void batch_begin(struct shard *shard, struct request *request);
 /* Runs an operation that only reads a collection. The reply is in shard->encoded. Returns false if the request waits
- * for the disk or has ended. */
-bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy, struct result *ret_result);
+ * for the disk or has ended. A long read has no reply yet (long_reads.h). */
+bool batch_apply_read(struct shard *shard, struct request *request, const struct copy *copy, struct result *ret_result,
+                      bool *ret_is_long);
 /* For a request that is WRITE_LONG_IN_TASK, when its wait has ended. */
 void batch_continue_long(struct shard *shard, struct request *request);
 

@@ -12,6 +12,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
 #include "coordinator/long_locks.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/merge_write.h"
 #include "coordinator/node_reads.h"
@@ -393,6 +394,7 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
                request_is_local(request) && progress_disk_reads(shard, deadline_ms);
     case REQUEST_CONFIRMING: /* the round may have a large list to store */
         return phase_makes_progress(shard, request, since_ms);
+    case REQUEST_COMPUTING:
     case REQUEST_AGREEING:
     case REQUEST_LOCKING:
     case REQUEST_LOCKED:
@@ -409,6 +411,8 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
     }
     if (request->state == REQUEST_AGREEING) {
         agreement_on_deadline(shard, request);
+    } else if (request->state == REQUEST_COMPUTING) {
+        long_read_on_deadline(shard, request);
     } else if (origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) && request->write.round == 0) {
         request->origin.requester->resume(shard, request->origin.token, true);
     } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {

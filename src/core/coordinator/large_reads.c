@@ -92,35 +92,6 @@ void large_reads_mail_received(const struct shard *shard, const struct result *r
     }
 }
 
-/* ---- decoding ---- */
-
-size_t large_reads_decode_bytes(const struct shard *shard, const struct operation *operation,
-                                const struct origin *origin) {
-    enum { WITHOUT_PERMIT_DIVISOR = 4 };
-    const struct budget *budget = &shard->load.budget;
-    if (shard->options.shard_count == 1 || !large_reads_may_postpone(shard, operation, origin) ||
-        memory_permit_holder(budget->shared, PERMIT_DECODE) == shard) {
-        return budget->command_bytes;
-    }
-    return budget->command_bytes / WITHOUT_PERMIT_DIVISOR / shard->options.shard_count;
-}
-
-/* The permit lasts until the next poll, because the step's scratch memory is freed only when another step begins. */
-bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct result *result) {
-    struct memory_budget *budget = shard->load.budget.shared;
-    if (result->reason != REASON_DECODE_LIMIT ||
-        large_reads_decode_bytes(shard, operation, origin) == shard->load.budget.command_bytes) {
-        return false;
-    }
-    if (!memory_permit_take(budget, PERMIT_DECODE, shard)) {
-        *result = large_reads_postponement(shard, budget->transit_bytes);
-        return false;
-    }
-    core_poll_memory(shard);
-    return true;
-}
-
 /* ---- polling ---- */
 
 void core_poll_memory(struct shard *shard) {
@@ -131,14 +102,8 @@ void core_poll_memory(struct shard *shard) {
     }
 }
 
-/* A deferred read may have filled this very step. */
 static void on_memory_poll(struct shard *shard, struct alarm *alarm) {
     (void)alarm;
-    if (load_step_is_full(shard)) {
-        core_poll_memory(shard);
-    } else {
-        memory_permit_give(shard->load.budget.shared, PERMIT_DECODE, shard);
-    }
     LISTENERS_FOR_EACH (shard, on_memory_poll) {
         listener->on_memory_poll(listener->self);
     }

@@ -19,12 +19,4 @@ bool large_reads_intercept(struct shard *shard, const struct operation *operatio
 void large_reads_mail_sent(const struct shard *shard, const struct result *result);
 void large_reads_mail_received(const struct shard *shard, const struct result *result);
 
-/* The memory for the elements that the operation may decode now. One shard at a time gets a command's whole limit. */
-size_t large_reads_decode_bytes(const struct shard *shard, const struct operation *operation,
-                                const struct origin *origin);
-/* Returns true if the read has run out of that memory, and may run again with more. If another shard has the whole
- * limit, this changes the result into one that postpones the read. */
-bool large_reads_take_permit(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct result *result);
-
 #endif

@@ -90,6 +90,15 @@ static void count_as_large(struct coordinator *coordinator, struct request *requ
     coordinator->large_bytes += request->large_bytes;
 }
 
+/* Many short reads of collections add up to a long step, as when SUNION scans its sources. Their scratch memory is a
+ * measure of their time. */
+static bool must_defer(const struct shard *shard, const struct request *request) {
+    enum { QUERY_STEP_BYTES = 1024 * 1024 };
+    return load_step_is_full(shard) ||
+           (request->operation.kind == OPERATION_QUERY && arena_bytes(&shard->scratch) > QUERY_STEP_BYTES &&
+            !key_is_internal(request->operation.key));
+}
+
 static void await_next_step(struct shard *shard) {
     timers_schedule(&shard->timers, &shard->coordinator->next_step.timer, (struct instant){shard_now(shard).ns + 1});
 }
@@ -119,7 +128,7 @@ void request_enter(struct shard *shard, struct request *request) {
     } else if (is_large) {
         count_as_large(coordinator, request);
         start(shard, request);
-    } else if (load_step_is_full(shard)) {
+    } else if (must_defer(shard, request)) {
         postpone(shard, request, REQUEST_DEFERRED, &coordinator->deferred);
         await_next_step(shard);
     } else {
@@ -170,6 +179,13 @@ static void release_key(struct shard *shard, struct view key) {
     }
 }
 
+void request_unlock(struct shard *shard, struct request *request) {
+    if (request->holds_key) {
+        request->holds_key = false;
+        release_key(shard, arena_copy(&shard->scratch, request->operation.key));
+    }
+}
+
 bool request_is_local(const struct request *request) {
     return request->origin.source.lane == NULL && request->operation.stamp_ms == 0;
 }
@@ -209,11 +225,12 @@ static void start_throttled(struct shard *shard) {
 void request_start_deferred(struct shard *shard) {
     struct list_node *node;
     while ((node = list_first(&shard->coordinator->deferred)) != NULL) {
-        if (load_step_is_full(shard)) {
+        struct request *request = CONTAINER_OF(node, struct request, waiting);
+        if (must_defer(shard, request)) {
             await_next_step(shard);
             return;
         }
-        start_postponed(shard, CONTAINER_OF(node, struct request, waiting));
+        start_postponed(shard, request);
     }
 }
 
@@ -406,10 +423,7 @@ static void confirm(struct shard *shard, struct request *request, struct result 
                         instant_after_ms(request->begun, request->operation.deadline_ms));
     }
     leader_await_round(shard, leader_find(shard, request->partition), NEEDS_CONFIRM, &request->agreement.waiter);
-    if (request->holds_key) {
-        request->holds_key = false;
-        release_key(shard, arena_copy(&shard->scratch, request->operation.key));
-    }
+    request_unlock(shard, request);
 }
 
 /* Any number of reads can wait for one round, and each keeps its result meanwhile. */

@@ -18,6 +18,8 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
 void request_queue_again(struct shard *shard, struct request *request);
 /* Starts as many DEFERRED requests as this step has memory for. */
 void request_start_deferred(struct shard *shard);
+/* Releases the key's lock early, if the request holds it. Queued requests may begin before this returns. */
+void request_unlock(struct shard *shard, struct request *request);
 /* A transaction has locked the key. Starts the queued reads, which need not wait for it. */
 void request_start_passing_reads(struct shard *shard, struct view key);
 /* A read in the queue of its key has waited as long as commit_waits.h allows. */

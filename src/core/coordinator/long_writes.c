@@ -3,6 +3,7 @@
 #include "links/progress.h"
 #include "replica/long_tasks.h"
 #include "wire/limit_errors.h"
+#include "wire/operation_cost.h"
 
 struct writing {
     struct operation operation;
@@ -76,8 +77,9 @@ void long_write_begin(struct shard *shard, struct request *request, const struct
     request_schedule_progress_check(shard, request);
 }
 
-struct long_write *long_write_find(struct shard *shard, const struct request *request, const struct copy *copy) {
+struct long_write *long_write_find(struct shard *shard, struct request *request, const struct copy *copy) {
     const struct long_task *task = long_tasks_find_result(shard, request->operation.key, copy, request->id);
+    request->work_us += task != NULL ? reported_work_us(task->work_ns) : 0;
     return task != NULL ? &((struct writing *)task->data)->write : NULL;
 }
 

@@ -18,7 +18,7 @@ struct long_write {
 void long_write_begin(struct shard *shard, struct request *request, const struct copy *copy,
                       const struct apply_env *env);
 /* NULL if the task began with another copy. The result lasts until the end of the step. */
-struct long_write *long_write_find(struct shard *shard, const struct request *request, const struct copy *copy);
+struct long_write *long_write_find(struct shard *shard, struct request *request, const struct copy *copy);
 /* The request no longer waits for its task. */
 void long_write_end(struct shard *shard, struct request *request);
 /* Whether the request's size explains why it has not ended. Its sender and its key's queue then go on waiting. */

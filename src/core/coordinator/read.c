@@ -8,6 +8,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/lifetimes.h"
 #include "coordinator/locks.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/participants.h"
 #include "coordinator/request_events.h"
 #include "links/progress.h"
@@ -258,13 +259,22 @@ static void finish_wait(struct shard *shard, struct request *request, const stru
     woken_clients_remove(shard, key, waiter);
 }
 
+static void finish_long_read(struct shard *shard, struct request *request, const struct result *result) {
+    if (result != NULL) {
+        request_finish(shard, request, result);
+    } else {
+        request_queue_again(shard, request);
+    }
+}
+
 static void answer_read(struct shard *shard, struct request *request, const struct copy *copy) {
     struct result result = {.outcome = OUTCOME_DONE, .object = copy->record.object_bytes};
     bool runs_command = operation_is(&request->operation, TRAIT_COMMAND);
     bool expands = request->operation.kind == OPERATION_READ_WHOLE && copy->object.collection != NULL;
     bool reads_field = field_read_applies(&request->operation, &copy->object) ||
                        watch_read_applies(&request->operation, &copy->object);
-    if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result)) {
+    bool is_long = false;
+    if ((runs_command || expands || reads_field) && !batch_apply_read(shard, request, copy, &result, &is_long)) {
         return;
     }
     if (operation_is_watch(&request->operation) && replica_role(shard, request->partition) == ROLE_HOLDER) {
@@ -278,7 +288,10 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     }
     result.unchanged_us = change_times_age_us(shard->change_times, request->operation.key, shard_now(shard));
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
-    if (runs_command && result.outcome == OUTCOME_DONE && operation_is(&request->operation, TRAIT_SLEEPS)) {
+    if (is_long) {
+        long_read_begin(shard, request, copy, &result, finish_long_read);
+        request_unlock(shard, request);
+    } else if (runs_command && result.outcome == OUTCOME_DONE && operation_is(&request->operation, TRAIT_SLEEPS)) {
         finish_wait(shard, request, &result);
     } else {
         request_finish(shard, request, &result);

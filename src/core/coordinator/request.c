@@ -107,6 +107,9 @@ void request_free(struct shard *shard, struct request *request) {
     if (request->write.length != WRITE_SHORT) {
         long_tasks_cancel(shard, request->operation.key, request->id);
     }
+    if (request->read.task != NULL) {
+        long_task_cancel_read(request->read.task);
+    }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
     list_remove_if_linked(&request->waiting);

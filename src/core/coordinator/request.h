@@ -6,7 +6,7 @@
  *        |             |
  *        +------<------+
  *        |
- *        +--> READING --+--> a read is answered
+ *        +--> READING --+--> a read is answered               a long one is COMPUTING first (long_reads.h)
  *        |      ^       +--> LOCKING --> LOCKED ---+        for a transaction (locks.h)
  *        |      |       |                          |
  *        |      |       v                          |
@@ -55,7 +55,8 @@ enum request_state {
     REQUEST_THROTTLED, /* its value is large, and too many large values are being written */
     REQUEST_DEFERRED,  /* this step has used up its memory (shared/load.h) */
     REQUEST_READING,
-    REQUEST_LOCKING, /* it has read, but cannot grant the lock yet */
+    REQUEST_COMPUTING, /* the reply to a long read (long_reads.h) */
+    REQUEST_LOCKING,   /* it has read, but cannot grant the lock yet */
     REQUEST_LOCKED,
     REQUEST_BARRIER, /* it holds its key's lock, and waits for that lock at the key's delegate (delegation.h) */
     REQUEST_APPLYING,
@@ -98,6 +99,8 @@ struct request_read {
     struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
     bool has_merged;        /* another node's object was merged into this node's copy */
     bool is_overdue;        /* the hedging timer has fired */
+    uint8_t failed_tasks;   /* long_reads.h */
+    struct long_task *task; /* COMPUTING */
     uint64_t sole_holder;   /* with regions: this node's sole_holder_bit(), if fewer than W nodes had what it read */
 };
 

@@ -7,6 +7,7 @@
 
 /* A pin is dropped when no command has used it for so many rounds of loading, or for so long. */
 enum { PIN_ROUNDS = 8, PIN_IDLE_MS = 2000 };
+enum { SNAPSHOTS_DIVISOR = 2 /* of the longest reply */ };
 
 struct pin_owner {
     struct map_node node;
@@ -50,6 +51,8 @@ void tree_nodes_init(struct shard *shard) {
         nodes->orphaned += nodes->has_orphans[i] ? 1 : 0;
     }
     list_init(&nodes->staged);
+    tree_snapshots_init(&nodes->snapshots, &shard->blobs,
+                        shard->load.budget.reply_bytes / SNAPSHOTS_DIVISOR / shard->options.shard_count);
     nodes->has_any = shard->options.has_trees;
 }
 
@@ -60,6 +63,7 @@ void tree_nodes_release(struct shard *shard) {
     pool_release(&nodes->pin_pool);
     pool_release(&nodes->owner_pool);
     buffer_release(&nodes->born);
+    tree_snapshots_release(&nodes->snapshots);
 }
 
 /* ---- keys ---- */
@@ -195,9 +199,9 @@ void tree_nodes_hold(struct shard *shard, uint64_t generation) {
     }
 }
 
-bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation) {
+bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation, struct instant asked) {
     const struct pin_owner *owner = find_owner(shard, generation);
-    return owner != NULL && owner->reading > 0;
+    return owner != NULL && owner->reading > 0 && owner->woken.ns <= asked.ns;
 }
 
 /* ---- reading and writing ---- */
@@ -352,11 +356,23 @@ static void replace_pin(struct shard *shard, struct pin *old, struct view node) 
     }
 }
 
+/* The write has usually just read the node, so it is in memory. */
+static void save_for_snapshots(struct shard *shard, struct node_owner owner, struct tree_node_id id) {
+    struct view node = {0};
+    if (tree_snapshots_need(&shard->tree_nodes->snapshots, owner.generation, id)) {
+        const bool is_read = load(shard, owner, id, false, &node) == FOREST_COMPLETE;
+        tree_snapshots_save(&shard->tree_nodes->snapshots, owner.generation, id, is_read ? node : (struct view){0});
+    }
+}
+
 void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct forest_change *changes, uint32_t count,
                       enum durability durability) {
     struct storage *storage = &shard->options.storage;
     struct tree_nodes *nodes = shard->tree_nodes;
     struct partition partition = storage_nodes_of(owner.partition);
+    for (uint32_t i = 0; nodes->snapshots.histories.size > 0 && i < count; i++) {
+        save_for_snapshots(shard, owner, changes[i].id);
+    }
     for (uint32_t i = 0; i < count; i++) {
         uint8_t room[TREE_NODE_KEY_BYTES_MAX];
         struct view key = tree_nodes_record_key(owner.generation, changes[i].id, room);

@@ -7,9 +7,11 @@
 #define GRAMME_CORE_REPLICA_TREE_NODES_H
 
 #include "base/codec.h"
+#include "base/identity.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
+#include "replica/tree_snapshots.h"
 #include "shared/storage.h"
 #include "tree/forest.h"
 
@@ -26,6 +28,7 @@ struct tree_nodes {
     bool notes_births;  /* the node sweep is running, and must spare the generations that begin meanwhile */
     struct buffer born; /* uint64_t */
     struct list staged; /* trees that no record names yet (staging.h) */
+    struct tree_snapshots snapshots;
     uint64_t reads, waits, writes;
 };
 
@@ -52,7 +55,8 @@ size_t tree_nodes_read_ahead(uint32_t rounds, size_t largest_bytes);
 void tree_nodes_keep(struct shard *shard, uint64_t generation, bool keeps);
 /* Keeps those nodes for a short time, because a command that has loaded them is now waiting for another key. */
 void tree_nodes_hold(struct shard *shard, uint64_t generation);
-bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation);
+/* Whether nodes that were asked for by that time may still be on their way from the disk. */
+bool tree_nodes_are_reading(const struct shard *shard, uint64_t generation, struct instant asked);
 /* In the same turn as the header, which must have been accepted. */
 void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct forest_change *changes, uint32_t count,
                       enum durability durability);

@@ -547,7 +547,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     uint64_t id;
     uint32_t extra_ms;
     struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
-    if (relay == NULL || relay->by_mail != (source->lane == NULL) || may_hedge(relay)) {
+    if (relay == NULL || relay->by_mail != (source->lane == NULL)) {
         return;
     }
     relay_renew(shard, relay, extra_ms);

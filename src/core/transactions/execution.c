@@ -2,6 +2,7 @@
 
 #include "consensus/expiry_time.h"
 #include "coordinator/consistency.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/no_ops.h"
 #include "queues/woken_clients.h"
 #include "replica/key_version.h"
@@ -193,6 +194,23 @@ void execution_serve_blocked(struct execution *execution) {
     execution->run.may_serve_blocked = false;
 }
 
+static struct result apply_paced(struct execution *execution, struct draft *copy, const struct operation *operation,
+                                 struct apply_env *env) {
+    struct pacer *pacer = execution->run.job.pacer;
+    bool is_long = false;
+    env->short_reads_max = pacer == NULL ? long_reads_short_max(execution->shard, operation) : 0;
+    env->is_long = &is_long;
+    workspace_begin_pacing(&execution->workspace, pacer);
+    const struct result result = draft_apply(copy, operation, env);
+    workspace_end_pacing(&execution->workspace);
+    env->is_long = NULL;
+    if (is_long) {
+        (void)execution_interrupt(execution);
+        return execution_abandoned();
+    }
+    return result;
+}
+
 /* Each operation has random numbers of its own, so that those that changed something can be done again alone. */
 static struct result apply_to_copy(struct execution *execution, struct execution_key *key,
                                    const struct operation *operation, uint64_t seed) {
@@ -207,7 +225,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     const uint32_t arrivals = key->copy.arrivals;
     bool was_changed = key->copy.is_changed;
     key->copy.is_changed = false;
-    struct result result = draft_apply(&key->copy, operation, &env);
+    struct result result = apply_paced(execution, &key->copy, operation, &env);
     key->encoded = reads_object && result.outcome == OUTCOME_DONE ? result.object : (struct view){0};
     key->access |= key->copy.is_changed ? ACCESS_WRITTEN : operation_is_read(operation) ? ACCESS_READ : 0;
     if (events.count > 0 && result.outcome != OUTCOME_REFUSED && key->copy.trees->failed == NULL) {

@@ -55,6 +55,7 @@ struct execution_job {
     struct wall_time wall; /* the time of all its commands */
     uint64_t seed;
     bool has_transferred; /* the transfer that an earlier run asked for has finished under the same locks */
+    struct pacer *pacer;  /* suspends a command on very many elements; NULL: such a command interrupts the run */
     const struct execution_host *host;
     void *self;
 };

@@ -124,7 +124,7 @@ static enum recipe_end follow(struct following *following, const struct operatio
         !fits(buffer_view(&following->elements), budget)) {
         return RECIPE_TOO_LARGE;
     }
-    ret_result->reply = arena_copy(env->arena, buffer_view(&following->reply));
+    ret_result->reply = paced_copy(env->arena, buffer_view(&following->reply));
     ret_result->reason = following->call.reason;
     if (operation->kind == OPERATION_COMBINE || following->call.has_failed) {
         return RECIPE_REPLIES;
@@ -140,9 +140,10 @@ static enum recipe_end follow(struct following *following, const struct operatio
 }
 
 /* `sources` has one copy for each source of the recipe. The environment's own trees are not used. */
-static enum recipe_end recipes_follow(const struct operation *operation, const struct recipe *recipe,
-                                      const struct draft *const *sources, const struct apply_env *env,
-                                      struct recipe_budget budget, struct recipe_result *ret_result) {
+static enum recipe_end recipes_follow(struct execution *execution, const struct operation *operation,
+                                      const struct recipe *recipe, const struct draft *const *sources,
+                                      const struct apply_env *env, struct recipe_budget budget,
+                                      struct recipe_result *ret_result) {
     struct following following = {
         .recipe = recipe,
         .copies = sources,
@@ -150,7 +151,9 @@ static enum recipe_end recipes_follow(const struct operation *operation, const s
         .call = {.now = env->now, .rng = env->rng, .arena = env->arena, .reply_bytes_max = env->reply_bytes_max},
     };
     following.call.reply = &following.reply;
+    workspace_begin_pacing(&execution->workspace, execution->run.job.pacer);
     enum recipe_end end = follow(&following, operation, env, budget, ret_result);
+    workspace_end_pacing(&execution->workspace);
     buffer_release(&following.reply);
     buffer_release(&following.elements);
     return end;
@@ -261,6 +264,11 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     if ((operation->flags & OPERATION_IF_ABSENT) != 0 && object_has_live(&key->copy.object, execution->run.job.wall)) {
         return replied(VIEW(":0\r\n"));
     }
+    if (execution->run.job.pacer == NULL && recipe.source_count > 0 &&
+        core_is_long(shard, part_count(sources[0]->object.collection))) {
+        (void)execution_interrupt(execution);
+        return execution_abandoned();
+    }
     bool is_alone = execution->run.steps != STEPS_NEVER && operation->kind == OPERATION_STORE;
     if (is_alone && execution->run.job.has_transferred) {
         return leave_to_transfer(execution, operation, &recipe);
@@ -275,12 +283,12 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
     const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
     const struct apply_env env = execution_env(execution, key, &execution->run.rng);
     struct recipe_result result;
-    enum recipe_end end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
+    enum recipe_end end = recipes_follow(execution, operation, &recipe, sources, &env, budget, &result);
     for (uint32_t attempts = 0; end == RECIPE_MISSES_NODES; attempts++) {
         if (!fetch_nodes_of_sources(execution, &recipe, attempts)) {
             return execution_abandoned();
         }
-        end = recipes_follow(operation, &recipe, sources, &env, budget, &result);
+        end = recipes_follow(execution, operation, &recipe, sources, &env, budget, &result);
     }
     if (end != RECIPE_TOO_LARGE) {
         return end == RECIPE_WRITES

@@ -126,6 +126,23 @@ bool runner_poll(struct runner *runner) {
     return !runner->is_abandoned && runner->error == NULL;
 }
 
+static bool has_large_command(struct runner *runner) {
+    return workspace_paced_bytes(&runner->execution.workspace) > SMALL_JOB_BYTES;
+}
+
+void runner_poll_within_command(struct runner *runner) {
+    struct runners *runners = runner->shard->runners;
+    if (runners->decoding != runner && has_large_command(runner)) {
+        while (runners->decoding != NULL && !runner->is_abandoned) {
+            runner->awaits_memory = true;
+            (void)runner_suspend(runner);
+            runner->awaits_memory = false;
+        }
+        runners->decoding = runners->decoding != NULL ? runners->decoding : runner;
+    }
+    (void)runner_poll(runner);
+}
+
 /* ---- outside ---- */
 
 struct runner *runner_take(struct shard *shard, void (*job)(void *argument)) {
@@ -184,6 +201,9 @@ uint64_t runner_resume(struct runner *runner, uint64_t slice_end_ns) {
     runner->state = RUNNER_RUNNING;
     runner->slice_end_ns = slice_end_ns;
     (void)fiber_resume(runner->fiber);
+    if (runner->shard->runners->decoding == runner && !has_large_command(runner)) {
+        runner->shard->runners->decoding = NULL;
+    }
     uint64_t took_ns = core_work_clock(runner->shard) - began_ns;
     runner->ran_ns += took_ns < SLICE_CHARGED_MS_MAX * NS_PER_MS ? took_ns : SLICE_CHARGED_MS_MAX * NS_PER_MS;
     if (runner->state == RUNNER_SUSPENDED) {

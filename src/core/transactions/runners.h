@@ -25,6 +25,7 @@ struct runner {
     void (*job)(void *argument); /* NULL tells the fiber to return */
     void *argument;
     bool is_abandoned;  /* the job must return without being suspended again */
+    bool awaits_memory; /* see runner_poll_within_command() */
     const char *error;  /* the job must end with it; NULL: it may go on */
     enum reason reason; /* of the error */
     uint64_t ran_ns;
@@ -38,6 +39,7 @@ struct runners {
     struct execution lone; /* for programs on one key, which are never suspended (single_key.h) */
     struct list idle;
     struct list busy;
+    const struct runner *decoding; /* the one whose present command may take much memory, or NULL */
     uint32_t idle_count;
     struct pool pool;
     size_t busy_bytes;
@@ -64,5 +66,8 @@ void runner_give(struct runner *runner);
 /* For the job. Both return false if the job must end: with `error`, or silently if it is abandoned. */
 bool runner_suspend(struct runner *runner);
 bool runner_poll(struct runner *runner); /* suspends it if its slice is over */
+/* A command's decoded elements do not count as the job's memory. So that they do not add up, this also suspends a
+ * command that has taken some megabytes for as long as another such command is running. */
+void runner_poll_within_command(struct runner *runner);
 
 #endif

@@ -1,5 +1,6 @@
 #include "transactions/transaction_run.h"
 
+#include "base/pacer.h"
 #include "routing/router.h"
 #include "replica/collection_parts.h"
 #include "shared/shard_state.h"
@@ -15,7 +16,7 @@
 #include "replica/collection_work.h"
 #include "replica/replica.h"
 
-enum { LOADS_PER_POLL = 16, KEPT_NODE_BYTES_MAX = 1024 * 1024 };
+enum { POLL_UNITS = 16 * PACE_TREE_NODE, KEPT_NODE_BYTES_MAX = 1024 * 1024 };
 enum { REHEARSALS_MAX = 3, REHEARSAL_MS = 20, REHEARSAL_US_PER_KEY = 200 };
 
 /* Everything here lives in the runner's memory. */
@@ -42,7 +43,7 @@ struct transaction_run {
     size_t node_bytes;
     size_t guessed_bytes;
     uint32_t blind_guesses; /* from the first key on that this shard knows nothing about */
-    uint32_t loads;
+    struct pacer pacer;
     bool has_missed; /* a node, so that some key may have a list of wanted ones */
 };
 
@@ -62,11 +63,8 @@ static enum forest_status load_node(void *self, uint64_t generation, struct tree
 }
 
 /* A command on very many elements is suspended too. If the run must end, it does so after that command. */
-static void before_load(void *self) {
-    struct transaction_run *run = ((struct used_key *)self)->run;
-    if (++run->loads % LOADS_PER_POLL == 0) {
-        (void)runner_poll(run->runner);
-    }
+static void poll_within_command(struct pacer *pacer) {
+    runner_poll_within_command(CONTAINER_OF(pacer, struct transaction_run, pacer)->runner);
 }
 
 static bool was_flushed(struct shard *shard, struct view key, const struct object *object) {
@@ -153,7 +151,6 @@ static struct used_key *use_key(struct transaction_run *run, struct transaction_
         .run = run,
         .locked = locked,
         .trees = {.load = load_node,
-                  .before_load = before_load,
                   .self = used,
                   .limits = collections_limits(shard, name),
                   .floor = floor_of_key(&shard->floor, name),
@@ -225,15 +222,19 @@ static bool poll(void *self, const char **ret_error) {
 static bool prepare_key(struct transaction_run *run, struct used_key *used) {
     const struct execution_key *key = &used->key;
     struct arena *arena = workspace_arena(&run->runner->execution.workspace);
-    for (uint32_t attempts = 0;
-         !transaction_commit_prepare_key(run->shard, used->locked, &key->before.object, &key->copy, arena);
-         attempts++) {
+    for (uint32_t attempts = 0;; attempts++) {
+        workspace_begin_pacing(&run->runner->execution.workspace, &run->pacer);
+        const bool is_prepared =
+            transaction_commit_prepare_key(run->shard, used->locked, &key->before.object, &key->copy, arena);
+        workspace_end_pacing(&run->runner->execution.workspace);
+        if (is_prepared) {
+            return runner_poll(run->runner);
+        }
         want_nodes(run, &used->key, attempts);
         if (!wait_for_answers(run)) {
             return false;
         }
     }
-    return runner_poll(run->runner);
 }
 
 static bool awaits_transfer(const struct transaction_run *run) {
@@ -294,6 +295,7 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
     *run = (struct transaction_run){.shard = shard,
                                     .transaction = transaction,
                                     .runner = runner,
+                                    .pacer = {.poll = poll_within_command, .interval = POLL_UNITS},
                                     .host = {find_key, find_answer, want_nodes, wait_for_answers, poll}};
     bool is_valid = transaction_decode_message(&transaction->operation, &execution->memory, &run->message);
     ENSURE(is_valid);
@@ -303,6 +305,7 @@ bool transaction_run_begin(struct shard *shard, struct transaction *transaction)
                                       .wall = transaction->chance.wall,
                                       .seed = transaction->chance.seed,
                                       .has_transferred = transaction->commit.has_transferred,
+                                      .pacer = &run->pacer,
                                       .host = &run->host,
                                       .self = run};
     execution_begin(shard, execution, &job);
@@ -381,6 +384,10 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
 const char *transaction_run_kill_error(const struct transaction *transaction) {
     const struct runner *runner = transaction->run != NULL ? transaction->run->runner : NULL;
     return runner != NULL && runner->reason == REASON_KILLED ? runner->error : NULL;
+}
+
+bool transaction_run_awaits_memory(const struct transaction *transaction) {
+    return transaction->run->runner->awaits_memory;
 }
 
 bool transaction_run_is_rehearsal(const struct transaction *transaction) {

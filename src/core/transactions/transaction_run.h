@@ -30,6 +30,8 @@ enum run_state transaction_run_resume(struct shard *shard, struct transaction *t
 /* Returns NULL unless a client has killed the suspended run. */
 const char *transaction_run_kill_error(const struct transaction *transaction);
 bool transaction_run_is_rehearsal(const struct transaction *transaction);
+/* Whether the suspended run waits for another run's large command to end. */
+bool transaction_run_awaits_memory(const struct transaction *transaction);
 /* Has the reply or the refusal of a run that has ended. */
 const struct execution *transaction_run_execution(const struct transaction *transaction);
 /* Takes the answer for a key that was KEY_FETCHING. */

@@ -5,7 +5,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "shared/alarm.h"
+#include "shared/sliced_work.h"
 
 enum { CONTENDED_KEYS = 64 };
 
@@ -23,8 +23,8 @@ struct transactions {
     struct map partitions; /* by transaction and partition: the first key of each */
     struct list all;
     struct list with_transfers;
-    struct list ready; /* those that wait for their next time slice */
-    struct alarm turn; /* for them */
+    struct list ready;         /* those that wait for their next time slice */
+    struct sliced_work slices; /* for them */
     struct pool pool;
     struct pool key_pool;
     struct instant paused_until; /* commit_pause.h */

@@ -39,7 +39,7 @@ enum { KEYS_FREED_AT_ONCE = 1024 };
     "ERR linearizable keys cannot be used atomically with eventually consistent keys, or with keys of another home "   \
     "region; nothing was written. Put all the keys into linearizable keyspaces with one home"
 
-static alarm_handler take_turn;
+static bool take_turn(struct shard *shard);
 static void repeat_without_guesses(struct shard *shard, struct transaction *failed);
 static void on_key_answer(struct shard *shard, uint64_t token, const struct result *result);
 static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result);
@@ -55,7 +55,7 @@ void transactions_init(struct shard *shard) {
     list_init(&shard->transactions->all);
     list_init(&shard->transactions->with_transfers);
     list_init(&shard->transactions->ready);
-    shard->transactions->turn.ring = take_turn;
+    sliced_work_init(&shard->transactions->slices, shard, take_turn);
     runners_init(shard);
     pool_init(&shard->transactions->pool, sizeof(struct transaction), 16);
     pool_init(&shard->transactions->key_pool, sizeof(struct transaction_key), 64);
@@ -70,6 +70,7 @@ static void drop_transfer(struct transaction *transaction) {
 }
 
 void transactions_release(struct shard *shard) {
+    sliced_work_release(&shard->transactions->slices);
     LIST_DRAIN (struct transaction, transaction, all, &shard->transactions->all) {
         transaction_run_end(transaction);
         drop_transfer(transaction);
@@ -511,6 +512,9 @@ static void run(struct shard *shard, struct transaction *transaction, uint64_t s
         sleep_for(shard, transaction, 1);
     } else if (state == RUN_FINISHED) {
         finish_run(shard, transaction);
+    } else if (transaction_run_awaits_memory(transaction)) {
+        transaction->leases.work += NS_PER_MS / WORK_UNIT_NS; /* the other command's work brings this one nearer too */
+        sleep_for(shard, transaction, 1);
     }
 }
 
@@ -589,14 +593,6 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
 
 /* ---- time slices ---- */
 
-static void schedule_turn(struct shard *shard) {
-    struct timer *timer = &shard->transactions->turn.timer;
-    if (!timer_is_scheduled(timer)) {
-        timers_schedule(&shard->timers, timer,
-                        instant_after_ns(shard_now(shard), 1 + shard->options.long_task_rest_ns));
-    }
-}
-
 static bool can_go_on(const struct transaction *transaction) {
     return transaction->awaited == 0 && !transaction->is_resting && transaction->phase != PHASE_TRANSFERRING &&
            !list_node_linked(&transaction->ready);
@@ -621,7 +617,7 @@ static void work_until(struct shard *shard, struct transaction *transaction, uin
         }
         if (can_go_on(transaction) && core_work_clock(shard) >= slice_end_ns) {
             list_push_back(&shard->transactions->ready, &transaction->ready);
-            schedule_turn(shard);
+            sliced_work_wake(&shard->transactions->slices);
         }
     }
     transaction->is_advancing = false;
@@ -642,20 +638,18 @@ void transactions_unlock_early(struct shard *shard, struct transaction *transact
     go_on(shard, transaction);
 }
 
-/* All ready transactions share one slice in each turn, so other clients wait no longer if there are many. */
-static void take_turn(struct shard *shard, struct alarm *alarm) {
-    (void)alarm;
+/* All ready transactions share each slice, so other clients wait no longer if there are many. */
+static bool take_turn(struct shard *shard) {
     struct list *ready = &shard->transactions->ready;
-    const uint64_t slice_end_ns = core_work_clock(shard) + runners_slice_ns(shard);
+    const uint64_t slice_end_ns =
+        core_work_clock(shard) + (sliced_work_has_real_time(shard) ? WORK_SLICE_NS : runners_slice_ns(shard));
     do {
         struct list_node *node = list_take_first(ready);
         if (node != NULL) {
             work_until(shard, CONTAINER_OF(node, struct transaction, ready), slice_end_ns);
         }
     } while (!list_empty(ready) && core_work_clock(shard) < slice_end_ns);
-    if (!list_empty(ready)) {
-        schedule_turn(shard);
-    }
+    return !list_empty(ready);
 }
 
 /* ---- answers ---- */

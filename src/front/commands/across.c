@@ -6,6 +6,7 @@
 #include "front/call_apply.h"
 #include "front/commands/commands.h"
 #include "front/commands/source_batches.h"
+#include "front/computations.h"
 #include "ring/database.h"
 #include "types/element_cost.h"
 #include "types/recipe.h"
@@ -16,6 +17,8 @@
  * sources. In the end, the pending command's only piece is the reply. */
 struct across {
     uint32_t sources;
+    bool has_large_source;
+    bool has_all;       /* the reply is being computed, or is ready */
     bool is_in_batches; /* it has the small sources, and is reading the large ones */
     struct source_batches batches;
 };
@@ -28,6 +31,7 @@ static void gather_across(struct answer *answer) {
     answer_count(answer);
     if (!across_of(answer->pending)->is_in_batches && answer->result->outcome == OUTCOME_DONE) {
         (void)answer_keep(answer, answer->result->object);
+        across_of(answer->pending)->has_large_source |= object_bytes_have_collection(answer->result->object);
     }
 }
 
@@ -42,6 +46,7 @@ static bool read_sources(struct answer *answer, uint32_t count, struct object *r
             return false;
         }
         elements += ret_sources[i].value_count;
+        pace(answer->arena, (size_t)PACE_ELEMENT * ret_sources[i].value_count);
         if (!elements_fit(ELEMENTS_COMBINED, elements, answer->pending->gathered_bytes,
                           answer->front->options.command_bytes)) {
             answer_count_limit(answer, VIEW(LIMIT_ERROR_ELEMENTS));
@@ -64,76 +69,89 @@ static struct view read_arguments(struct answer *answer, struct type_call *call)
     return read_bytes(&reader, reader_left(&reader));
 }
 
-static bool has_large_source(const struct type_call *call) {
-    bool has_one = false;
-    for (size_t i = 0; i < call->source_count && !has_one; i++) {
-        has_one = call->sources[i].collection != NULL;
+/* The call has no reply buffer yet. Returns false after counting a failure. */
+static bool prepare_call(struct answer *answer, struct type_call *ret_call, struct view *ret_keys) {
+    static const struct object nothing;
+    const struct across *across = across_of(answer->pending);
+    struct object *sources = ARENA_ARRAY(answer->arena, struct object, across->sources);
+    if (!read_sources(answer, across->sources, sources)) {
+        return false;
     }
-    return has_one;
-}
-
-/* Returns true if another operation follows. A first run on the headers of large sources finds any error. */
-static bool run_on_sources(struct answer *answer, struct object *sources, struct operation *ret_operation) {
-    struct pending *pending = answer->pending;
-    struct across *across = across_of(pending);
-    const struct object nothing = object_empty();
-    struct rng rng;
-    rng_init(&rng, answer->wall.ms ^ pending->session_id);
-    struct type_call call = {
+    *ret_call = (struct type_call){
         .object = &nothing,
         .sources = sources,
+        .stored_sources =
+            across->is_in_batches ? source_batches_reduce(&across->batches, answer, sources, across->sources) : NULL,
         .source_count = across->sources,
         .now = answer->wall,
-        .rng = &rng,
+        .rng = ARENA_ARRAY(answer->arena, struct rng, 1),
         .arena = answer->arena,
-        .reply = &answer->front->encoding,
         .reply_bytes_max = answer->front->options.reply_bytes,
-        .protocol = pending->protocol,
+        .protocol = answer->pending->protocol,
     };
-    struct view keys = read_arguments(answer, &call);
+    rng_init(ret_call->rng, answer->wall.ms ^ answer->pending->session_id);
+    *ret_keys = read_arguments(answer, ret_call);
+    return true;
+}
+
+/* Keeps the reply if it is an error, or if the sources are complete. */
+static void run_call(struct answer *answer, struct type_call *call) {
+    const struct type_command *command = type_command_find(call->arguments[0]);
     struct element_write write;
-    const struct type_command *command = type_command_find(call.arguments[0]);
-    buffer_clear(call.reply);
+    struct buffer reply = {0};
     ENSURE(command->use == TYPE_READS);
-    (void)type_run(&call, command, &write);
-    if (!call.has_failed && has_large_source(&call)) {
-        across->is_in_batches = true;
-        if (source_batches_begin(&across->batches, answer, &call, keys, ret_operation)) {
-            return true;
-        }
-        source_batches_reduce(&across->batches, answer, sources, across->sources);
-        buffer_clear(call.reply);
-        (void)type_run(&call, command, &write);
+    call->reply = &reply;
+    (void)type_run(call, command, &write);
+    call->reply = NULL;
+    if (call->has_failed || across_of(answer->pending)->has_all) {
+        pending_add_piece(answer->front, answer->pending, buffer_view(&reply));
+        answer->front->has_met_limit |= reason_is_limit(call->reason);
     }
-    pending_add_piece(answer->front, pending, buffer_view(call.reply));
-    answer->front->has_met_limit |= reason_is_limit(call.reason);
-    return false;
+    buffer_release(&reply);
+}
+
+static void compute_across(struct answer *answer) {
+    struct type_call call;
+    struct view keys;
+    if (prepare_call(answer, &call, &keys)) {
+        run_call(answer, &call);
+    }
+}
+
+/* Returns true if an operation follows. A first run on the headers of the large sources finds any error. */
+static bool begin_batches(struct answer *answer, struct operation *ret_operation) {
+    struct across *across = across_of(answer->pending);
+    struct type_call call;
+    struct view keys;
+    if (!prepare_call(answer, &call, &keys)) {
+        return false;
+    }
+    run_call(answer, &call);
+    across->has_all = call.has_failed;
+    across->is_in_batches = !call.has_failed;
+    return across->is_in_batches && source_batches_begin(&across->batches, answer, &call, keys, ret_operation);
 }
 
 static bool next_across(struct answer *answer, struct operation *ret_operation) {
+    enum { ENCODED_ELEMENT_BYTES = 48 };
     struct pending *pending = answer->pending;
     struct across *across = across_of(pending);
-    const bool is_in_batches = across->is_in_batches;
-    if (pending->answered < across->sources || pending->tally.failed > 0) {
+    if (pending->answered < across->sources || pending->tally.failed > 0 || across->has_all) {
         return false;
     }
-    if (is_in_batches && source_batches_continue(&across->batches, answer, ret_operation)) {
+    if (across->is_in_batches ? source_batches_continue(&across->batches, answer, ret_operation)
+                              : across->has_large_source && begin_batches(answer, ret_operation)) {
         return true;
     }
-    if (is_in_batches && across->batches.only_counts) {
+    if (across->batches.only_counts) {
         buffer_clear(&answer->front->encoding);
         resp_write_integer(&answer->front->encoding, (int64_t)across->batches.kept_count);
         pending_add_piece(answer->front, pending, buffer_view(&answer->front->encoding));
-        return false;
+    } else if (pending->tally.failed == 0 && !across->has_all) {
+        across->has_all = true;
+        (void)computation_run(answer, across->batches.kept_count + pending->gathered_bytes / ENCODED_ELEMENT_BYTES);
     }
-    struct object *sources = ARENA_ARRAY(answer->arena, struct object, across->sources);
-    if (pending->tally.failed > 0 || !read_sources(answer, across->sources, sources)) {
-        return false;
-    }
-    if (is_in_batches) {
-        source_batches_reduce(&across->batches, answer, sources, across->sources);
-    }
-    return run_on_sources(answer, sources, ret_operation);
+    return false;
 }
 
 static void finish_across(struct answer *answer) {
@@ -146,6 +164,7 @@ static void finish_across(struct answer *answer) {
 static const struct pending_kind across_kind = {
     .gather = gather_across,
     .next = next_across,
+    .compute = compute_across,
     .finish = finish_across,
     .operation = {.kind = OPERATION_READ_WHOLE, .read_whole.bytes_max = SOURCE_WHOLE_BYTES_MAX},
     .is_alone = true,

@@ -1,11 +1,12 @@
 /* SORT with BY or GET patterns. The client's node reads the keys that they name, many at a time, as MGET does.
  *
- *      ELEMENTS --> WEIGHTS --> VALUES --> STORING
+ *      ELEMENTS --> WEIGHTS --> ORDERING --> VALUES --> STORING
  *
  * A phase that has nothing to read is skipped. Without a BY pattern, the collection's coordinator sorts and applies
  * LIMIT, so only the selected elements travel. With STORE, all of this runs inside a transaction (front/joint.h). */
 #include "base/sort.h"
 #include "front/commands/commands.h"
+#include "front/computations.h"
 #include "front/replies.h"
 #include "ring/page.h"
 #include "types/element_cost.h"
@@ -15,7 +16,7 @@
 #include "wire/limit_errors.h"
 #include "wire/transfer_message.h"
 
-enum sort_phase { SORT_ELEMENTS, SORT_WEIGHTS, SORT_VALUES, SORT_STORING };
+enum sort_phase { SORT_ELEMENTS, SORT_WEIGHTS, SORT_ORDERING, SORT_VALUES, SORT_STORING };
 
 /* The pending command's `extra`, followed by the bytes of the patterns. Its pieces are the elements, and its key is
  * the destination. */
@@ -172,7 +173,7 @@ static void take_elements(struct answer *answer) {
         answer_count_limit(answer, VIEW(LIMIT_ERROR_SORT_PATTERNS));
         return;
     }
-    pending_gather_parts(answer->front, pending, (uint32_t)(1 + reads));
+    pending_gather_parts(answer->front, pending, (uint32_t)(2 + reads)); /* with the elements and their ordering */
 }
 
 struct weighted {
@@ -188,13 +189,14 @@ static int compare_weighted(const void *left, const void *right) {
     return order != 0 ? order : view_compare(a->element, b->element);
 }
 
-/* Replaces the elements with those that LIMIT selects, in their order. Returns false after an error. */
-static bool order_by_weights(struct answer *answer) {
+/* Replaces the elements with those that LIMIT selects, in their order. */
+static void order_by_weights(struct answer *answer) {
     struct pending *pending = answer->pending;
     struct sort *sort = sort_of(pending);
     struct reader elements = pending_pieces(pending);
     struct weighted *all = ARENA_ARRAY(answer->arena, struct weighted, sort->count);
     for (uint32_t i = 0; i < sort->count; i++) {
+        pace(answer->arena, PACE_ELEMENT);
         const struct part *weight = pending_part(pending, sort->first_part + i);
         all[i] = (struct weighted){.element = arena_copy(answer->arena, read_sized(&elements))};
         if (weight->is_there && sort->options.is_alphabetic) {
@@ -202,7 +204,7 @@ static bool order_by_weights(struct answer *answer) {
             all[i].text = blob_view(&weight->bytes);
         } else if (weight->is_there && !double_read_freely(blob_view(&weight->bytes), &all[i].number)) {
             refuse(answer, VIEW(SORT_ERROR_NOT_A_NUMBER));
-            return false;
+            return;
         }
     }
     all = sort_stable(all, sort->count, sizeof(*all), compare_weighted, answer->arena);
@@ -212,8 +214,8 @@ static bool order_by_weights(struct answer *answer) {
     for (uint32_t i = 0; i < sort->count; i++) {
         const uint32_t rank = sort->options.is_descending ? span.to - 1 - i : span.from + i;
         pending_add_piece(answer->front, pending, all[rank].element);
+        pace(answer->arena, PACE_ELEMENT);
     }
-    return true;
 }
 
 /* ---- the result ---- */
@@ -315,15 +317,20 @@ static void gather_sort(struct answer *answer) {
 
 static bool next_phase(struct answer *answer, struct operation *ret_operation) {
     const struct pending *pending = answer->pending;
-    const struct sort *sort = sort_of(pending);
+    struct sort *sort = sort_of(pending);
     if (pending->answered < pending->parts || pending->tally.failed > 0 || sort->phase == SORT_STORING) {
         return false;
     }
     if (sort->phase == SORT_ELEMENTS && begin_phase(answer, SORT_WEIGHTS, &sort->options.by, 1)) {
         return false;
     }
-    if (sort->phase == SORT_WEIGHTS && ((sort->options.by.size > 0 && !order_by_weights(answer)) ||
-                                        begin_phase(answer, SORT_VALUES, sort->gets, sort->options.get_count))) {
+    if (sort->phase == SORT_WEIGHTS) {
+        sort->phase = SORT_ORDERING;
+        if (sort->options.by.size > 0 && (!computation_run(answer, sort->count) || pending->tally.failed > 0)) {
+            return false;
+        }
+    }
+    if (sort->phase == SORT_ORDERING && begin_phase(answer, SORT_VALUES, sort->gets, sort->options.get_count)) {
         return false;
     }
     return sort->stores && store_results(answer, ret_operation);
@@ -331,6 +338,7 @@ static bool next_phase(struct answer *answer, struct operation *ret_operation) {
 
 static const struct pending_kind sort_kind = {.gather = gather_sort,
                                               .next = next_phase,
+                                              .compute = order_by_weights,
                                               .finish = finish_sort,
                                               .operation.kind = OPERATION_READ,
                                               .has_values = true,

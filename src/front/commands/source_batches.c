@@ -306,7 +306,7 @@ bool source_batches_begin(struct source_batches *batches, struct answer *answer,
 static void add_value(struct object *source, struct source_member member, struct arena *arena) {
     size_t capacity = VARINT_BYTES_MOST + member.name.size + member.score.size;
     struct buffer bytes = {.data = arena_take(arena, capacity), .capacity = capacity};
-    struct value *values = arena_grow(arena, (struct value *)source->values, source->value_count, sizeof(*values));
+    struct value *values = (struct value *)source->values;
     write_sized(&bytes, member.name);
     write_bytes(&bytes, member.score);
     values[source->value_count] = (struct value){
@@ -316,18 +316,33 @@ static void add_value(struct object *source, struct source_member member, struct
         .format = VALUE_FORMAT,
         .bytes = buffer_view(&bytes),
     };
-    source->values = values;
     source->value_count++;
 }
 
-void source_batches_reduce(const struct source_batches *batches, struct answer *answer, struct object *sources,
-                           uint32_t count) {
+struct element_source **source_batches_reduce(const struct source_batches *batches, struct answer *answer,
+                                              struct object *sources, uint32_t count) {
+    uint32_t *kept = ARENA_ZEROED(answer->arena, uint32_t, count);
+    for (struct reader pieces = pending_pieces(answer->pending); reader_left(&pieces) > 0;) {
+        kept[next_member(&pieces).source]++;
+        pace(answer->arena, PACE_COMPARISON);
+    }
     for (uint32_t i = 0; i < count; i++) {
-        sources[i] = i == batches->driver || sources[i].collection != NULL ? object_empty() : sources[i];
+        if (i == batches->driver || sources[i].collection != NULL) {
+            sources[i] = object_empty();
+            sources[i].values = ARENA_ARRAY(answer->arena, struct value, kept[i]);
+        }
     }
     for (struct reader pieces = pending_pieces(answer->pending); reader_left(&pieces) > 0;) {
         struct source_member member = next_member(&pieces);
         add_value(&sources[member.source], member, answer->arena);
+        pace(answer->arena, PACE_ELEMENT + member.name.size / PACE_BYTES_PER_UNIT);
     }
     answer->pending->pieces_bytes = 0;
+    struct element_source **stored = ARENA_ARRAY(answer->arena, struct element_source *, count);
+    for (uint32_t i = 0; i < count; i++) {
+        stored[i] = kept[i] > 0
+                        ? collection_of(&sources[i], sources[i].values[0].type, answer->wall, answer->arena)->source
+                        : NULL;
+    }
+    return stored;
 }

@@ -35,8 +35,9 @@ bool source_batches_begin(struct source_batches *batches, struct answer *answer,
                           struct view keys, struct operation *ret_operation);
 /* Takes the answer to a request. Returns false when all is read, or after counting a failure. */
 bool source_batches_continue(struct source_batches *batches, struct answer *answer, struct operation *ret_operation);
-/* Replaces the driver and the large sources with what was kept of them, and removes the pieces. */
-void source_batches_reduce(const struct source_batches *batches, struct answer *answer, struct object *sources,
-                           uint32_t count);
+/* Replaces the driver and the large sources with what was kept of them, and removes the pieces. Returns the
+ * call's `stored_sources`, which spare the command a search of all values for each key's type. */
+struct element_source **source_batches_reduce(const struct source_batches *batches, struct answer *answer,
+                                              struct object *sources, uint32_t count);
 
 #endif

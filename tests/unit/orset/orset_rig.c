@@ -98,7 +98,7 @@ static void note_memory(struct replica *replica) {
 }
 
 struct orset *replica_open(struct replica *replica) {
-    struct orset_options options = {{replica, load, NULL}, {512, 1024, 1024}, replica->floor, replica->step_bytes};
+    struct orset_options options = {{replica, load}, {512, 1024, 1024}, replica->floor, replica->step_bytes};
     arena_reset(&replica->arena);
     struct view header = arena_copy(&replica->arena, buffer_view(&replica->header));
     struct orset *set = orset_open(header, &options, &replica->arena);

@@ -90,7 +90,7 @@ void rig_release(struct rig *rig) {
 void rig_begin(struct rig *rig) {
     arena_reset(&rig->arena);
     rig->loads = 0;
-    rig->forest = forest_open((struct forest_source){rig, load, NULL}, rig->limits, rig->state, &rig->arena);
+    rig->forest = forest_open((struct forest_source){rig, load}, rig->limits, rig->state, &rig->arena);
     for (int tree = 0; tree < RIG_TREES; tree++) {
         tree_open(&rig->trees[tree], rig->forest, rig->roots[tree], tree == MEASURED ? rig_measure : NULL, NULL);
     }

@@ -41,7 +41,7 @@ static enum forest_status load(void *self, struct tree_node_id id, struct view *
 
 static struct orset *open_view(struct stored_set *stored, struct arena *arena) {
     struct orset_options options = {
-        .source = {stored, load, NULL}, .limits = stored->limits, .step_bytes = stored->step_bytes};
+        .source = {stored, load}, .limits = stored->limits, .step_bytes = stored->step_bytes};
     struct orset *set = orset_open(arena_copy(arena, buffer_view(&stored->header)), &options, arena);
     assert_non_null(set);
     return set;

@@ -1,6 +1,8 @@
 /* Every command, run on an element source that behaves like a tree: it has a storage order of its own, scans in
  * batches, removes ranges, and can miss data. The source computes its elements from their ranks, so it can have a
  * billion of them, and it counts what each command asks for. */
+#include "base/list.h"
+#include "base/numbers.h"
 #include "types/commands.h"
 #include "types/fill.h"
 #include "types/redis_payload.h"
@@ -49,6 +51,10 @@ struct world {
     uint64_t elements_read;
     struct view leased[LEASES_MAX];
     size_t leased_count;
+    uint32_t short_reads_max;
+    struct pacer pacer;
+    size_t polled_reply_bytes;
+    size_t unpaced_reply_bytes; /* the most that were written between two polls */
 };
 
 static const struct wall_time now = {1000 * 1000};
@@ -394,6 +400,7 @@ enum backend { ON_SOURCE, ON_OBJECT };
 struct outcome {
     struct view reply;
     bool writes;
+    bool is_long;
     struct element_write write;
 };
 
@@ -428,6 +435,8 @@ static struct outcome run(struct world *world, const struct example *example, ui
         .protocol = 2,
         .reserved = world->leased,
         .reserved_count = world->leased_count,
+        .short_reads_max = world->short_reads_max,
+        .read_bytes_max = world->short_reads_max != 0 ? LARGE : 0,
     };
     for (size_t i = 1; i < call.count; i++) {
         bool is_key = view_equal(arguments[i], VIEW("k"));
@@ -444,6 +453,7 @@ static struct outcome run(struct world *world, const struct example *example, ui
     buffer_clear(&world->reply);
     outcome.writes = type_run(&call, type_command_find(arguments[0]), &outcome.write);
     outcome.reply = arena_copy(&world->arena, buffer_view(&world->reply));
+    outcome.is_long = call.is_long;
     return outcome;
 }
 
@@ -637,6 +647,67 @@ static void test_dump_and_copy_work_on_a_source(void **state) {
     }
 }
 
+static void test_a_small_budget_makes_a_command_long_or_changes_nothing(void **state) {
+    struct world *world = *state;
+    for (const struct example *example = examples; example < examples + EXAMPLE_COUNT; example++) {
+        struct view arguments[ARGUMENTS_MAX] = {0};
+        (void)split(world, example->line, arguments);
+        if (!view_equal(arguments[1], VIEW("k")) || type_command_find(arguments[0])->route == ROUTE_KEYS) {
+            continue;
+        }
+        arena_reset(&world->arena);
+        world->short_reads_max = 0;
+        const struct outcome whole = run(world, example, SMALL, ON_SOURCE);
+        const uint64_t elements = world->elements_read;
+        for (world->short_reads_max = 1; world->short_reads_max < 4 * SMALL; world->short_reads_max *= 2) {
+            const struct outcome limited = run(world, example, SMALL, ON_SOURCE);
+            const bool must_be_long = elements >= SMALL && world->short_reads_max < SMALL / 2;
+            if (limited.is_long ? limited.writes || world->short_reads_max > 2 * SMALL
+                                : must_be_long || !view_equal(limited.reply, whole.reply)) {
+                fail_msg("%s with a budget of %u", example->line, world->short_reads_max);
+            }
+        }
+    }
+}
+
+static void note_poll(struct pacer *pacer) {
+    struct world *world = CONTAINER_OF(pacer, struct world, pacer);
+    world->unpaced_reply_bytes =
+        max_u64(world->unpaced_reply_bytes, buffer_size(&world->reply) - world->polled_reply_bytes);
+    world->polled_reply_bytes = buffer_size(&world->reply);
+}
+
+static void test_long_replies_are_paced(void **state) {
+    enum { ELEMENTS = 300, UNPACED_BYTES_MAX = 200 };
+    static const struct example reads[] = {
+        {HASH, WHOLE, "hgetall k"},
+        {HASH, WHOLE, "hvals k"},
+        {HASH, WHOLE, "hscan k 0 count 999"},
+        {SET, WHOLE, "smembers k"},
+        {SET, WHOLE, "srandmember k 200"},
+        {SET, WHOLE, "srandmember k -5000"},
+        {SET, WHOLE, "sunion s k"},
+        {SET, WHOLE, "sort_ro k alpha"},
+        {LIST, WHOLE, "lrange k 0 -1"},
+        {STREAM, WHOLE, "xrange k - +"},
+        {SCORES, WHOLE, "zrange k 0 -1"},
+        {SCORES, WHOLE, "zunion 2 k s"},
+        {PLACES, WHOLE, "georadius_ro k 13 38 30000 km"},
+    };
+    struct world *world = *state;
+    for (size_t i = 0; i < sizeof(reads) / sizeof(reads[0]); i++) {
+        world->pacer = (struct pacer){.poll = note_poll, .interval = PACE_TREE_NODE};
+        world->polled_reply_bytes = world->unpaced_reply_bytes = 0;
+        world->arena.pacer = &world->pacer;
+        assert_true(run(world, &reads[i], ELEMENTS, ON_SOURCE).reply.size > 5 * UNPACED_BYTES_MAX);
+        world->arena.pacer = NULL;
+        note_poll(&world->pacer);
+        if (world->unpaced_reply_bytes > UNPACED_BYTES_MAX) {
+            fail_msg("%s writes %zu bytes without a poll", reads[i].line, world->unpaced_reply_bytes);
+        }
+    }
+}
+
 static int setup(void **state) {
     struct world *world = calloc(1, sizeof(*world));
     world->arena = (struct arena){0};
@@ -666,6 +737,8 @@ int main(void) {
         cmocka_unit_test_setup_teardown(test_random_members_are_distinct, setup, teardown),
         cmocka_unit_test_setup_teardown(test_commands_survive_a_source_that_misses, setup, teardown),
         cmocka_unit_test_setup_teardown(test_dump_and_copy_work_on_a_source, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_small_budget_makes_a_command_long_or_changes_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_long_replies_are_paced, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
