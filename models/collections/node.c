@@ -29,7 +29,7 @@ struct wall_time node_now(const struct world *world, uint32_t node) {
 static struct orset *open_view(struct world *world, uint32_t node, bool may_wait) {
     struct source *source = ARENA_ARRAY(&world->scratch, struct source, 1);
     *source = (struct source){world, world->nodes[node].store, may_wait};
-    struct orset_options options = {{source, load, NULL}, world->limits, world->nodes[node].floor, world->step_bytes};
+    struct orset_options options = {{source, load}, world->limits, world->nodes[node].floor, world->step_bytes};
     struct orset *set = orset_open(source->store->header, &options, &world->scratch);
     ENSURE(set != NULL);
     set->keeps_single_ttl = world->keeps_single_ttl;

@@ -59,7 +59,7 @@ static void a_pipeline_is_never_refused(void **state) {
     says_nothing(rig);
     rig->shard->load.queue.operations_max = 100;
     pass_ms(rig, 1);
-    says(rig, "client: 0", "client: 0");
+    says(rig, "client: :0", "client: :0");
     rig_free(rig);
 }
 
