@@ -5,16 +5,16 @@
 #include "base/heap.h"
 
 enum {
-    FIRST_COST_NS = 50000,
+    FIRST_COST_NS = 25000,
     /* The operating system may have stopped the thread in the middle of a slice, which says nothing about the flow. */
     MEASURED_SLICE_MAX_NS = 2 * RUN_SLICE_NS,
     COST_MAX_NS = 1000000000,
-    USER_KEPT_S = 3600,
-    /* A client that closes only its own direction does so at once, and still wants its reply. */
-    GIVING_UP_MIN_MS = 20,
     LAST_SECOND = 0x3ff,
     DEPARTURE_TICKS_MIN = 3, /* one client process that ends is no overload */
     PATIENCE_GROWTH_DIVISOR = 128,
+    HALF_DONE_COMMANDS = 8,
+    STOPPING_PATIENCE_MS = 500,
+    BACKLOG_FLOWS_MAX = 4,
     BACKLOG_TICKS_MIN = 24,
 };
 
@@ -32,7 +32,7 @@ struct flow_group *run_queue_group(struct run_queue *queue, struct flow_group *p
         }
     }
     struct flow_group *group = heap_take(sizeof(*group) + name.size);
-    *group = (struct flow_group){.parent = parent, .name = view_of(group + 1, name.size), .left_at = *queue->now};
+    *group = (struct flow_group){.parent = parent, .name = view_of(group + 1, name.size)};
     view_store(group + 1, name);
     map_insert(&queue->groups_by_name, &group->node, hash);
     list_push_back(&queue->groups, &group->link);
@@ -42,19 +42,13 @@ struct flow_group *run_queue_group(struct run_queue *queue, struct flow_group *p
     return group;
 }
 
-static void lose_member(const struct run_queue *queue, struct flow_group *group) {
-    group->members--;
-    group->left_at = *queue->now;
-}
-
 static void free_unused_groups(struct run_queue *queue) {
     LIST_FOR_EACH_SAFE (struct flow_group, group, link, &queue->groups) {
-        if (group->members > 0 ||
-            (group->parent == NULL && queue->now->ns - group->left_at.ns < USER_KEPT_S * NS_PER_S)) {
+        if (group->members > 0) {
             continue;
         }
         if (group->parent != NULL) {
-            lose_member(queue, group->parent);
+            group->parent->members--;
         }
         map_remove(&queue->groups_by_name, &group->node);
         list_remove(&group->link);
@@ -73,13 +67,6 @@ static void set_active(struct flow *flow, bool is_active) {
         }
     }
     flow->queue->active = is_active ? flow->queue->active + 1 : flow->queue->active - 1;
-}
-
-static void report_use(struct flow *flow) {
-    for (struct flow_group *group = flow->group; group != NULL; group = group->parent) {
-        group->used_ns += flow->used_ns - flow->reported_used_ns;
-    }
-    flow->reported_used_ns = flow->used_ns;
 }
 
 /* The active flow's share is one part in so many of its user's. */
@@ -101,15 +88,30 @@ static bool window_has_room(const struct run_queue *queue) {
 static bool is_within_share(const struct flow *flow) {
     const struct run_queue *queue = flow->queue;
     const uint64_t parts = parts_of_user(flow) * queue->active;
-    return flow->started_ns + flow->usual_ns <= queue->window.size_ns / parts &&
+    return flow->started_ns + flow->usual_ns <= max_u64(queue->window.size_ns, queue->started_ns) / parts &&
            flow->operations < queue->operations_max / parts &&
            queue->operations < queue->operations_max + queue->operations_max / 2;
 }
 
-static bool may_pass_window(const struct flow *flow) {
+/* A crowd leaves everyone a tiny share, and one of its commands can hold the window for long. Each command that passes
+ * by this rule lowers the average, so only a few do. */
+static bool is_much_cheaper(const struct flow *flow) {
     const struct run_queue *queue = flow->queue;
-    return flow->need == FLOW_CONTINUES || (queue->waiting.flows.size == 0 && window_has_room(queue)) ||
-           is_within_share(flow);
+    return flow->need == FLOW_STARTS_OR_FAILS && queue->operations < queue->operations_max &&
+           2 * max_u64(flow->usual_ns, FIRST_COST_NS) * queue->holders <
+               max_u64(queue->started_ns, queue->holders_usual_ns);
+}
+
+static bool may_pass_window(const struct flow *flow) {
+    struct run_queue *queue = flow->queue;
+    if (flow->need == FLOW_CONTINUES || (queue->waiting.flows.size == 0 && window_has_room(queue))) {
+        return true;
+    }
+    if (is_much_cheaper(flow)) {
+        work_window_tighten(&queue->window, *queue->now);
+        return true;
+    }
+    return is_within_share(flow);
 }
 
 /* ---- the lines ---- */
@@ -118,20 +120,35 @@ static struct fair_line *line_of(const struct flow *flow) {
     return flow->state == FLOW_READY ? &flow->queue->ready : &flow->queue->waiting;
 }
 
+static uint64_t next_cost_ns(const struct flow *flow) {
+    if (flow->need == FLOW_EXTENDS) {
+        return RUN_SLICE_NS;
+    }
+    return NS_PER_US + (flow->state == FLOW_READY ? flow->last_slice_ns : min_u64(flow->usual_ns, COST_MAX_NS));
+}
+
+/* A command has waited for its whole cost before it began. If its parts waited as long again, a crowd would have many
+ * half-done commands, and their clients would time out. */
+static uint64_t virtual_cost_ns(const struct flow *flow) {
+    return next_cost_ns(flow) *
+           min_u64(parts_of_user(flow), flow->need == FLOW_EXTENDS ? HALF_DONE_COMMANDS : UINT64_MAX);
+}
+
 static void enqueue(struct flow *flow, enum flow_state state) {
     timers_cancel(&line_of(flow)->flows, &flow->place);
     flow->state = state;
     struct fair_line *line = line_of(flow);
-    const uint64_t cost_ns = state == FLOW_READY ? flow->last_slice_ns : min_u64(flow->usual_ns, COST_MAX_NS);
     line->virtual_ns = line->flows.size == 0 ? 0 : line->virtual_ns;
-    timers_schedule(&line->flows, &flow->place,
-                    (struct instant){line->virtual_ns + (cost_ns + NS_PER_US) * parts_of_user(flow)});
+    timers_schedule(&line->flows, &flow->place, (struct instant){line->virtual_ns + virtual_cost_ns(flow)});
 }
 
+/* The flows of a burst have equal finish times. If virtual time jumped there, any newcomer would wait for all of them.
+ */
 static struct flow *take_first(struct fair_line *line) {
     struct timer *place = timers_expire(&line->flows, (struct instant){UINT64_MAX});
-    line->virtual_ns = place->due.ns;
-    return CONTAINER_OF(place, struct flow, place);
+    struct flow *flow = CONTAINER_OF(place, struct flow, place);
+    line->virtual_ns = min_u64(place->due.ns, line->virtual_ns + next_cost_ns(flow));
+    return flow;
 }
 
 /* ---- refusals ---- */
@@ -164,10 +181,11 @@ static void narrow_window(struct run_queue *queue) {
 void flow_abandon(struct flow *flow, bool only_reads) {
     struct run_queue *queue = flow->queue;
     const bool is_waiting = list_node_linked(&flow->arrival);
-    /* A flow that starts its work in parts has asked again for each, so its client's wait is unknown. */
+    /* A pipeline has asked again for each of its slices, so its client's wait is unknown. */
     const bool has_started = flow->operations > 0 && flow->need != FLOW_STARTS;
     const uint64_t waited_ns = is_waiting || has_started ? queue->now->ns - flow->asked_at.ns : 0;
-    if (waited_ns < GIVING_UP_MIN_MS * NS_PER_MS) {
+    if (waited_ns < RUN_GIVING_UP_MIN_MS * NS_PER_MS) {
+        list_remove_if_linked(&flow->arrival); /* its client might never hear of a refusal */
         return;
     }
     queue->departures |= 1;
@@ -208,18 +226,27 @@ void flow_end_slice(struct flow *flow) {
         const uint64_t took_ns = read_clock_ns(flow->queue) - flow->slice_began_ns;
         use_turn(flow->queue, took_ns);
         flow->last_slice_ns = min_u64(took_ns, MEASURED_SLICE_MAX_NS);
-        flow->used_ns = max_u64(flow->used_ns, flow->slice_used_ns + flow->last_slice_ns);
+        const uint64_t uncharged_ns =
+            flow->last_slice_ns - min_u64(flow->last_slice_ns, flow->used_ns - flow->slice_used_ns);
+        flow->used_ns += uncharged_ns;
+        flow->admitted_used_ns +=
+            uncharged_ns; /* that time takes no room in the window, so it is no part of `usual_ns` */
     }
-    report_use(flow);
     if (flow->queue != NULL && !flow_is_queued(flow)) {
         flow->state = FLOW_IDLE;
         set_active(flow, flow->operations > 0);
     }
 }
 
+static void stop_holding(const struct flow *flow) {
+    ENSURE(flow->queue->holders > 0);
+    flow->queue->holders--;
+    flow->queue->holders_usual_ns -= flow->holder_usual_ns;
+}
+
 void flow_note_all_finished(struct flow *flow) {
     ENSURE(flow->started_ns == 0);
-    report_use(flow);
+    stop_holding(flow);
     if (flow->state == FLOW_IDLE) {
         set_active(flow, false);
     } else if (flow->state == FLOW_WAITING && is_within_share(flow)) {
@@ -238,7 +265,7 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
     if (queue == NULL || queue->clock == NULL || flow_is_queued(flow)) {
         return !flow_is_queued(flow);
     }
-    const bool is_covered = flow->need != FLOW_CONTINUES || need == FLOW_CONTINUES;
+    const bool is_covered = flow->need >= FLOW_STARTS || need <= flow->need;
     if (flow->state == FLOW_GRANTED && is_covered) {
         return begin_slice(flow);
     }
@@ -250,7 +277,7 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
     }
     set_active(flow, true);
     flow->need = need;
-    if (need != FLOW_CONTINUES) {
+    if (need >= FLOW_STARTS) {
         learn_usual_cost(flow);
         flow->asked_at = *queue->now;
     }
@@ -268,9 +295,8 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
 /* ---- joining and leaving ---- */
 
 static void leave_group(struct flow *flow) {
-    report_use(flow);
     set_active(flow, false);
-    lose_member(flow->queue, flow->group);
+    flow->group->members--;
 }
 
 void flow_join(struct flow *flow, struct run_queue *queue, struct flow_group *group) {
@@ -296,8 +322,11 @@ void flow_leave(struct flow *flow) {
     ENSURE(queue->started_ns >= flow->started_ns && queue->operations >= flow->operations);
     queue->started_ns -= flow->started_ns;
     queue->operations -= flow->operations;
+    if (flow->operations > 0) {
+        stop_holding(flow);
+    }
     leave_group(flow);
-    *flow = (struct flow){.run = flow->run, .used_ns = flow->used_ns, .reported_used_ns = flow->used_ns};
+    *flow = (struct flow){.run = flow->run, .used_ns = flow->used_ns};
 }
 
 /* ---- the queue ---- */
@@ -323,8 +352,10 @@ void run_queue_release(struct run_queue *queue) {
 }
 
 void run_queue_tick(struct run_queue *queue) {
-    const bool has_backlog = queue->waiting.flows.size > 0 || queue->ready.flows.size > RUN_TURN_NS / RUN_SLICE_NS;
-    const uint64_t patience_max_ns = RUN_PATIENCE_MAX_MS * NS_PER_MS;
+    /* A bulk load on a few connections uses all the time that it can get, and that is no overload. */
+    const bool has_backlog =
+        queue->waiting.flows.size + queue->ready.flows.size > BACKLOG_FLOWS_MAX + queue->background.active;
+    const uint64_t patience_max_ns = (queue->is_stopping ? STOPPING_PATIENCE_MS : RUN_PATIENCE_MAX_MS) * NS_PER_MS;
     queue->backlogs = queue->backlogs << 1 | (has_backlog ? 1 : 0);
     queue->departures <<= 1;
     queue->patience_ns =
@@ -332,6 +363,14 @@ void run_queue_tick(struct run_queue *queue) {
             ? patience_max_ns
             : min_u64(queue->patience_ns + queue->patience_ns / PATIENCE_GROWTH_DIVISOR, patience_max_ns);
     free_unused_groups(queue);
+}
+
+bool run_queue_is_full(const struct run_queue *queue) {
+    return queue->clock != NULL && (queue->waiting.flows.size > 0 || !window_has_room(queue));
+}
+
+void run_queue_hurry(struct run_queue *queue) {
+    queue->is_stopping = true;
 }
 
 bool run_queue_is_overloaded(const struct run_queue *queue) {
@@ -392,7 +431,7 @@ bool run_queue_run_next(struct run_queue *queue) {
     }
     if (flow->is_refused) {
         queue->refused++;
-    } else if (flow->need != FLOW_CONTINUES) {
+    } else if (flow->need >= FLOW_STARTS) {
         queue->admitted_late++;
         queue->waited_ns += queue->now->ns - flow->asked_at.ns;
     }

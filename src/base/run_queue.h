@@ -26,7 +26,9 @@ enum {
     RUN_TURN_NS = 1000000, /* for all slices of one turn */
     RUN_PATIENCE_MIN_MS = 100,
     RUN_PATIENCE_MAX_MS = 5000,
-    RUN_COMMANDS_MIN = 3, /* fit into the window whatever they cost, so that one's waits overlap with others' work */
+    /* A client that closes without waiting for a reply, or closes only its own direction, does so sooner. */
+    RUN_GIVING_UP_MIN_MS = 20,
+    RUN_COMMANDS_MIN = 3, /* fit into a usual window whatever they cost, so that their waits overlap */
 };
 
 struct flow_group {
@@ -36,14 +38,13 @@ struct flow_group {
     struct view name;
     uint32_t members; /* flows and groups */
     uint32_t active;  /* of those, the ones that have work */
-    uint64_t used_ns;
-    struct instant left_at; /* when it last lost a member */
 };
 
 enum flow_state { FLOW_IDLE, FLOW_WAITING, FLOW_READY, FLOW_GRANTED, FLOW_RUNNING, FLOW_REFUSED };
 
 enum flow_need {
     FLOW_CONTINUES, /* work that has been admitted, or that causes none elsewhere */
+    FLOW_EXTENDS,   /* more parts of a command that has been admitted; they need room, but go before new commands */
     FLOW_STARTS,    /* new work, which needs room in the window */
     FLOW_STARTS_OR_FAILS,
 };
@@ -62,9 +63,10 @@ struct flow {
     uint32_t operations;
     uint64_t started_ns; /* its part of the window */
     uint64_t used_ns;    /* its whole cost so far, in any shard */
-    uint64_t usual_ns;   /* the average cost of what it starts in one slice; the owner may set it */
-    uint64_t admitted_used_ns, slice_used_ns, reported_used_ns; /* earlier values of `used_ns` */
-    uint64_t slice_expected_ns;                                 /* the cost of what this slice has started */
+    uint64_t usual_ns;   /* the average cost of the operations of one command or slice; the owner may set it */
+    uint64_t admitted_used_ns, slice_used_ns; /* earlier values of `used_ns` */
+    uint64_t slice_expected_ns;               /* the cost of what this slice has started */
+    uint64_t holder_usual_ns;                 /* its part of `holders_usual_ns` */
     uint64_t last_slice_ns;
     uint64_t slice_began_ns;
     struct timer place;       /* in a fair_line */
@@ -72,7 +74,7 @@ struct flow {
     struct instant asked_at;
 };
 
-/* Self-clocked fair queueing (Golestani, 1994): flows are served in the order of their virtual finish times. */
+/* Weighted fair queueing: flows are served in the order of their virtual finish times. */
 struct fair_line {
     struct timers flows;
     uint64_t virtual_ns;
@@ -90,12 +92,16 @@ struct run_queue {
     struct work_window window;
     uint64_t started_ns;
     uint32_t operations, operations_max;
+    uint32_t holders;          /* flows that have operations */
+    uint64_t holders_usual_ns; /* the sum of their usual costs */
+    uint64_t garbage_cost_ns;  /* the surcharge for a write that leaves something to purge, while purging lags */
     struct map groups_by_name;
-    struct list groups; /* of users and tables. A user's group outlives its flows by an hour, for its `used_ns`. */
+    struct list groups; /* of users and tables */
     struct flow_group background;
     uint32_t active;       /* groups without a parent */
     struct list refusable; /* oldest first */
     uint64_t patience_ns;
+    bool is_stopping;
     uint32_t departures, backlogs; /* a bit for each recent tick in which a client gave up, or commands were waiting */
     uint64_t admitted_late, waited_ns, refused;
 };
@@ -113,6 +119,10 @@ bool run_queue_has_time(const struct run_queue *queue);
 bool run_queue_run_next(struct run_queue *queue);
 /* When to call run_queue_run_next() at the latest. */
 struct instant run_queue_deadline(const struct run_queue *queue);
+/* Whether further commands would have to wait. */
+bool run_queue_is_full(const struct run_queue *queue);
+/* Refuses what cannot start soon, because the node is stopping. */
+void run_queue_hurry(struct run_queue *queue);
 /* Whether commands have been waiting for most of the last three seconds. */
 bool run_queue_is_overloaded(const struct run_queue *queue);
 /* Finds or creates a group. It lasts until the next tick, and for as long as it has members. */
@@ -131,10 +141,15 @@ bool flow_slice_is_over(const struct flow *flow);
 void flow_end_slice(struct flow *flow);
 void flow_note_all_finished(struct flow *flow);
 
+/* Whether the slice has started as much work as it may. */
+static inline bool flow_has_started_enough(const struct flow *flow) {
+    return flow->state == FLOW_RUNNING && flow->slice_expected_ns >= RUN_SLICE_NS;
+}
+
 /* Call this before each piece of work. If it returns false, the flow is queued, and `run` will be called. */
 static inline bool flow_may_work(struct flow *flow, enum flow_need need) {
     enum { REQUESTS_PER_READING = 16 };
-    return (flow->state == FLOW_RUNNING && (flow->need != FLOW_CONTINUES || need == FLOW_CONTINUES) &&
+    return (flow->state == FLOW_RUNNING && (flow->need >= FLOW_STARTS || need <= flow->need) &&
             flow->slice_expected_ns < RUN_SLICE_NS && ++flow->requests % REQUESTS_PER_READING != 0) ||
            flow_ask(flow, need);
 }
@@ -143,13 +158,22 @@ static inline bool flow_is_queued(const struct flow *flow) {
     return timer_is_scheduled(&flow->place);
 }
 
+/* The most that one operation or request takes of the window. */
+static inline uint64_t run_queue_largest_part_ns(const struct run_queue *queue) {
+    return max_u64(queue->window.size_ns, WINDOW_FIRST_NS) / RUN_COMMANDS_MIN;
+}
+
 /* Work has started that will probably cost that much. Returns its part of the window, which is never 0. */
 static inline uint32_t flow_start(struct flow *flow, uint64_t expected_ns) {
     struct run_queue *queue = flow->queue;
-    const uint32_t part_ns = (uint32_t)min_u64(expected_ns, queue->window.size_ns / RUN_COMMANDS_MIN) + 1;
+    const uint32_t part_ns = (uint32_t)min_u64(expected_ns, run_queue_largest_part_ns(queue)) + 1;
     flow->slice_expected_ns += expected_ns;
     flow->started_ns += part_ns;
-    flow->operations++;
+    if (flow->operations++ == 0) {
+        flow->holder_usual_ns = flow->usual_ns;
+        queue->holders++;
+        queue->holders_usual_ns += flow->usual_ns;
+    }
     queue->started_ns += part_ns;
     queue->operations++;
     return part_ns;
@@ -159,7 +183,7 @@ static inline void flow_finish(struct flow *flow, uint32_t part_ns) {
     flow->started_ns -= part_ns;
     flow->queue->started_ns -= part_ns;
     flow->queue->operations--;
-    if (--flow->operations == 0 && flow->state != FLOW_RUNNING) {
+    if (--flow->operations == 0) {
         flow_note_all_finished(flow);
     }
 }

@@ -12,13 +12,14 @@
 enum {
     WINDOW_INTERVAL_NS = 25000000,
     WINDOW_FIRST_NS = 4000000,
-    WINDOW_DELAY_TARGET_NS = 2000000,
+    WINDOW_REPORTED_DELAY_NS = 2000000, /* results report only longer delays */
 };
 
 struct work_window {
     uint64_t size_ns;
     uint64_t delay_ns; /* of this shard */
     struct instant grows_from;
+    struct instant tight_until;
     /* The rest describes the present interval. */
     struct instant began;
     uint64_t busy_ns;
@@ -30,6 +31,8 @@ struct work_window {
 void work_window_init(struct work_window *window, struct instant now);
 void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns);
 void work_window_hear_delay(struct work_window *window, uint64_t delay_ns);
+/* A cheap command has passed expensive ones. For a moment, its latency counts more than the size of their batches. */
+void work_window_tighten(struct work_window *window, struct instant now);
 /* Resizes the window if the interval is over. */
 void work_window_update(struct work_window *window, struct instant now);
 

@@ -94,6 +94,8 @@ struct core_client {
     void *self;
     void (*complete)(void *self, uint64_t token, const struct result *result);
     const struct client_memory *memory; /* NULL: its operations are never postponed */
+    /* Optional: whether nobody waits for that read any more. The core may then complete it with BUSY. */
+    bool (*is_abandoned)(void *self, uint64_t token);
 };
 
 /* Exactly one call of `complete` or one accepted `postpone` follows, at the latest at the operation's deadline. */

@@ -42,6 +42,7 @@
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
 #include "transactions/revocation.h"
+#include "wire/abandoned_message.h"
 #include "wire/catch_up_message.h"
 #include "wire/space_message.h"
 #include "wire/eviction_message.h"
@@ -170,6 +171,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
     [MESSAGE_OPERATION] = {.with_fields = router_on_operation},
     [MESSAGE_RESULT] = {.with_fields = router_on_result},
+    [MESSAGE_ABANDONED] = {.of_one = router_on_abandoned},
     [MESSAGE_STILL_WORKING] = {.of_one = router_on_still_working},
     [MESSAGE_SUMMARY] = {.of_several = exchange_on_message},
     [MESSAGE_SUMMARY_ANSWER] = {.of_several = exchange_on_message},

@@ -1,6 +1,6 @@
 #include "dynamodb/call_costs.h"
 
-enum { UNKNOWN_COST_NS = 250000, SEARCHED_BYTES = 1024, NAME_BYTES = 255 };
+enum { SEARCHED_BYTES = 1024, NAME_BYTES = 255 };
 
 static struct view find_table(struct view rest) {
     while (rest.size > 0) {
@@ -21,19 +21,20 @@ struct view call_costs_guess_table(struct view json) {
 }
 
 uint64_t call_costs_predict(const struct call_costs *costs, const struct client_costs *client, uint64_t kind) {
-    const struct call_cost *known =
-        client != NULL && client->latest.kind == kind ? &client->latest : &costs->kinds[kind % CALL_KINDS_KEPT];
-    return known->kind == kind ? known->usual_ns : UNKNOWN_COST_NS;
+    return client != NULL && client->latest.kind == kind ? client->latest.usual_ns
+                                                         : costs->usual_ns[kind % CALL_KINDS_KEPT];
 }
 
-static void learn(struct call_cost *known, uint64_t kind, uint64_t cost_ns) {
-    *known = (struct call_cost){kind, known->kind == kind ? (3 * known->usual_ns + cost_ns) / 4 : cost_ns};
+static uint64_t average_ns(uint64_t usual_ns, uint64_t cost_ns) {
+    return usual_ns > 0 ? (3 * usual_ns + cost_ns) / 4 : cost_ns;
 }
 
 void call_costs_learn(struct call_costs *costs, struct client_costs *client, uint64_t kind, uint64_t cost_ns) {
-    learn(&costs->kinds[kind % CALL_KINDS_KEPT], kind, cost_ns);
+    uint64_t *usual_ns = &costs->usual_ns[kind % CALL_KINDS_KEPT];
+    *usual_ns = average_ns(*usual_ns, cost_ns);
     if (client != NULL) {
         client->used_ns += cost_ns;
-        learn(&client->latest, kind, cost_ns);
+        client->latest =
+            (struct call_cost){kind, average_ns(client->latest.kind == kind ? client->latest.usual_ns : 0, cost_ns)};
     }
 }

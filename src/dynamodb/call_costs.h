@@ -6,7 +6,7 @@
 
 #include "base/view.h"
 
-enum { CALL_KINDS_KEPT = 256 };
+enum { CALL_KINDS_KEPT = 2048 };
 
 struct call_cost {
     uint64_t kind;
@@ -21,12 +21,12 @@ struct client_costs {
 
 /* Of a shard. It starts as zero. */
 struct call_costs {
-    struct call_cost kinds[CALL_KINDS_KEPT];
+    uint64_t usual_ns[CALL_KINDS_KEPT]; /* kinds that collide share an average, so none becomes unknown again */
 };
 
 /* The first table that the JSON seems to name, or nothing. A wrong guess only moves time within the user's share. */
 struct view call_costs_guess_table(struct view json);
-/* In both functions, `client` may be NULL. */
+/* In both functions, `client` may be NULL. The prediction is 0 for an unknown kind. */
 uint64_t call_costs_predict(const struct call_costs *costs, const struct client_costs *client, uint64_t kind);
 void call_costs_learn(struct call_costs *costs, struct client_costs *client, uint64_t kind, uint64_t cost_ns);
 

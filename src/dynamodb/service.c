@@ -243,14 +243,34 @@ static enum flow_need need_of(const struct api_call *call) {
     return call->request.source == SOURCE_HTTP ? FLOW_STARTS_OR_FAILS : FLOW_STARTS;
 }
 
+enum { ITEM_REQUEST_NS = 100000, LONGEST_REQUEST_NS = 100000000 };
+
+static bool is_on_one_item(const struct api_operation *operation) {
+    return operation != NULL && (operation->run == api_get_item || operation->run == api_put_item ||
+                                 operation->run == api_update_item || operation->run == api_delete_item);
+}
+
+static uint64_t predict_ns(const struct api_call *call, uint64_t unknown_ns) {
+    const uint64_t usual_ns = call_costs_predict(&call->service->costs, call->caller.costs, call->cost_kind);
+    const uint64_t guess_ns = is_on_one_item(call->operation) ? ITEM_REQUEST_NS : unknown_ns;
+    return max_u64(usual_ns > 0 ? usual_ns : guess_ns, COST_BYTE_NS * call->request.body.size);
+}
+
+/* A burst of the first Scans would stop the shard for seconds, so only a few requests of an unknown kind run at once.
+ */
+static uint64_t expected_ns(struct task *task) {
+    const struct api_call *call = CONTAINER_OF(task, struct api_call, task);
+    task->flow.usual_ns = predict_ns(call, task->flow.usual_ns); /* others of its kind may have run meanwhile */
+    return predict_ns(call, LONGEST_REQUEST_NS);
+}
+
 static void admit(struct api_call *call, struct view target, size_t size) {
     struct service *service = call->service;
     struct run_queue *queue = core_run_queue(service->tables.scheduler.core);
     struct flow_group *user = run_queue_group(queue, NULL, call->request.user);
     struct flow_group *table = run_queue_group(queue, user, call_costs_guess_table(call->request.body));
     call->cost_kind = hash64(target, table->node.hash);
-    call->task.flow.usual_ns = max_u64(call_costs_predict(&service->costs, call->caller.costs, call->cost_kind),
-                                       COST_BYTE_NS * call->request.body.size);
+    call->task.flow.usual_ns = predict_ns(call, run_queue_largest_part_ns(queue));
     flow_join(&call->task.flow, queue, table);
     task_admit(&service->tables.scheduler, &call->task, size, need_of(call));
 }
@@ -262,7 +282,7 @@ struct api_call *service_call(struct service *service, const struct api_request 
     struct api_call *call = heap_take(size);
     uint8_t *bytes = (uint8_t *)(call + 1);
     bool has_replied = false;
-    *call = (struct api_call){.task = {.run = run_call, .finish = finish_call},
+    *call = (struct api_call){.task = {.run = run_call, .expected_ns = expected_ns, .finish = finish_call},
                               .service = service,
                               .tables = &service->tables,
                               .has_encrypted_disks = service->has_encrypted_disks,

@@ -628,8 +628,10 @@ static bool scatter_is_full(const struct pending *pending) {
 /* Operations that are answered at once never fill the window. So a step also begins at most one window of them, and
  * other clients are served before the next. A transaction's commands run on copies and must finish in their step. */
 static bool scatter_must_pause(const struct pending *pending, uint32_t submitted_before) {
-    bool has_done_enough = pending->submitted - submitted_before >= SCATTER_WINDOW && !pending->session->is_on_copies;
-    return has_done_enough || scatter_is_full(pending);
+    const uint32_t begun = pending->submitted - submitted_before;
+    const bool has_done_enough =
+        begun >= SCATTER_WINDOW || (begun >= SCATTER_STEP_MIN && flow_has_started_enough(&pending->session->flow));
+    return (has_done_enough && !pending->session->is_on_copies) || scatter_is_full(pending);
 }
 
 bool scatter_has_room(const struct pending *pending) {

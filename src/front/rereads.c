@@ -25,8 +25,9 @@ void rereads_keep(struct front *front, struct pending *pending, enum read_place 
 }
 
 bool rereads_may_take_long(const struct pending *pending, const struct result *result) {
-    return pending->is_computing || (result->outcome == OUTCOME_DONE && pending->parts == 1 &&
-                                     pending->command != NULL && pending->command->group != GROUP_STRING);
+    const bool reads_collection =
+        pending->parts == 1 && pending->command != NULL && pending->command->group != GROUP_STRING;
+    return result->outcome == OUTCOME_DONE && (reads_collection || pending->kind->compute != NULL);
 }
 
 static void replace_reply(struct front *front, struct pending *read, struct view reply) {

@@ -23,14 +23,33 @@ void scheduling_join(struct front *front, struct session *session) {
     if (front->port.core != NULL && !session->is_overflown) {
         struct run_queue *queue = core_run_queue(front->port.core);
         session->flow.run = run_session;
-        flow_join(&session->flow, queue, run_queue_group(queue, NULL, session_user_name(session)));
+        struct flow_group *user = run_queue_group(queue, NULL, session_user_name(session));
+        flow_join(&session->flow, queue, run_queue_group(queue, user, VIEW("(Redis)")));
     }
 }
 
 void session_abandon(struct session *session) {
     const struct command *command = session->last_command;
+    const bool only_reads = command != NULL && (command->flags & COMMAND_READONLY) != 0;
+    const bool is_queued = flow_is_queued(&session->flow) || list_node_linked(&session->rate.waiting);
+    session->has_timed_out =
+        (only_reads || is_queued) && session->flow.queue != NULL &&
+        session->flow.queue->now->ns >= instant_after_ms(session->last_input, RUN_GIVING_UP_MIN_MS).ns;
     user_rate_abandon(session);
-    flow_abandon(&session->flow, command != NULL && (command->flags & COMMAND_READONLY) != 0);
+    flow_abandon(&session->flow, only_reads);
+}
+
+void session_hurry(struct session *session) {
+    user_rate_lift(session);
+    if (session->flow.queue != NULL) {
+        run_queue_hurry(session->flow.queue);
+    }
+}
+
+bool scheduling_is_abandoned(struct front *front, uint64_t token) {
+    const struct flight *flight = flight_find(&front->flights, token);
+    const struct session *session = flight != NULL ? flight->pending->session : NULL;
+    return session == NULL || (session->has_timed_out && !session->has_pipelined);
 }
 
 static bool uses_keys(const struct command *command) {

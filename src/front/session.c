@@ -206,7 +206,7 @@ static void session_run(struct front *front, struct session *session, struct vie
         session->waits_alone = false;
         session->waits_paused = false;
         if (session->scatter != NULL) {
-            if (flow_may_work(&session->flow, FLOW_STARTS)) {
+            if (flow_may_work(&session->flow, FLOW_EXTENDS)) {
                 scatter_continue(front, session);
             }
             step = session->scatter == NULL ? INPUT_USED : INPUT_WAITS;

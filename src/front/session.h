@@ -18,6 +18,8 @@ void session_skip_reads(struct session *session);
 
 /* The client has closed its end of the connection. It may have given up on a command that waits for its turn. */
 void session_abandon(struct session *session);
+/* The node is stopping, so the commands that have arrived must not wait long for their turn. */
+void session_hurry(struct session *session);
 
 /* Of one that wants to be closed: the protocol that the client speaks instead of RESP, "HTTP"; or NULL. */
 const char *session_foreign_protocol(const struct session *session);

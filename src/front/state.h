@@ -34,6 +34,7 @@
 
 enum {
     OUTPUT_PAUSE_BYTES = 1024 * 1024, /* unsent output at which a session's further commands wait */
+    SCATTER_STEP_MIN = 16,            /* operations that a command may begin, however little is left of its slice */
     SCATTER_WINDOW = 256,             /* operations of one command in flight */
     CLIENT_TEXT_BYTES = 256,          /* of a client's name, and of what it says of its library */
     KEY_LINE_BYTES_MOST = 32 * 1024,  /* of a session's operations that wait for others on their keys */
@@ -261,6 +262,7 @@ struct session {
     struct flow flow; /* these three: scheduling.h */
     uint64_t result_cost_ns;
     bool has_pipelined;
+    bool has_timed_out; /* its client has hung up on a read or a queued command, after waiting for it */
     uint32_t in_flight; /* pending commands */
     int protocol;
     uint8_t database; /* SELECT */

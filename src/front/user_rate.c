@@ -66,6 +66,15 @@ void user_rate_abandon(struct session *session) {
                                  session->front->now.ns >= instant_after_ms(session->last_input, TIMEOUT_MIN_MS).ns;
 }
 
+void user_rate_lift(struct session *session) {
+    const struct front_port *port = &session->front->port;
+    session->rate.is_limited = false;
+    if (list_node_linked(&session->rate.waiting)) {
+        list_remove(&session->rate.waiting);
+        port->driver.session_wake(port->driver.self, session);
+    }
+}
+
 static void end_abandoned(struct front *front, struct rights *rights) {
     LIST_FOR_EACH_SAFE (struct session, session, rate.waiting, &rights->rate.waiting) {
         if (session->rate.has_given_up) {

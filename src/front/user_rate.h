@@ -39,6 +39,8 @@ void user_rate_pay(const struct front *front, struct session *session, uint64_t 
 /* The client has closed its end. If it has timed out on a single command, the next tick ends the session. Clients that
  * reconnect would otherwise fill the node with dead connections, whose commands would get all the tokens. */
 void user_rate_abandon(struct session *session);
+/* Exempts the session from its limit. */
+void user_rate_lift(struct session *session);
 void user_rates_tick(struct front *front);
 
 #endif

@@ -143,6 +143,8 @@ static void redis_notify(struct connection *connection, enum client_event event)
         session_skip_reads(connection->session);
     } else if (event == CLIENT_INPUT_ENDED) {
         session_abandon(connection->session);
+    } else if (event == CLIENT_DRAINING) {
+        session_hurry(connection->session);
     } else if (event == CLIENT_ENDED) {
         log_foreigner(connection->session);
     }

@@ -373,7 +373,7 @@ void scheduler_release(struct scheduler *scheduler) {
 static void start_if_memory_allows(struct task *task) {
     struct scheduler *scheduler = task->scheduler;
     struct list *queue = task_memory_has_large_input(task) ? &scheduler->large_requests : &scheduler->small_requests;
-    (void)flow_start(&task->flow, task->flow.usual_ns);
+    (void)flow_start(&task->flow, task->expected_ns(task));
     if (list_empty(queue) && task_memory_may_start(task)) {
         make_ready(task);
         run_ready(scheduler);

@@ -80,7 +80,8 @@ struct read_visitor {
 /* Set `run` and `finish`, and leave the rest zero. */
 struct task {
     void (*run)(struct task *task);
-    void (*finish)(struct task *task); /* on the shard's own stack; it may free the task */
+    uint64_t (*expected_ns)(struct task *task); /* for task_admit(): its cost, asked when it has got its turn */
+    void (*finish)(struct task *task);          /* on the shard's own stack; it may free the task */
     struct scheduler *scheduler;
     struct arena *arena;        /* lasts until `finish` returns */
     struct instant until;       /* operations that have had no effect are repeated until then */

@@ -28,6 +28,11 @@ static inline uint64_t operation_cost_ns(const struct operation *operation) {
                                                                          : 0);
 }
 
+/* Whether its key will have to be purged, unless another write comes first. */
+static inline bool operation_leaves_garbage(const struct operation *operation) {
+    return (operation->flags & OPERATION_TOMBSTONE) != 0 || operation->expires_at_ms != 0;
+}
+
 static inline uint64_t result_cost_ns(const struct result *result) {
     return COST_BYTE_NS * result->object.size + result->work_us * NS_PER_US;
 }

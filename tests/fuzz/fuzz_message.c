@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/rate_limiter.h"
 #include "ring/keyspace.h"
+#include "wire/abandoned_message.h"
 #include "wire/claim_message.h"
 #include "wire/commit_poll.h"
 #include "wire/catch_up_message.h"
@@ -652,6 +653,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_events(kind, body);
     } else if (kind == MESSAGE_PUBLISH || (kind >= MESSAGE_TO_SEQUENCE && kind <= MESSAGE_SUBSCRIBERS)) {
         check_publication(kind, body);
+    } else if (kind == MESSAGE_ABANDONED) {
+        (void)message_decode_abandoned(body, &(uint64_t){0});
     } else if (kind == MESSAGE_DEMAND) {
         check_demand(body);
     } else if (kind == MESSAGE_PARCEL) {

@@ -1,6 +1,9 @@
 /* What is beyond the bounds is turned away before anything is done, and background work gives way (shared/load.h). */
 #include "core/shard.h"
 #include "core_harness.h"
+#include "front/session.h"
+#include "front/state.h"
+#include "repair/purge_pace.h"
 #include "shared/shard_state.h"
 #include "handover/router_choice.h"
 
@@ -50,6 +53,92 @@ static void a_lasting_overload_refuses_whole_commands_before_any_work(void **sta
     rig_free(rig);
 }
 
+static void open_window(struct rig *rig) {
+    rig->shard->load.queue.operations_max = 100;
+    pass_ms(rig, 1);
+}
+
+static void hang_up(struct rig *rig, int number) {
+    shard_begin_step(rig->shard, rig->moment);
+    session_abandon(rig->sessions[number]);
+}
+
+static void a_write_that_is_sent_and_forgotten_is_never_refused(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_full_window();
+    client(rig, "SET k v");
+    hang_up(rig, 0);
+    pass_ms(rig, 2 * RUN_PATIENCE_MAX_MS);
+    open_window(rig);
+    says(rig, "disk: write k...");
+    rig_free(rig);
+}
+
+static void a_queued_pop_takes_no_job_for_a_worker_that_has_left(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    client_of(rig, 1, "RPUSH k job");
+    disk_done(rig);
+    pass_ms(rig, 10);
+    rig->shard->load.queue.operations_max = 0;
+    client(rig, "BLPOP k 0");
+    pass_ms(rig, 1000);
+    hang_up(rig, 0);
+    open_window(rig);
+    disk_done(rig);
+    client_of(rig, 1, "LLEN k");
+    assert_string_equal(last_reply(rig, 1), ":1");
+    rig_free(rig);
+}
+
+static void a_node_that_stops_refuses_its_queue_in_time(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_full_window();
+    client(rig, "SET k v");
+    session_hurry(rig->sessions[0]);
+    pass_ms(rig, 1000);
+    says(rig, "client: -BUSY...");
+    rig_free(rig);
+}
+
+static void purging_that_lags_speeds_up_and_then_charges_its_causes(void **state) {
+    (void)state;
+    const struct purge_pace after_outage = {.overdue_ms = 3600000, .unblocked_ms = 1000};
+    const struct purge_pace behind = {.overdue_ms = 25000, .unblocked_ms = 3600000};
+    const struct purge_pace far_behind = {.overdue_ms = 3600000, .unblocked_ms = 3600000};
+    assert_int_equal(purge_pause_ms(after_outage, 32), 32);
+    assert_int_equal(purge_pause_ms(behind, 32), 1);
+    assert_int_equal(purge_surcharge_ns(behind), 0);
+
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1});
+    rig->shard->load.queue.garbage_cost_ns = purge_surcharge_ns(far_behind);
+    const char *const commands[RIG_CLIENTS] = {"SET a v", "SET b v EX 9", "DEL c", "EXPIRE d 9"};
+    for (int i = 0; i < RIG_CLIENTS; i++) {
+        client_of(rig, i, "%s", commands[i]);
+        assert_int_equal(rig->sessions[i]->flow.used_ns >= RUN_SLICE_NS, i > 0);
+    }
+    rig_free(rig);
+}
+
+static void a_long_read_is_dropped_if_its_client_leaves_before_it_begins(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){.members = 1, .replicas = 1, .long_write_elements = 1});
+    for (int i = 0; i < 20; i++) {
+        client(rig, "SADD k %d", i);
+        disk_done(rig);
+    }
+    rig_forget(rig);
+    rig->shard->options.long_task_rest_ns = 4 * NS_PER_S;
+    client_of(rig, 0, "SMEMBERS k");
+    client_of(rig, 1, "SMEMBERS k");
+    pass_ms(rig, 2000);
+    says_nothing(rig);
+    hang_up(rig, 1);
+    pass_ms(rig, 500);
+    says(rig, "client 1: -BUSY...");
+    rig_free(rig);
+}
+
 static void a_pipeline_is_never_refused(void **state) {
     (void)state;
     struct rig *rig = rig_with_full_window();
@@ -57,8 +146,7 @@ static void a_pipeline_is_never_refused(void **state) {
     client(rig, "EXISTS l");
     pass_ms(rig, 3 * RUN_PATIENCE_MAX_MS);
     says_nothing(rig);
-    rig->shard->load.queue.operations_max = 100;
-    pass_ms(rig, 1);
+    open_window(rig);
     says(rig, "client: :0", "client: :0");
     rig_free(rig);
 }
@@ -220,6 +308,11 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(at_the_ceiling_a_client_waits_and_a_peer_is_refused),
         cmocka_unit_test(a_lasting_overload_refuses_whole_commands_before_any_work),
+        cmocka_unit_test(a_write_that_is_sent_and_forgotten_is_never_refused),
+        cmocka_unit_test(a_queued_pop_takes_no_job_for_a_worker_that_has_left),
+        cmocka_unit_test(a_node_that_stops_refuses_its_queue_in_time),
+        cmocka_unit_test(purging_that_lags_speeds_up_and_then_charges_its_causes),
+        cmocka_unit_test(a_long_read_is_dropped_if_its_client_leaves_before_it_begins),
         cmocka_unit_test(a_pipeline_is_never_refused),
         cmocka_unit_test(who_finds_no_room_to_wait_is_told_so),
         cmocka_unit_test(a_client_that_pipelines_is_slowed_down_first),

@@ -136,8 +136,7 @@ static struct apply_env env_of(struct shard *shard, const struct request *reques
         bool writes = !operation_is_read(operation);
         env.reply_bytes_max = shard->load.budget.reply_bytes;
         env.read_bytes_max = shard->load.budget.command_bytes;
-        env.short_reads_max =
-            request->read.failed_tasks < LONG_READ_TASKS_MAX ? long_reads_short_max(shard, operation) : 0;
+        env.short_reads_max = long_read_is_allowed(request) ? long_reads_short_max(shard, operation) : 0;
         env.short_changes_max = writes && operation->context.size == 0 ? shard->options.long_write_elements : 0;
         if (writes || operation_is(&request->operation, TRAIT_SLEEPS)) {
             env.leased_count = item_leases_of(shard, operation->key, &env.leased);

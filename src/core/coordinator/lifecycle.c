@@ -201,8 +201,9 @@ static void start_postponed(struct shard *shard, struct request *request) {
         request->version_until = promised_until;
     }
     struct view key = arena_copy(&shard->scratch, request->operation.key);
-    bool releases_key = request->holds_key && !request_reads_before_writing(request);
-    request->holds_key = request_reads_before_writing(request);
+    const bool releases_key =
+        !operation_is_read(&request->operation) && request->holds_key && !request_reads_before_writing(request);
+    request->holds_key = request->holds_key && !releases_key;
     start(shard, request);
     if (releases_key) {
         release_key(shard, key);

@@ -1,14 +1,15 @@
 #include "coordinator/long_reads.h"
 
+#include "links/lane.h"
 #include "links/progress.h"
 #include "replica/long_tasks.h"
+#include "wire/abandoned_message.h"
 #include "wire/operation_cost.h"
 
 enum {
     VERY_LONG_FACTOR = 8, /* times the budget of a step */
     WITHOUT_PERMIT_DIVISOR = 4,
     NOTICES_PER_DEADLINE = 4,
-    QUEUED_DEADLINES_MAX = 30,
 };
 
 struct reading {
@@ -141,8 +142,7 @@ void long_read_on_deadline(struct shard *shard, struct request *request) {
     if (task->state == LONG_TASK_WAITING && now.ns > instant_after_ms(task->last_turn, deadline_ms).ns &&
         !progress_disk_reads(shard, deadline_ms) && !progress_is_back(shard->progress, now)) {
         reading->finish(shard, request, &(struct result){.outcome = OUTCOME_NOQUORUM});
-    } else if (task->last_turn.ns == 0 &&
-               now.ns > instant_after_ms(reading->began, QUEUED_DEADLINES_MAX * deadline_ms).ns) {
+    } else if (task->last_turn.ns == 0 && long_read_is_abandoned(&request->origin)) {
         reading->finish(shard, request, &(struct result){.outcome = OUTCOME_BUSY});
     } else {
         request->begun = now;
@@ -150,6 +150,23 @@ void long_read_on_deadline(struct shard *shard, struct request *request) {
         timers_schedule(&shard->timers, &request->deadline.timer,
                         instant_after_ms(now, 1 + deadline_ms / NOTICES_PER_DEADLINE));
     }
+}
+
+bool long_read_is_abandoned(const struct origin *origin) {
+    if (origin->kind == ORIGIN_CLIENT) {
+        return origin->client->is_abandoned != NULL &&
+               origin->client->is_abandoned(origin->client->self, origin->token);
+    }
+    const struct lane *lane = origin->source.lane;
+    return origin->is_abandoned ||
+           (lane != NULL && (lane->generation != origin->source.generation || lane->link == NULL));
+}
+
+/* Release 0.5.0 does not wait for a read beyond its deadline. */
+bool long_read_is_allowed(const struct request *request) {
+    const struct lane *lane = request->origin.source.lane;
+    return request->read.failed_tasks < LONG_READ_TASKS_MAX &&
+           (lane == NULL || lane->peer->version >= PROTOCOL_WITH_LONG_READS || !operation_is_read(&request->operation));
 }
 
 /* ---- computations of front ends ---- */

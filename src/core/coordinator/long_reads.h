@@ -21,5 +21,9 @@ typedef void long_read_handler(struct shard *shard, struct request *request, con
 void long_read_begin(struct shard *shard, struct request *request, const struct copy *copy, const struct result *result,
                      long_read_handler *finish);
 void long_read_on_deadline(struct shard *shard, struct request *request);
+/* Whether nobody waits for the result of this origin's read any more. */
+bool long_read_is_abandoned(const struct origin *origin);
+/* If not, the request runs in one step, however much it reads. */
+bool long_read_is_allowed(const struct request *request);
 
 #endif

@@ -459,6 +459,7 @@ static bool choose_partition(struct shard *shard) {
         struct partition partition = {(uint16_t)((shard->due->passes[DUE_REAPER].partition.value + step) % partitions)};
         bool purges = may_purge && reaper->under_way[partition.value] == 0;
         if (trees_known(shard, partition) != NULL && due_is_due(shard, partition, purges)) {
+            reaper->pace.overdue_ms = purges ? due_overdue_ms(shard, partition) : reaper->pace.overdue_ms;
             due_begin_pass(shard, DUE_REAPER, partition);
             due_narrow_pass(shard, purges, trees_segments_per_scan(shard, partition));
             reaper->has_range = due_next_range(shard, 0, &reaper->next_hash, &reaper->last_hash);
@@ -466,6 +467,7 @@ static bool choose_partition(struct shard *shard) {
             return true;
         }
     }
+    reaper->pace.overdue_ms = 0;
     return false;
 }
 
@@ -621,7 +623,7 @@ static void take_record(struct shard *shard, struct partition partition, const s
 
 /* Longer the less of the time there is for what no client waits for. */
 static void rest(struct shard *shard, uint32_t ms) {
-    uint64_t rest_ms = ms * LOAD_SHARE_WHOLE / load_share(shard, LOAD_SHARE_WHOLE);
+    uint64_t rest_ms = purge_pause_ms(shard->reaper->pace, ms * LOAD_SHARE_WHOLE / load_share(shard, LOAD_SHARE_WHOLE));
     timers_schedule(&shard->timers, &shard->reaper->rest.timer, instant_after_ms(shard_now(shard), rest_ms));
 }
 
@@ -807,7 +809,10 @@ void reaper_beat(struct shard *shard) {
     }
     fence_want(shard, wanted, time);
     due_tick(shard);
-    expired_values_tick(shard, is_purging_blocked(shard));
+    const bool is_blocked = is_purging_blocked(shard);
+    reaper->pace.unblocked_ms = is_blocked ? 0 : reaper->pace.unblocked_ms + HEARTBEAT_MS;
+    shard->load.queue.garbage_cost_ns = purge_surcharge_ns(reaper->pace);
+    expired_values_tick(shard, is_blocked);
     if (!reaper->is_scanning && reaper->reads == 0 && !timer_is_scheduled(&reaper->rest.timer)) {
         step(shard);
     }
@@ -819,6 +824,7 @@ void reaper_figures(const struct shard *shard, const struct figure_list *list) {
     const struct reaper *reaper = shard->reaper;
     figure_level(list, VIEW("gramme_tombstones_under_way"), reaper->keys);
     figure_most(list, VIEW("gramme_tombstones_under_way_ms"), reaper_under_way_ms(shard));
+    figure_most(list, VIEW("gramme_purge_lag_ms"), purge_lag_ms(reaper->pace));
     figure_count(list, VIEW("gramme_tombstones_proven"), reaper->proofs);
     figure_count(list, VIEW("gramme_tombstones_reaped"), reaper->reaped);
     figure_count(list, VIEW("gramme_tombstones_changed"), reaper->changed);

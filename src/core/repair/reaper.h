@@ -43,6 +43,7 @@
 #include "base/pool.h"
 #include "repair/candidates.h"
 #include "repair/expired_values.h"
+#include "repair/purge_pace.h"
 #include "shared/alarm.h"
 
 struct source;
@@ -72,6 +73,7 @@ struct reaper {
     uint32_t keys;       /* of all candidates */
     struct found found[PROOF_AIMS];
     struct alarm rest;
+    struct purge_pace pace;
     uint64_t next_hash;
     uint64_t last_hash;           /* of the range that is being scanned */
     uint64_t unconverted_root;    /* the hash of its key, so that a scan need not decode a root for each of its pages */

@@ -532,6 +532,12 @@ static bool is_time_to_count(const struct shard *shard, const struct due_partiti
     return is_reached(state->earliest.expiry_ms, shard_wall(shard).ms) && now_ms(shard) >= state->next_count_ms;
 }
 
+uint64_t due_overdue_ms(const struct shard *shard, struct partition partition) {
+    const struct due_partition *state = &shard->due->partitions[partition.value];
+    const uint64_t due_ms = max_u64(state->earliest.at_ms, state->next_purge_ms);
+    return state->earliest.at_ms > DUE_UNSEEN && due_ms < now_ms(shard) ? now_ms(shard) - due_ms : 0;
+}
+
 bool due_is_due(const struct shard *shard, struct partition partition, bool may_purge) {
     const struct due_partition *state = &shard->due->partitions[partition.value];
     const bool purges = may_purge && now_ms(shard) >= state->next_purge_ms;

@@ -102,6 +102,8 @@ void due_replaced(struct shard *shard, struct partition partition, struct key_li
 
 /* While nothing may be purged, a partition is due only if it has unread segments or uncounted expiries. */
 bool due_is_due(const struct shard *shard, struct partition partition, bool may_purge);
+/* How long a purge of the partition has been due; 0 if that is unknown. */
+uint64_t due_overdue_ms(const struct shard *shard, struct partition partition);
 void due_begin_pass(struct shard *shard, enum due_reader reader, struct partition partition);
 /* Limits the reaper's pass to the segments that are due, or soon will be. It still reads up to `gap_max` others between
  * two of those, where that is cheaper than another scan. */

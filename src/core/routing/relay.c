@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
+#include "coordinator/long_reads.h"
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
 #include "handover/router_choice.h"
@@ -12,6 +13,7 @@
 #include "links/progress.h"
 #include "regions/shipping.h"
 #include "shared/kept_operation.h"
+#include "wire/abandoned_message.h"
 #include "wire/group_message.h"
 #include "wire/two_phase_message.h"
 #include "coordinator/attached_copy.h"
@@ -552,6 +554,26 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     }
     relay_renew(shard, relay, extra_ms);
     router_ask_for_time(shard, &relay->origin, extra_ms);
+    if (relay->operation.kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin) &&
+        (source->lane == NULL || source->lane->peer->version >= PROTOCOL_WITH_LONG_READS)) {
+        struct buffer *output = source_output(shard, source, 0);
+        if (output != NULL) {
+            message_encode_abandoned(output, id);
+        }
+    }
+}
+
+/* A relay passes the news on when it next hears that the read is still waiting. */
+void router_on_abandoned(struct shard *shard, const struct source *source, struct view body) {
+    uint64_t token;
+    if (message_decode_abandoned(body, &token)) {
+        LIST_FOR_EACH (struct relay, relay, active, &shard->router->active) {
+            origin_abandon_if_from(&relay->origin, source, token);
+        }
+        LIST_FOR_EACH (struct request, request, active, &shard->coordinator->active) {
+            origin_abandon_if_from(&request->origin, source, token);
+        }
+    }
 }
 
 /* A write that cannot be tried elsewhere, at a member that has fallen silent: it may be done yet, until its deadline.

@@ -64,6 +64,7 @@ void router_on_operation(struct shard *shard, const struct source *source, struc
 void router_send_still_working(struct shard *shard, const struct origin *origin);
 /* Asks the sender to wait for another deadline plus `extra_ms`, before a step in which this shard cannot report. */
 void router_ask_for_time(struct shard *shard, const struct origin *origin, uint32_t extra_ms);
+void router_on_abandoned(struct shard *shard, const struct source *source, struct view body);
 void router_on_still_working(struct shard *shard, const struct source *source, struct view body);
 void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged);
 void router_peer_lost(struct shard *shard, struct member_index member);

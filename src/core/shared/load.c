@@ -92,7 +92,7 @@ void load_ended(struct shard *shard, size_t bytes) {
 uint32_t load_delay_to_report_us(struct shard *shard, const struct result *result) {
     enum { SAMPLE_PERIOD = 7 };
     struct load *load = &shard->load;
-    const bool reports = load->queue.window.delay_ns > WINDOW_DELAY_TARGET_NS &&
+    const bool reports = load->queue.window.delay_ns > WINDOW_REPORTED_DELAY_NS &&
                          (++load->results_sent % SAMPLE_PERIOD == 0 || result_cost_ns(result) > COST_COMMAND_NS);
     return (uint32_t)max_u64(result->delay_us, reports ? load->queue.window.delay_ns / NS_PER_US : 0);
 }

@@ -45,6 +45,7 @@ struct requester {
 struct origin {
     enum origin_kind kind;
     bool may_postpone;    /* coordinator/large_reads.h */
+    bool is_abandoned;    /* the sender has said so (wire/abandoned_message.h) */
     struct source source; /* of ORIGIN_MESSAGE; otherwise zero */
     union {
         const struct core_client *client;  /* ORIGIN_CLIENT */
@@ -59,6 +60,12 @@ static inline struct origin origin_of(const struct requester *requester, uint64_
 
 static inline bool origin_has(const struct origin *origin, enum requester_trait trait) {
     return origin->kind == ORIGIN_MODULE && (origin->requester->traits & trait) != 0;
+}
+
+static inline void origin_abandon_if_from(struct origin *origin, const struct source *source, uint64_t token) {
+    origin->is_abandoned |= origin->kind == ORIGIN_MESSAGE && origin->token == token &&
+                            origin->source.lane == source->lane &&
+                            (source->lane != NULL || origin->source.shard == source->shard);
 }
 
 /* Delivers the result. The origin may start further operations before this returns. */

@@ -4,7 +4,7 @@
 #include "items/text.h"
 
 enum { PAGE_BYTES = 1024 * 1024, STORED_BYTES_MAX = 16 * PAGE_BYTES };
-enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4, RANGES_PER_READ = 16 };
+enum { WINDOW_GROWTH = 4, WINDOW_MAX = 64, ROW_OVERHEAD_DIVISOR = 4, RANGES_PER_READ = 16, SLICE_ITEMS = 512 };
 
 /* ---- the range ---- */
 
@@ -180,7 +180,10 @@ static struct submission *read_buckets(struct api_call *call, const struct range
 static struct submission *read_window(struct api_call *call, const struct range_read *read, size_t count,
                                       const struct range_page *page, uint32_t window) {
     const size_t bytes = (PAGE_BYTES - page->bytes + PAGE_BYTES / ROW_OVERHEAD_DIVISOR) / window / count;
-    return read_buckets(call, read, count, read->limit - page->scanned, bytes, window);
+    const uint64_t wanted = read->limit - page->scanned;
+    /* On busy shards, a large read only delays other clients. A Query needs one all the same, to be a snapshot. */
+    const bool is_sliced = read->partition_bytes == 0 && run_queue_is_full(core_run_queue(call->task.scheduler->core));
+    return read_buckets(call, read, count, is_sliced ? min_u64(wanted, SLICE_ITEMS / window) : wanted, bytes, window);
 }
 
 /* Each window is wider than the last, as long as the buckets turn out small. */

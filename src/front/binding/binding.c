@@ -6,6 +6,7 @@
 #include "front/notifications.h"
 #include "front/postponed.h"
 #include "front/reservations.h"
+#include "front/scheduling.h"
 #include "front/shared_settings.h"
 #include "front/state.h"
 #include "front/tracking/port.h"
@@ -46,6 +47,10 @@ static bool lacks_reservation(void *self, uint64_t token) {
 
 static bool postpone(void *self, uint64_t token, const struct operation *operation, size_t bytes) {
     return postponed_add(front_of(self), token, operation, bytes, moment_of(self).now);
+}
+
+static bool is_abandoned(void *self, uint64_t token) {
+    return scheduling_is_abandoned(front_of(self), token);
 }
 
 static const struct client_memory client_memory = {reserve_read, reserve_write, lacks_reservation, postpone};
@@ -173,8 +178,10 @@ void binding_init(struct binding *binding, struct shard *core, struct front_opti
     options.reply_bytes = facts.reply_bytes;
     options.command_bytes = facts.command_bytes;
     options.tracking_bytes = facts.tracking_bytes;
-    *binding = (struct binding){.core = core,
-                                .client = {.self = binding, .complete = binding_complete, .memory = &client_memory}};
+    *binding = (struct binding){
+        .core = core,
+        .client = {
+            .self = binding, .complete = binding_complete, .memory = &client_memory, .is_abandoned = is_abandoned}};
     binding->front = front_new(options, binding_port(binding, driver));
     front_share_time_limits(binding->front);
     redis_program_init(binding);

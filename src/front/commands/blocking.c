@@ -103,8 +103,9 @@ static bool has_lost_client(const struct front *front, struct pending *pending) 
         return false;
     }
     const enum client_presence presence = blocking_client_presence(front, pending);
+    const bool has_left = presence == CLIENT_GONE || pending->session->has_timed_out;
     return blocking->turn > 0 || blocking->has_met_new_items ? presence != CLIENT_CONNECTED
-                                                             : presence == CLIENT_GONE && !pending->session->has_more;
+                                                             : has_left && !pending->session->has_more;
 }
 
 bool blocking_check_abandoned(const struct front *front, struct pending *pending) {

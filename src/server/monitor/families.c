@@ -182,6 +182,7 @@ static const struct {
     {"gramme_partitions_to_fill", NULL, "Partitions that this node still has to bootstrap in a membership change"},
     {"gramme_partitions_to_bring_home", NULL, "Partitions that this node still has to hand off to their new replicas"},
     {"gramme_partitions_wanted", NULL, "Partitions that this node is still fetching from other replicas"},
+    {"gramme_purge_lag_ms", NULL, "How far purging is behind the writes, while nothing blocks it"},
     {"gramme_tombstones_oldest_ms", NULL, "Age of the oldest tombstone"},
     {"gramme_collections_converting", NULL, "Collections of release 0.2.0 that are queued or being converted"},
     {"gramme_collections_converted", NULL, "Collections converted from a format of release 0.2.0"},

@@ -50,5 +50,17 @@ def test_commands_of_clients_that_timed_out_are_dropped():
         assert int(node.ask("GET", "n")) < 30
 
 
+def test_a_node_that_stops_runs_the_commands_that_waited_for_their_limit():
+    with Cluster(1, settings={**ALONE, "storage": "memory"}) as cluster:
+        node = cluster.nodes[0]
+        assert node.ask("ACL", "SETUSER", "default", "ratelimit:1") == "OK"
+        with socket.create_connection(("127.0.0.1", node.port), timeout=60) as client:
+            client.sendall(b"INCR n\r\n" * 100)
+            replies = client.makefile("rb")
+            assert replies.readline() == b":1\r\n"
+            node.stop()
+            assert replies.read().endswith(b":100\r\n")
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))

@@ -47,7 +47,8 @@ static int tear_down(void **state) {
     for (size_t i = 0; i < model.count; i++) {
         flow_leave(&model.clients[i].flow);
     }
-    const bool is_empty = model.queue.started_ns == 0 && model.queue.operations == 0 && model.queue.active == 0;
+    const bool is_empty = model.queue.started_ns == 0 && model.queue.operations == 0 && model.queue.active == 0 &&
+                          model.queue.holders == 0 && model.queue.holders_usual_ns == 0;
     run_queue_release(&model.queue);
     timers_release(&model.events);
     return is_empty ? 0 : -1;
@@ -147,6 +148,47 @@ static void a_light_client_passes_heavy_ones_and_nobody_is_refused(void **state)
     assert_true(run_queue_is_overloaded(&model.queue));
 }
 
+static void a_light_client_tightens_the_window_only_while_it_is_there(void **state) {
+    (void)state;
+    add_clients(100, "app", RUN_SLICE_NS, 0);
+    struct client *light = add_clients(1, "app", LIGHT_NS, 0);
+    pass_ms(500);
+    light->slowest_ns = 0;
+    pass_ms(500);
+    assert_in_range(light->slowest_ns, 1, 2 * NS_PER_MS);
+    timers_cancel(&model.events, &light->done);
+    flow_leave(&light->flow);
+    pass_ms(500);
+    assert_true(model.queue.window.size_ns >= WINDOW_FIRST_NS);
+}
+
+/* The newcomer is too expensive to pass a full window. */
+static void a_newcomer_does_not_wait_for_a_whole_burst(void **state) {
+    (void)state;
+    model.queue.turn_used_ns = RUN_TURN_NS;
+    add_clients(200, "app", HEAVY_NS, 0);
+    pass_ms(30);
+    const struct client *newcomers = add_clients(3, "other", HEAVY_NS, 0);
+    pass_ms(1000);
+    assert_in_range(newcomers[2].slowest_ns, 1, 100 * NS_PER_MS);
+}
+
+static void half_done_commands_go_before_new_ones(void **state) {
+    (void)state;
+    struct client *clients = add_clients(400, "app", RUN_SLICE_NS, 0);
+    clients[0].need = FLOW_EXTENDS;
+    pass_ms(1000);
+    assert_true(clients[1].served > 0 && clients[0].served > 5 * clients[1].served);
+}
+
+static void a_few_bulk_loads_are_no_overload(void **state) {
+    (void)state;
+    add_clients(4, "app", 10 * HEAVY_NS, 0);
+    pass_ms(4000);
+    assert_true(run_queue_is_full(&model.queue));
+    assert_false(run_queue_is_overloaded(&model.queue));
+}
+
 static void users_get_equal_time_whatever_their_connections_and_commands(void **state) {
     (void)state;
     const struct client *many = add_clients(300, "many", HEAVY_NS, 0);
@@ -154,7 +196,6 @@ static void users_get_equal_time_whatever_their_connections_and_commands(void **
     pass_ms(4000);
     assert_in_range(useful_ms(many, 300), 1800, 2200);
     assert_in_range(useful_ms(few, 40), 1800, 2200);
-    assert_int_equal(few->flow.group->used_ns / NS_PER_MS, useful_ms(few, 40));
 }
 
 static void waiting_for_a_disk_widens_the_window(void **state) {
@@ -235,8 +276,8 @@ static void only_long_turns_narrow_the_window(void **state) {
     const uint64_t cases[][3] = {/* work and duration of each turn, and the window, in microseconds */
                                  {1000, 1000, 4000},
                                  {1000, 50000, 4000},
-                                 {5000, 5000, 2000},
-                                 {100000, 100000, 200}};
+                                 {20000, 20000, 2000},
+                                 {100000, 100000, 400}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         for (int turn = 0; turn < 100; turn++) {
             run_queue_count_turn(&model.queue, cases[i][0] * NS_PER_US, cases[i][1] * NS_PER_US);
@@ -254,7 +295,6 @@ static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
     }
     run_queue_tick(&model.queue);
     assert_int_equal(model.queue.groups_by_name.size, 1);
-    model.now.ns += 3600 * NS_PER_S;
     run_queue_tick(&model.queue);
     assert_int_equal(model.queue.groups_by_name.size, 0);
 }
@@ -264,6 +304,10 @@ static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         TEST(a_light_client_passes_heavy_ones_and_nobody_is_refused),
+        TEST(a_light_client_tightens_the_window_only_while_it_is_there),
+        TEST(a_newcomer_does_not_wait_for_a_whole_burst),
+        TEST(half_done_commands_go_before_new_ones),
+        TEST(a_few_bulk_loads_are_no_overload),
         TEST(users_get_equal_time_whatever_their_connections_and_commands),
         TEST(waiting_for_a_disk_widens_the_window),
         TEST(clients_that_give_up_shorten_the_queue),
