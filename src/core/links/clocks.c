@@ -119,10 +119,20 @@ int64_t clocks_fastest_offset_ms(const struct shard *shard) {
     return fastest_ms;
 }
 
+/* Until round trips have been measured, a clock that is a few seconds fast looks like a slow network. */
+static bool may_be_fast(const struct shard *shard) {
+    const struct median_clock *median = &shard->median_clock;
+    return (int64_t)shard_wall(shard).ms - monotonic_ms(shard) > median->if_fast_ms + CLOCK_TOLERANCE_MS &&
+           median->fast_above_ms - median->if_fast_ms >= UNMEASURED_DELAY_MS;
+}
+
 bool clocks_await_peers(const struct shard *shard) {
     const bool is_linking =
         lanes_are_coming_up(shard) || shard_now(shard).ns < instant_after_ms(shard->started, RELINK_MS).ns;
-    if (shard->median_clock.source != MEDIAN_UNKNOWN || !is_linking || lanes_reach_all(shard)) {
+    if (shard->median_clock.source != MEDIAN_UNKNOWN) {
+        return is_linking && may_be_fast(shard);
+    }
+    if (!is_linking || lanes_reach_all(shard)) {
         return false;
     }
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
