@@ -54,12 +54,13 @@ struct rocksdb_leaf {
     struct staged_checkpoint staged;
     struct work_queue writes;
     struct work_queue reads;
+    struct work_queue scans; /* a client's read must not wait behind these */
     struct work_queue bulks;
     pthread_t bulk_thread;
     pthread_t writer;
     pthread_t flusher;
     pthread_t syncer;
-    pthread_t readers[READERS_MOST];
+    pthread_t readers[READERS_MOST], scanners[READERS_MOST];
     uint32_t reader_count;
 
     pthread_mutex_t trees_mutex; /* guards the families that mark formats, which are NULL in an older store */
@@ -166,6 +167,7 @@ void rocksdb_leaf_start_thread(pthread_t *thread, void *(*body)(void *leaf), str
 /* The bodies of the threads; each ends when its queue is over. */
 void *rocksdb_writer_main(void *leaf);
 void *rocksdb_reader_main(void *leaf);
+void *rocksdb_scanner_main(void *leaf);
 void *rocksdb_bulk_main(void *leaf);
 bool rocksdb_leaf_accepts_bulk(struct rocksdb_leaf *leaf, enum leaf_bulk_kind kind);
 /* Everything that was written before is durable, or the leaf has failed. False: there is no room to prove it

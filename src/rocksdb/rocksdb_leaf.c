@@ -466,6 +466,7 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     rocksdb_options_destroy(leaf->database_options);
     work_queue_release(&leaf->writes);
     work_queue_release(&leaf->reads);
+    work_queue_release(&leaf->scans);
     work_queue_release(&leaf->bulks);
     pthread_cond_destroy(&leaf->sync_asked);
     pthread_mutex_destroy(&leaf->due_mutex);
@@ -502,6 +503,7 @@ static void start_threads(struct rocksdb_leaf *leaf) {
     }
     for (; leaf->reader_count < leaf->options.reader_threads; leaf->reader_count++) {
         rocksdb_leaf_start_thread(&leaf->readers[leaf->reader_count], rocksdb_reader_main, leaf, "gramme-read");
+        rocksdb_leaf_start_thread(&leaf->scanners[leaf->reader_count], rocksdb_scanner_main, leaf, "gramme-scan");
     }
 }
 
@@ -514,6 +516,7 @@ static struct rocksdb_leaf *new_leaf(const char *path, const struct rocksdb_leaf
     atomic_store(&leaf->defers_compactions, options->defers_compactions);
     work_queue_init(&leaf->writes);
     work_queue_init(&leaf->reads);
+    work_queue_init(&leaf->scans);
     work_queue_init(&leaf->bulks);
     init_locks(leaf);
     snapshots_init(&leaf->snapshots);
@@ -582,9 +585,11 @@ bool rocksdb_leaf_close(struct rocksdb_leaf *leaf) {
     rocksdb_leaf_stop_reclaiming(leaf);
     work_queue_stop(&leaf->writes);
     work_queue_stop(&leaf->reads);
+    work_queue_stop(&leaf->scans);
     pthread_join(leaf->writer, NULL);
     for (uint32_t i = 0; i < leaf->reader_count; i++) {
         pthread_join(leaf->readers[i], NULL);
+        pthread_join(leaf->scanners[i], NULL);
     }
     if (!leaf->options.is_read_only) {
         work_queue_stop(&leaf->bulks);

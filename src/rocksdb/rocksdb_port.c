@@ -294,7 +294,7 @@ static enum leaf_status port_scan_some(struct leaf_port *port, enum leaf_family 
     buffer_append_view(&work->to, to);
     leaf_run_init(&work->run, family, records_most, bytes_most);
     leaf_run_filter(&work->run, pattern);
-    work_queue_push(&self->leaf->reads, &work->item);
+    work_queue_push(&self->leaf->scans, &work->item);
     return LEAF_PENDING;
 }
 

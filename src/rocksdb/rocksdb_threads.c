@@ -288,13 +288,16 @@ bool rocksdb_leaf_write_inline(struct rocksdb_leaf *leaf, const struct leaf_batc
 
 /* ---- reading ---- */
 
-static void read_one(struct rocksdb_leaf *leaf, struct rocksdb_work *work) {
-    if (work->kind == LEAF_COMPLETION_SCAN) {
+void *rocksdb_scanner_main(void *self) {
+    struct rocksdb_leaf *leaf = self;
+    struct work_list list;
+    while (work_queue_take(&leaf->scans, (struct instant){0}, 1, &list)) {
+        struct rocksdb_work *work = work_of(work_list_take(&list));
         work->status = rocksdb_leaf_scan(leaf, work->family, buffer_view(&work->key), buffer_view(&work->to),
                                          leaf_run_visit, &work->run);
-        return;
+        rocksdb_port_complete(work);
     }
-    work->status = rocksdb_leaf_get(leaf, work->family, buffer_view(&work->key), &work->value);
+    return NULL;
 }
 
 void *rocksdb_reader_main(void *self) {
@@ -303,8 +306,8 @@ void *rocksdb_reader_main(void *self) {
     while (work_queue_take(&leaf->reads, (struct instant){0}, READS_AT_ONCE, &list)) {
         for (struct work_item *item = work_list_take(&list); item != NULL; item = work_list_take(&list)) {
             struct rocksdb_work *work = work_of(item);
-            if (work->kind != LEAF_COMPLETION_GET || !rocksdb_port_postpones(work)) {
-                read_one(leaf, work);
+            if (!rocksdb_port_postpones(work)) {
+                work->status = rocksdb_leaf_get(leaf, work->family, buffer_view(&work->key), &work->value);
                 rocksdb_port_complete(work);
             }
         }

@@ -66,6 +66,39 @@ static void a_sync_ends_only_when_its_objects_are_durable(void **state) {
     group_free(group);
 }
 
+static void a_source_sends_little_more_than_its_target_has_answered(void **state) {
+    (void)state;
+    enum { KEYS = 40 };
+    struct group *group = c_has_missed_a_write();
+    struct rig *source = group_rig(group, 'A');
+    const struct view tag = rig_key_name(source, "k");
+    for (int i = 0; i < KEYS; i++) { /* an empty target would get a bootstrap instead */
+        assert_string_equal(group_ask(group, 'A', "SET {%.*s}%d v", (int)tag.size, (const char *)tag.data, i), "OK");
+    }
+    group->held_for = 'C';
+    for (int i = 0; i < KEYS; i++) {
+        assert_string_equal(group_ask(group, 'A', "SET {%.*s}%d x*60000", (int)tag.size, (const char *)tag.data, i),
+                            "OK");
+        group_lose(group, 'C');
+    }
+    expect(group, 'A', "SET other v", "OK");
+    group_lose(group, 'C');
+    group->held_for = 0;
+    group->holds[MESSAGE_PUT] = true;
+    compare_soon(group, 'C');
+    group_run(group, 200);
+    struct rig *target = group_rig(group, 'C');
+    step_begin(target);
+    exchange_compare_soon(target->shard, ring_partition_of_key(target->ring, VIEW("other")));
+    step_end(target);
+    group_run(group, 500);
+    assert_int_equal(source->shard->exchange->synced.objects_sent, KEYS + 1);
+    group->holds[MESSAGE_PUT] = false;
+    group_run(group, 500);
+    assert_int_equal(source->shard->exchange->synced.objects_sent, KEYS + 2);
+    group_free(group);
+}
+
 static void a_sync_from_before_asking_anew_does_not_count(void **state) {
     (void)state;
     struct group *group = c_has_missed_a_write();
@@ -99,6 +132,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(either_replica_can_have_a_partition_repaired),
         cmocka_unit_test(a_sync_ends_only_when_its_objects_are_durable),
+        cmocka_unit_test(a_source_sends_little_more_than_its_target_has_answered),
         cmocka_unit_test(a_sync_from_before_asking_anew_does_not_count),
         cmocka_unit_test(a_lost_end_makes_the_target_ask_again),
     };

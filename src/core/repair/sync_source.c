@@ -16,6 +16,10 @@ enum {
     SILENCE_MS_MAX = 2000,      /* while no sync gets any answer */
     STANDSTILL_MS_MAX = 10000,  /* an answer can queue behind those of the other syncs */
     UNSTORED_OBJECTS_MAX = 256, /* a sync with that many scans no further */
+    /* Clients' writes wait behind these in the link and at the target's disk, where even a small object costs a read.
+     */
+    UNANSWERED_BYTES_MAX = 2 * 1024 * 1024,
+    OBJECT_OVERHEAD_BYTES = 2048,
     RESENT_PER_TICK = 16,
     FEW_SEGMENTS = 8,
 };
@@ -50,6 +54,7 @@ struct sent_object {
     struct map_node by_id;
     struct list_node node;
     struct sync *sync;
+    size_t unanswered_bytes;
     struct blob put;  /* of a collection, to be sent again */
     bool is_fetching; /* the target has said so since the PUT was last sent */
 };
@@ -80,6 +85,7 @@ void sync_sources_init(struct shard *shard) {
     map_init(&sources->by_id, 0);
     map_init(&sources->by_target, 0);
     map_init(&sources->objects, 0);
+    sources->unanswered_bytes = ARENA_ZEROED(&shard->permanent, uint64_t, shard_member_capacity(shard));
     list_init(&sources->all);
     pool_init(&sources->pool, sizeof(struct sync), 16);
     pool_init(&sources->object_pool, sizeof(struct sent_object), 64);
@@ -97,7 +103,15 @@ void sync_sources_release(struct shard *shard) {
 
 /* ---- ending ---- */
 
+static void set_unanswered(struct shard *shard, struct sent_object *object, size_t bytes) {
+    uint64_t *total = &shard->sync_sources->unanswered_bytes[object->sync->order.target.value];
+    ENSURE(*total >= object->unanswered_bytes);
+    *total = *total - object->unanswered_bytes + bytes;
+    object->unanswered_bytes = bytes;
+}
+
 static void forget_object(struct shard *shard, struct sent_object *object) {
+    set_unanswered(shard, object, 0);
     object->sync->object_count--;
     map_remove(&shard->sync_sources->objects, &object->by_id);
     list_remove(&object->node);
@@ -228,7 +242,7 @@ static void scan_next(struct shard *shard) {
     for (struct sync *sync = sync_of(list_first(&sources->all));
          sync != NULL && sources->bytes_left > 0 && sources->scan_count < load_share(shard, SYNC_SCANS_MAX);
          sync = sync_of(list_next(&sources->all, &sync->node))) {
-        if (is_ready_to_scan(sync)) {
+        if (is_ready_to_scan(sync) && sources->unanswered_bytes[sync->order.target.value] < UNANSWERED_BYTES_MAX) {
             const struct scan_range range = sync_walk_range(shard, &sync->walk, STORAGE_OBJECTS);
             sources->scan_count += scan_begin(shard, &range, on_scanned, sync->by_id.hash) ? 1 : 0;
             sync->state = SCANNING;
@@ -306,6 +320,7 @@ static void send_object(struct shard *shard, struct sync *sync, struct view key,
     }
     struct sent_object *object = pool_take(&sources->object_pool);
     *object = (struct sent_object){.sync = sync};
+    set_unanswered(shard, object, bytes.size + OBJECT_OVERHEAD_BYTES);
     if (object_bytes_have_collection(bytes)) {
         struct buffer encoded = {0};
         message_add_put(&encoded, &put);
@@ -362,6 +377,7 @@ void sync_sources_on_put_answer(struct shard *shard, struct member_index from,
     shard->sync_sources->answered_at = shard_now(shard);
     if (is_fetching) {
         object->is_fetching = true;
+        set_unanswered(shard, object, 0);
         return;
     }
     /* The sync goes on after a refusal, so that one object cannot hold back the rest of its partition. */

@@ -54,6 +54,7 @@ struct sync_sources {
     struct pool pool;
     struct map objects; /* that the targets have not stored yet */
     struct pool object_pool;
+    uint64_t *unanswered_bytes; /* of those objects, by target */
     uint32_t scan_count;
     struct instant scanned_at;
     struct instant answered_at;
