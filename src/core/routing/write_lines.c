@@ -47,14 +47,15 @@ struct line_write {
     struct instant limit; /* all tries together take no longer than one request may (links/progress.h) */
 
     enum line_write_state state;
-    int place;                /* of the latest try */
-    unsigned copies;          /* enum known_copies */
-    struct instant news;      /* when the latest try was sent or renewed */
-    struct instant lease_end; /* of the latest try, with the margin; 0 once that has been answered */
-    uint64_t tried;           /* a bit for each place */
-    uint64_t open;            /* the tries whose answers can still arrive */
-    bool may_have_landed;     /* by a try that is no longer open */
-    bool prefers_self;        /* a try of this write, or of its line's head, has timed out or met a full node */
+    int place;                   /* of the latest try */
+    unsigned copies;             /* enum known_copies */
+    struct instant news;         /* when the latest try was sent or renewed */
+    struct instant try_deadline; /* of the latest try */
+    struct instant lease_end;    /* of the latest try, with the margin; 0 once that has been answered */
+    uint64_t tried;              /* a bit for each place */
+    uint64_t open;               /* the tries whose answers can still arrive */
+    bool may_have_landed;        /* by a try that is no longer open */
+    bool prefers_self;           /* a try of this write, or of its line's head, has timed out or met a full node */
     bool met_full_disk;
 
     enum write_verdict verdict;
@@ -255,6 +256,7 @@ static void try_at(struct shard *shard, struct line_write *write, int place) {
     write->state = WRITE_SENT;
     write->open |= bit_of(place);
     write->news = shard_now(shard);
+    write->try_deadline = write->deadline;
     write->lease_end = instant_after_ms(write->news, (uint64_t)message.operation.stamp_ms + WRITE_LEASE_MARGIN_MS +
                                                          write->distance_ms);
 }
@@ -483,10 +485,12 @@ static void decide(struct shard *shard, struct line_write *write, enum write_ver
 }
 
 /* BUSY for a locked key or a high load is final, because a write at another node would ignore its locks. So is INDOUBT
- * from a coordinator that was working on the write, because the replicas have then had their time. */
-static bool is_failure_of_node(const struct line_write *write, const struct result *result) {
+ * from a coordinator that has worked on the write until its deadline, because the replicas have then had their time.
+ * An earlier one may only mean that a renewal of the lease came too late for the second round. */
+static bool is_failure_of_node(const struct shard *shard, const struct line_write *write, const struct result *result) {
+    const bool is_early = instant_after_ms(shard_now(shard), WRITE_LEASE_MARGIN_MS).ns < write->try_deadline.ns;
     return result->outcome == OUTCOME_NOREPLICAS ||
-           (result->outcome == OUTCOME_INDOUBT && write->state != WRITE_RENEWED) ||
+           (result->outcome == OUTCOME_INDOUBT && (write->state != WRITE_RENEWED || is_early)) ||
            result->reason == REASON_DISK_FULL || result->reason == REASON_STORE_FAILED;
 }
 
@@ -508,7 +512,7 @@ void write_lines_on_result(struct shard *shard, struct member_index from, uint64
     if (has_succeeded && (is_local || !is_running_here(write))) {
         write->line->progress = shard_now(shard);
         decide(shard, write, WRITE_SUCCEEDED, result);
-    } else if (is_latest && is_failure_of_node(write, result)) {
+    } else if (is_latest && is_failure_of_node(shard, write, result)) {
         write->state = WRITE_REFUSED;
     } else if (is_latest && result->reason == REASON_MEMORY_FULL && !shard->load.memory_is_short &&
                own_place(shard, write) != NO_PLACE) {
