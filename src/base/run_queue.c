@@ -142,8 +142,7 @@ static void enqueue(struct flow *flow, enum flow_state state) {
     timers_schedule(&line->flows, &flow->place, (struct instant){line->virtual_ns + virtual_cost_ns(flow)});
 }
 
-/* The flows of a burst have equal finish times. If virtual time jumped there, any newcomer would wait for all of them.
- */
+/* The flows of a burst have equal finish times. If virtual time jumped there, a newcomer would wait for them all. */
 static struct flow *take_first(struct fair_line *line) {
     struct timer *place = timers_expire(&line->flows, (struct instant){UINT64_MAX});
     struct flow *flow = CONTAINER_OF(place, struct flow, place);
@@ -229,8 +228,8 @@ void flow_end_slice(struct flow *flow) {
         const uint64_t uncharged_ns =
             flow->last_slice_ns - min_u64(flow->last_slice_ns, flow->used_ns - flow->slice_used_ns);
         flow->used_ns += uncharged_ns;
-        flow->admitted_used_ns +=
-            uncharged_ns; /* that time takes no room in the window, so it is no part of `usual_ns` */
+        /* That time takes no room in the window, so it is no part of `usual_ns`. */
+        flow->admitted_used_ns += uncharged_ns;
     }
     if (flow->queue != NULL && !flow_is_queued(flow)) {
         flow->state = FLOW_IDLE;

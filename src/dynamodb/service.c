@@ -256,8 +256,7 @@ static uint64_t predict_ns(const struct api_call *call, uint64_t unknown_ns) {
     return max_u64(usual_ns > 0 ? usual_ns : guess_ns, COST_BYTE_NS * call->request.body.size);
 }
 
-/* A burst of the first Scans would stop the shard for seconds, so only a few requests of an unknown kind run at once.
- */
+/* A burst of the first Scans would stop the shard for seconds, so few requests of an unknown kind run at once. */
 static uint64_t expected_ns(struct task *task) {
     const struct api_call *call = CONTAINER_OF(task, struct api_call, task);
     task->flow.usual_ns = predict_ns(call, task->flow.usual_ns); /* others of its kind may have run meanwhile */
