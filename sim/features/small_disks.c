@@ -273,7 +273,21 @@ static void add_machines(struct small_disks *disks) {
     steward_tell(&run->nemesis.steward);
 }
 
+/* Healing leaves the clocks wrong, and a flush tells the operator to correct those that are over a minute apart. */
+static void correct_distant_clocks(struct feature_run *run) {
+    struct cluster *cluster = &run->cluster;
+    if (cluster_clocks(cluster).fastest_ms - cluster_clocks(cluster).slowest_ms > CLOCK_SKEW_LIMIT_MS) {
+        feature_run_describe(run, " clocks-corrected");
+        for (uint32_t i = 0; i < cluster->node_count; i++) {
+            node_set_clock(&cluster->nodes[i], 0, 0);
+        }
+    }
+}
+
 static void apply_remedy(struct small_disks *disks) {
+    if (disks->remedy == REMEDY_FLUSH) {
+        correct_distant_clocks(disks->run);
+    }
     if (disks->remedy == REMEDY_GROW) {
         add_machines(disks);
     }
