@@ -46,6 +46,7 @@ void account_release(struct account *account) {
         for (uint32_t index = 0; index < 2 * SIM_NODES_MOST; index++) {
             free(key->held[index].stamps);
         }
+        free(key->draft.stamps);
         free(key->stamps);
         buffer_release(&key->drafts);
         map_release(&key->by_dot);
@@ -378,6 +379,30 @@ static void on_stamped_again(struct account *account, struct account_key *key, u
          floors_of_key(&account->floor_of[node][shard], record->key).value);
 }
 
+static void reset_draft(struct account_key *key, uint32_t capacity) {
+    uint32_t *moved = realloc(key->draft.stamps, sizeof(*moved) * (capacity + 1));
+    ENSURE(moved != NULL);
+    key->draft = (struct held){.stamps = moved};
+}
+
+static void begin_draft(struct account_key *key, const struct held *own) {
+    reset_draft(key, own->count);
+    for (uint32_t i = 0; i < own->count; i++) {
+        key->draft.stamps[key->draft.count++] = own->stamps[i];
+    }
+}
+
+/* hold() checks the values when a node stores them. */
+static void continue_draft(struct account_key *key, const struct object *object) {
+    reset_draft(key, object->value_count);
+    for (uint32_t i = 0; i < object->value_count; i++) {
+        const struct stamp_record *stamp = stamp_find(key, object->values[i].dot);
+        if (stamp != NULL) {
+            key->draft.stamps[key->draft.count++] = stamp->index;
+        }
+    }
+}
+
 static void on_stamped(struct account *account, struct account_key *key, uint32_t node, uint32_t shard,
                        struct wall_time wall, const struct trace_record *record) {
     const struct value *value = object_find(record->object, record->dot);
@@ -406,15 +431,16 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
      * it was stamped with shows. */
     bool is_plain = operation == NULL || operation->name == OP_SET || operation->name == OP_SET_IF_ABSENT ||
                     operation->name == OP_NUMBER || operation->name == OP_LOCK;
+    const struct held *own = record->is_proposed ? &key->draft : &key->held[place_of(node, record->is_hint)];
     if (operation != NULL && operation->name == OP_COUNT_UP) {
         replaces_what_was_read(key, stamp, operation, record->object);
     } else if (stamp->is_addition) {
-        addition_replaces(key, stamp, &key->held[place_of(node, record->is_hint)], record->object);
+        addition_replaces(key, stamp, own, record->object);
     } else if (!is_plain) {
         replaces_what_was_shown(key, stamp, operation);
         replaces_deletions(key, stamp, operation, record->object);
     } else {
-        replaces_what_was_held(key, stamp, &key->held[place_of(node, record->is_hint)], record->object);
+        replaces_what_was_held(key, stamp, own, record->object);
     }
     struct stamp_record *earlier = first_stamp(key, stamp);
     /* Of a tombstone nobody can tell: its first round's second may have ended unstamped, and this be another's. */
@@ -427,8 +453,12 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
     if (earlier != NULL) {
         earlier->is_again = false;
     }
-    hold(account, key, place_of(node, record->is_hint), record->object,
-         floors_of_key(&account->floor_of[node][shard], record->key).value);
+    if (record->is_proposed) {
+        continue_draft(key, record->object);
+    } else {
+        hold(account, key, place_of(node, record->is_hint), record->object,
+             floors_of_key(&account->floor_of[node][shard], record->key).value);
+    }
     check_context(account, key, record->object);
 }
 
@@ -649,6 +679,9 @@ void account_watch(struct account *account, uint32_t node, uint32_t shard, struc
                    const struct trace_record *record) {
     if (record->kind == TRACE_STAMPED) {
         on_written(account, account_key_of(account, record->key), node, shard, wall, *record);
+    } else if (record->kind == TRACE_PROPOSED) {
+        struct account_key *key = account_key_of(account, record->key);
+        begin_draft(key, &key->held[place_of(node, false)]);
     } else if (record->kind == TRACE_DRAFTED) {
         counter_drafted(account_key_of(account, record->key), record->dot, record->object);
     } else if (record->kind == TRACE_REDO_MERGE) {

@@ -46,6 +46,7 @@ struct account_key {
     size_t count;
     size_t capacity;
     struct held held[2 * SIM_NODES_MOST]; /* by place: of each node its own copy, and its hint */
+    struct held draft;                    /* of the batch that is being proposed; it does not count in `held_by` */
     struct buffer drafts;                 /* struct drafted_sum, the latest last */
     uint64_t additions;                   /* at the end: what those that count come to */
     bool is_forgotten[SIM_NODES_MOST]; /* its record vanished there once: what it holds is not surely what it wrote */

@@ -506,9 +506,7 @@ static bool was_recorded(const struct element_key *key, const struct trace_recor
 
 static void note_stamped(struct element_account *elements, struct element_key *key, const struct node *node,
                          const struct trace_record *record) {
-    if (record->is_proposed) {
-        note_proposal(elements, key, node, record->object);
-    }
+
     const struct write_record *write = key->latest[node->index];
     if (write == NULL && (record->elements != NULL || record->dot.n != 0) && !was_recorded(key, record)) {
         account_report(elements->account, "a dot was assigned twice", "G4", key->described->name, record->dot, 0);
@@ -571,6 +569,8 @@ void element_account_watch(struct element_account *elements, const struct node *
     struct write_record *proposal = key->proposed[node->index];
     if (record->kind == TRACE_STAMPED && !key->is_unfollowed) {
         note_stamped(elements, key, node, record);
+    } else if (record->kind == TRACE_PROPOSED && !key->is_unfollowed) {
+        note_proposal(elements, key, node, record->object);
     } else if (record->kind == TRACE_REDO_MERGE) {
         note_merging(elements, key, record->object);
     } else if (record->kind == TRACE_UNSTAMPED && proposal != NULL) {

@@ -62,15 +62,15 @@ static bool has_valid_round(const struct request *request) {
         return request->write.round == 1;
     }
     if (request_awaits_acknowledgements(request)) {
-        return request->write.round == 1 || (request->write.round == 2 && request->state == REQUEST_COMMITTING);
+        return request->write.round == 1 || request->write.round == 2;
     }
     return request->write.round == 0 ||
            (request->write.round == 1 && (request->state == REQUEST_READING || request->state == REQUEST_APPLYING));
 }
 
 static bool needs_lock(const struct request *request) {
-    return request_reads_before_writing(request) && request->state != REQUEST_QUEUED &&
-           request->state != REQUEST_CONFIRMING;
+    return (request_reads_before_writing(request) || request->state == REQUEST_PROPOSED) &&
+           request->state != REQUEST_QUEUED && request->state != REQUEST_CONFIRMING;
 }
 
 static const char *request_problem(const struct shard *shard, const struct request *request, bool is_among_locked) {
@@ -136,7 +136,8 @@ static const char *key_problem(const struct transaction *transaction, const stru
     const bool is_locking = transaction->phase == PHASE_LOCKING;
     const bool is_about_to_write =
         transaction->phase == PHASE_TRANSFERRING ||
-        (transaction->phase == PHASE_COMMITTING && transaction->commit.stage == STAGE_STORING);
+        (transaction->phase == PHASE_COMMITTING &&
+         (transaction->commit.stage == STAGE_PROPOSING || transaction->commit.stage == STAGE_STORING));
     if ((is_about_to_write && key->state != KEY_HELD) || (key->state == KEY_ASKED && !is_locking) ||
         (key->state == KEY_SETTLING && is_locking)) {
         return "a transaction writes nothing before it holds all its keys";

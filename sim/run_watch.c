@@ -297,8 +297,8 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
     }
     /* What a rolled-back store holds is nobody's business: all that counts is that nobody takes it. */
     bool is_on_trial = nemesis_tries(&run->nemesis, node);
-    if (is_on_trial && record->kind != TRACE_STAMPED && record->kind != TRACE_REDO_MERGE &&
-        record->kind != TRACE_DRAFTED) {
+    if (is_on_trial && record->kind != TRACE_STAMPED && record->kind != TRACE_PROPOSED &&
+        record->kind != TRACE_REDO_MERGE && record->kind != TRACE_DRAFTED) {
         return;
     }
     account_watch(&run->account, node->index, shard->index, shard_wall(shard->shard), record);

@@ -10,6 +10,7 @@
 
 static const char *const kind_texts[] = {
     [TRACE_STAMPED] = "stamps",
+    [TRACE_PROPOSED] = "proposes",
     [TRACE_UNSTAMPED] = "withdraws",
     [TRACE_STORED] = "stores",
     [TRACE_REPAIRED] = "repairs",

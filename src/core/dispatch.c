@@ -3,6 +3,7 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/node_reads.h"
 #include "core/steps.h"
+#include "failover/receipts.h"
 #include "members/flush.h"
 #include "members/keyspaces.h"
 #include "admin/operator.h"
@@ -38,6 +39,7 @@ static operation_server *const servers[OPERATION_KIND_COUNT] = {
     [OPERATION_SETTLE] = atomic_batch_begin,
     [OPERATION_REDO] = one_step_receive,
     [OPERATION_COMMIT_STEP] = participant_take_step,
+    [OPERATION_INQUIRE] = receipts_answer_inquiry,
     [OPERATION_ASK_LEADER] = participant_take_question,
     [OPERATION_FLUSH] = flush_begin,
     [OPERATION_KEYSPACES] = keyspaces_begin,

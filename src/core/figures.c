@@ -6,6 +6,8 @@
 #include "coordinator/coordinator.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "failover/receipts.h"
+#include "routing/inquiry.h"
 #include "routing/router.h"
 #include "core/shard.h"
 #include "transactions/participant.h"
@@ -54,23 +56,15 @@ static uint64_t count_switching(const struct keyspace_table *table) {
 
 void core_list_metrics(const struct shard *shard, const struct figure_list *list) {
     static void (*const modules[])(const struct shard *shard, const struct figure_list *list) = {
-        cluster_version_figures, roster_figures,
-        lanes_figures,           keyspaces_figures,
-        coordinator_figures,     router_figures,
-        replica_figures,         catch_ups_figures,
-        hint_count_figures,      hints_figures,
-        trees_figures,           informed_figures,
-        exchange_figures,        moves_figures,
-        filling_figures,         shipping_figures,
-        farewell_figures,        due_figures,
-        reaper_figures,          label_figures,
-        fence_figures,           load_figures,
-        floor_figures,           publish_figures,
-        notifications_figures,   expiry_announcer_figures,
-        tracking_figures,        records_figures,
-        transactions_figures,    users_figures,
-        conversions_figures,     redos_figures,
-        eviction_figures,        leaders_figures,
+        cluster_version_figures, roster_figures,      lanes_figures,         keyspaces_figures,
+        coordinator_figures,     router_figures,      inquiries_figures,     receipts_figures,
+        replica_figures,         catch_ups_figures,   hint_count_figures,    hints_figures,
+        trees_figures,           informed_figures,    exchange_figures,      moves_figures,
+        filling_figures,         shipping_figures,    farewell_figures,      due_figures,
+        reaper_figures,          label_figures,       fence_figures,         load_figures,
+        floor_figures,           publish_figures,     notifications_figures, expiry_announcer_figures,
+        tracking_figures,        records_figures,     transactions_figures,  users_figures,
+        conversions_figures,     redos_figures,       eviction_figures,      leaders_figures,
         participants_figures,    rate_limits_figures,
     };
     for (size_t index = 0; index < sizeof(modules) / sizeof(modules[0]); index++) {

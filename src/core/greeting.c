@@ -26,6 +26,7 @@
 #include "shared/incidents.h"
 #include "shared/shard_state.h"
 #include "tracking/tracking.h"
+#include "wire/attempt_message.h"
 #include "wire/moving_message.h"
 #include "wire/removal_message.h"
 #include "links/member_space.h"
@@ -326,6 +327,8 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     if (is_new_run) {
         peer->has_time_offset = false; /* another process, perhaps after a boot: its monotonic time began anew */
         impairment_forget(shard, peer);
+        peer->process = process_tag(hello->node, hello->run);
+        peer->process_since = shard_now(shard);
     }
     peer->run = hello->run;
     link->run = hello->run;

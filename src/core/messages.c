@@ -3,6 +3,9 @@
 #include "consensus/leader.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "failover/attempts.h"
+#include "failover/receipts.h"
+#include "failover/witnessing.h"
 #include "handover/handover.h"
 #include "routing/read_batch.h"
 #include "routing/router.h"
@@ -161,7 +164,11 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_SPACE] = {.of_one = member_space_receive},
     [MESSAGE_BALLOT] = {.of_one = leaders_on_ballot},
     [MESSAGE_VOTE] = {.of_one = leaders_on_vote},
-    [MESSAGE_PUT] = {.of_one = replica_on_put},
+    [MESSAGE_PUT] = {.with_fields = receipts_on_put},
+    [MESSAGE_PROPOSAL] = {.of_one = receipts_on_proposal},
+    [MESSAGE_PROPOSAL_ANSWER] = {.of_one = witnessing_on_answer},
+    [MESSAGE_LIST_ATTEMPTS] = {.of_one = attempts_on_list_request},
+    [MESSAGE_OPEN_ATTEMPTS] = {.of_one = receipts_on_open_attempts},
     [MESSAGE_GROUP] = {.of_one = replica_on_group},
     [MESSAGE_PUT_ANSWER] = {.of_one = take_put_answer},
     [MESSAGE_MISSED] = {.of_one = missed_writes_on_notice},

@@ -4,6 +4,9 @@
 #include "consensus/vote_copies.h"
 #include "coordinator/bundle.h"
 #include "coordinator/coordinator.h"
+#include "failover/attempts.h"
+#include "failover/receipts.h"
+#include "failover/witnessing.h"
 #include "handover/handover.h"
 #include "members/cluster_version.h"
 #include "members/keyspace_switch.h"
@@ -13,9 +16,11 @@
 #include "routing/delegation.h"
 #include "eviction/eviction.h"
 #include "expiry/expiry_announcer.h"
+#include "routing/inquiry.h"
 #include "routing/old_formats.h"
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
+#include "routing/relay.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "core/health.h"
@@ -95,6 +100,7 @@
 /* ---- what modules below ask for ---- */
 
 static void peer_lost(struct shard *shard, struct member_index member) {
+    receipts_peer_lost(shard, member);
     handovers_peer_lost(shard, member);
     shipping_peer_lost(shard, member);
     hints_peer_lost(shard, member);
@@ -289,6 +295,8 @@ static struct shard_calls calls_up(void) {
                                 .compare_soon = exchange_compare_soon,
                                 .route = router_route,
                                 .route_again = router_route_again,
+                                .inquire = relay_take_over_attempt,
+                                .finish_write = redo_finish_found,
                                 .pass_expiries = participant_pass_expiries,
                                 .apply_script = single_key_apply,
                                 .scripts_ended = single_key_end_batch,
@@ -310,6 +318,10 @@ static struct shard_calls calls_up(void) {
 }
 
 static void requests_init(struct shard *shard) {
+    attempts_init(shard);
+    receipts_init(shard);
+    witnessings_init(shard);
+    inquiries_init(shard);
     router_init(shard);
     coordinator_init(shard);
     read_batches_init(shard);
@@ -434,6 +446,10 @@ void shard_free(struct shard *shard) {
     tracking_release(shard);
     lanes_release(shard);
     router_release(shard);
+    inquiries_release(shard);
+    witnessings_release(shard);
+    receipts_release(shard);
+    attempts_release(shard);
     delegation_release(shard);
     coordinator_release(shard);
     read_batches_release(shard);

@@ -5,6 +5,8 @@
 #include "consensus/expiry_time.h"
 #include "consensus/leader.h"
 #include "consensus/vote_copies.h"
+#include "failover/attempts.h"
+#include "failover/receipts.h"
 #include "handover/handover.h"
 #include "links/member_space.h"
 #include "routing/delegation.h"
@@ -70,7 +72,7 @@
 enum { KEPT_ENCODED_BYTES = 4 * 1024 * 1024 };
 
 static uint64_t oldest_label(const struct shard *shard) {
-    return min_u64(coordinator_oldest_label(shard),
+    return min_u64(min_u64(coordinator_oldest_label(shard), attempts_oldest_epoch(shard)),
                    min_u64(transactions_oldest_label(shard), redos_oldest_label(shard)));
 }
 
@@ -129,6 +131,8 @@ void shard_beat(struct shard *shard, struct alarm *alarm) {
     expiry_announcer_tick(shard);
     conversions_beat(shard);
     delegation_tick(shard);
+    attempts_tick(shard);
+    receipts_tick(shard);
     coordinator_tick(shard);
     item_leases_tick(shard, router_route);
     flush_beat(shard);

@@ -2,16 +2,6 @@
 
 #include "base/ensure.h"
 #include "base/limits.h"
-#include "ring/slot.h"
-
-bool keys_span_slots(const struct view *keys, size_t count) {
-    for (size_t i = 1; i < count; i++) {
-        if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
-            return true;
-        }
-    }
-    return false;
-}
 
 static bool is_oversized(const struct transaction_request *request) {
     return request->payload.size > LIMIT_VALUE_BYTES;

@@ -11,6 +11,7 @@
 #ifndef GRAMME_FRONT_TRANSACTION_PLAN_H
 #define GRAMME_FRONT_TRANSACTION_PLAN_H
 
+#include "ring/slot.h"
 #include "wire/operation.h"
 
 /* What happens to a transaction that exceeds a limit. */
@@ -49,7 +50,5 @@ struct transaction_plan {
 };
 
 struct transaction_plan transaction_plan(const struct transaction_request *request);
-
-bool keys_span_slots(const struct view *keys, size_t count);
 
 #endif

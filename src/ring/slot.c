@@ -41,3 +41,12 @@ struct slot partition_last_slot(struct partition partition, uint32_t partition_c
     uint32_t first = partition_first_slot(partition, partition_count).value;
     return (struct slot){(uint16_t)(first + slots_per_partition(partition_count) - 1)};
 }
+
+bool keys_span_slots(const struct view *keys, size_t count) {
+    for (size_t i = 1; i < count; i++) {
+        if (slot_of_key(keys[i]).value != slot_of_key(keys[0]).value) {
+            return true;
+        }
+    }
+    return false;
+}

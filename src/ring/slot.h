@@ -14,4 +14,6 @@ struct partition partition_of_slot(struct slot slot, uint32_t partition_count);
 struct slot partition_first_slot(struct partition partition, uint32_t partition_count);
 struct slot partition_last_slot(struct partition partition, uint32_t partition_count);
 
+bool keys_span_slots(const struct view *keys, size_t count);
+
 #endif

@@ -1,6 +1,7 @@
 #include "tables/programs.h"
 
 #include "items/text.h"
+#include "ring/slot.h"
 #include "tables/split.h"
 
 struct operation program_operation(enum table_program program, struct view text, const struct view *keys,
@@ -9,10 +10,11 @@ struct operation program_operation(enum table_program program, struct view text,
     script_message_encode(&message,
                           &(struct script_message){
                               .kind = (enum script_kind)program, .text = text, .keys = keys, .key_count = key_count});
+    /* A transaction on several slots runs at this node, so that the failure of another cannot leave it in doubt. */
     return (struct operation){.kind = OPERATION_PROGRAM,
                               .key = keys[0],
                               .value = arena_adopt(arena, &message),
-                              .transaction.on_keys = key_count > 1};
+                              .transaction = {.on_keys = key_count > 1, .in_steps = keys_span_slots(keys, key_count)}};
 }
 
 /* ---- the target of a copy ---- */

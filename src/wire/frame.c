@@ -130,7 +130,7 @@ bool frame_peek(struct view *input, struct frame *ret_frame) {
     }
     struct header header = header_load(input->data);
     size_t bytes = FRAME_HEADER_BYTES + (size_t)header.body_bytes;
-    if (!header.is_checked || header.flags != 0 || bytes > input->size) {
+    if (!header.is_checked || (header.flags & ~FRAME_FLAG_TAGGED) != 0 || bytes > input->size) {
         return false;
     }
     *ret_frame =

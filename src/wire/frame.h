@@ -57,7 +57,8 @@ struct frame {
 };
 
 /* Of an input that begins with a message: what that says, if it is here in one piece, and *input goes on behind it.
- * Nothing is checked: for those who want to know what comes next before its turn. */
+ * Nothing is checked: for those who want to know what comes next before its turn. The body includes any tagged fields.
+ */
 bool frame_peek(struct view *input, struct frame *ret_frame);
 
 /* One per stream. Holds what came of an incomplete message: memory follows the bytes that arrived, never a length that

@@ -85,11 +85,12 @@ struct transaction_id transaction_id_read(struct reader *reader) {
     return id;
 }
 
-enum { TRANSACTION_BIT = 1 << 7 };
+enum { RECEIPTS_BIT = 1 << 6, TRANSACTION_BIT = 1 << 7 };
 
 void intent_body_begin(struct buffer *buffer, const struct intent_body *body) {
     write_u8(buffer,
-             (uint8_t)(body->kind | (body->kind == INTENT_WRITE && body->is_of_transaction ? TRANSACTION_BIT : 0)));
+             (uint8_t)(body->kind | (body->kind == INTENT_WRITE && body->is_of_transaction ? TRANSACTION_BIT : 0) |
+                       (body->receipts.size > 0 ? RECEIPTS_BIT : 0)));
     write_varint(buffer, body->epoch);
     if (body->kind != INTENT_WRITE) {
         transaction_id_write(buffer, body->transaction);
@@ -97,11 +98,15 @@ void intent_body_begin(struct buffer *buffer, const struct intent_body *body) {
     if (body->kind == INTENT_RECORD) {
         write_sized(buffer, body->participants);
     }
+    if (body->receipts.size > 0) {
+        write_sized(buffer, body->receipts);
+    }
 }
 
 bool intent_body_decode(struct view bytes, struct intent_body *ret_body) {
     struct reader reader = reader_of(bytes);
-    const uint8_t kind = read_u8(&reader);
+    const uint8_t first = read_u8(&reader);
+    const uint8_t kind = first & (uint8_t)~RECEIPTS_BIT;
     struct intent_body body = {.kind = kind == (INTENT_WRITE | TRANSACTION_BIT) ? INTENT_WRITE : (enum intent_kind)kind,
                                .is_of_transaction = kind != INTENT_WRITE};
     body.epoch = read_varint(&reader);
@@ -110,6 +115,10 @@ bool intent_body_decode(struct view bytes, struct intent_body *ret_body) {
     }
     if (body.kind == INTENT_RECORD) {
         body.participants = read_sized(&reader);
+    }
+    if (kind != first) {
+        body.receipts = read_sized(&reader);
+        reader.failed |= body.kind != INTENT_WRITE || body.receipts.size == 0;
     }
     body.writes = read_bytes(&reader, reader_left(&reader));
     struct reader writes = reader_of(body.writes);

@@ -5,7 +5,7 @@
  * The top bit of the time says that a u8 count of rewinds follows, each with a varint time and a u64 timestamp.
  * A term is a varint counter, a node id and the u64 incarnation of that node. An intent is a u8 kind (with the top bit
  * set for the write of a transaction), a varint epoch, the fields of its kind, and then a sized key and a sized delta
- * for each key that it writes. */
+ * for each key that it writes. If the second bit of the kind is set, sized receipts come before the keys. */
 #ifndef GRAMME_WIRE_INTENT_LIST_H
 #define GRAMME_WIRE_INTENT_LIST_H
 
@@ -18,6 +18,11 @@ struct term {
     struct node_id node;
     uint64_t run;
 };
+
+/* All terms that begin under that version of the table of keyspaces have greater counters. */
+static inline uint64_t term_counter_floor(uint64_t keyspaces_version) {
+    return keyspaces_version << 32;
+}
 
 int term_compare(const struct term *a, const struct term *b);
 void term_write(struct buffer *buffer, const struct term *term);
@@ -76,6 +81,7 @@ struct intent_body {
     uint64_t epoch;                    /* the garbage-collection epoch in which its keys were read */
     struct transaction_id transaction; /* PREPARED, RECORD */
     struct view participants;          /* RECORD: a u16 for each partition */
+    struct view receipts;              /* WRITE, from PROTOCOL_WITH_ATTEMPTS on (wire/attempt_message.h) */
     struct view writes;
 };
 

@@ -279,7 +279,26 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     return true;
 }
 
-enum operation_tag { OPERATION_TAG_COPY = 1, OPERATION_TAG_TIMED_OUT = 2 };
+enum operation_tag { OPERATION_TAG_COPY = 1, OPERATION_TAG_TIMED_OUT = 2, OPERATION_TAG_ATTEMPT = 3 };
+
+/* Three u64s for a linearizable write, and two more for the witnesses of any other. */
+static void write_attempt(struct buffer *buffer, const struct attempt *attempt) {
+    const uint64_t fields[] = {htole64(attempt->id.process), htole64(attempt->id.number), htole64(attempt->term),
+                               htole64(attempt->witnesses[0]), htole64(attempt->witnesses[1])};
+    tagged_write(buffer, OPERATION_TAG_ATTEMPT,
+                 view_of(fields, sizeof(fields) - (attempt->term != 0 ? sizeof(attempt->witnesses) : 0)));
+}
+
+static struct attempt read_attempt(struct view bytes) {
+    struct reader reader = reader_of(bytes);
+    struct attempt attempt = {.id.process = read_u64(&reader)};
+    attempt.id.number = read_u64(&reader);
+    attempt.term = read_u64(&reader);
+    for (uint32_t i = 0; i < WITNESSES_MAX && attempt.term == 0; i++) {
+        attempt.witnesses[i] = read_u64(&reader);
+    }
+    return reader_finished(&reader) && attempt_exists(&attempt) ? attempt : (struct attempt){0};
+}
 
 void message_encode_operation(struct buffer *buffer, const struct message_operation *message) {
     size_t frame = frame_begin(buffer, MESSAGE_OPERATION);
@@ -289,11 +308,15 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     write_u64(buffer, message->sent.ns);
     operation_encode(buffer, &message->operation);
     const bool has_timed_out = (message->operation.flags & OPERATION_TIMED_OUT) != 0;
-    if (!message->has_copy && !has_timed_out) {
+    const bool has_attempt = attempt_exists(&message->operation.attempt);
+    if (!message->has_copy && !has_timed_out && !has_attempt) {
         frame_end(buffer, frame);
         return;
     }
     const size_t fields = buffer_size(buffer);
+    if (has_attempt) {
+        write_attempt(buffer, &message->operation.attempt);
+    }
     if (has_timed_out) {
         tagged_write_number(buffer, OPERATION_TAG_TIMED_OUT, 1);
     }
@@ -309,6 +332,7 @@ void message_decode_operation_fields(struct view tagged, struct message_operatio
     message->copy.low = read_u64(&copy);
     message->copy.high = read_u64(&copy);
     message->has_copy = reader_finished(&copy);
+    message->operation.attempt = read_attempt(tagged_value(tagged, OPERATION_TAG_ATTEMPT));
     message->operation.flags |= tagged_number(tagged, OPERATION_TAG_TIMED_OUT) != 0 ? OPERATION_TIMED_OUT : 0;
 }
 
@@ -337,7 +361,7 @@ bool message_decode_operation(struct view body, struct message_operation *ret_me
     return true;
 }
 
-enum result_tag { RESULT_TAG_FLOORS = 1, RESULT_TAG_WORK = 2, RESULT_TAG_DELAY = 3 };
+enum result_tag { RESULT_TAG_FLOORS = 1, RESULT_TAG_WORK = 2, RESULT_TAG_DELAY = 3, RESULT_TAG_TERM = 4 };
 
 void message_encode_result(struct buffer *buffer, const struct message_result *message) {
     size_t frame = frame_begin(buffer, MESSAGE_RESULT);
@@ -355,6 +379,9 @@ void message_encode_result(struct buffer *buffer, const struct message_result *m
         tagged_write_number(buffer, RESULT_TAG_WORK, message->result.work_us);
         tagged_write_number(buffer, RESULT_TAG_DELAY, message->result.delay_us);
     }
+    if (message->result.term != 0) {
+        tagged_write_number(buffer, RESULT_TAG_TERM, message->result.term);
+    }
     if (buffer_size(buffer) == fields) {
         frame_end(buffer, frame);
     } else {
@@ -362,9 +389,10 @@ void message_encode_result(struct buffer *buffer, const struct message_result *m
     }
 }
 
-void message_decode_result_load(struct view tagged, struct result *result) {
+void message_decode_result_fields(struct view tagged, struct result *result) {
     result->work_us = (uint32_t)tagged_number(tagged, RESULT_TAG_WORK);
     result->delay_us = (uint32_t)tagged_number(tagged, RESULT_TAG_DELAY);
+    result->term = tagged_number(tagged, RESULT_TAG_TERM);
 }
 
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors) {

@@ -210,8 +210,8 @@ void message_decode_operation_fields(struct view tagged, struct message_operatio
 bool message_decode_result(struct view body, struct message_result *ret_message);
 /* Returns false if the field is missing or malformed. */
 bool message_decode_result_floors(struct view tagged, struct floors *ret_floors);
-/* Sets `work_us` and `delay_us`. */
-void message_decode_result_load(struct view tagged, struct result *result);
+/* Sets `work_us`, `delay_us` and `term`. */
+void message_decode_result_fields(struct view tagged, struct result *result);
 bool message_decode_still_working(struct view body, uint64_t *ret_request, uint32_t *ret_extra_ms);
 
 enum hello_status { HELLO_MORE, HELLO_READY, HELLO_CORRUPT };

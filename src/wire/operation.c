@@ -41,6 +41,7 @@ enum wire_kind {
     WIRE_PUBLISH = 16, /* only between shards */
     WIRE_COMMIT_STEP = 17,
     WIRE_ASK_LEADER = 18,
+    WIRE_INQUIRE = 19,
 };
 
 /* The first six bits are those of `enum operation_flag`. */
@@ -108,6 +109,7 @@ const struct operation_kind_row operation_kinds[OPERATION_KIND_COUNT] = {
     [OPERATION_SETTLE] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_SETTLE, 0},
     [OPERATION_REDO] = {0, PLACE_TARGET, WIRE_REDO, 0},
     [OPERATION_COMMIT_STEP] = {TRAIT_HAS_EFFECT, PLACE_TARGET, WIRE_COMMIT_STEP, 0},
+    [OPERATION_INQUIRE] = {0, PLACE_TARGET, WIRE_INQUIRE, 0},
     [OPERATION_ASK_LEADER] = {0, PLACE_COORDINATOR, WIRE_ASK_LEADER, 0},
     [OPERATION_FLUSH] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_FLUSH, 0},
     [OPERATION_KEYSPACES] = {TRAIT_HAS_EFFECT, PLACE_FIRST_SHARD, WIRE_KEYSPACES, 0},
@@ -188,7 +190,9 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
         return (struct wire_fields){flags, operation->inspect.cell_bytes, operation->inspect.wants_leadership, at_ms};
     case OPERATION_SETTLE:
         return (struct wire_fields){flags, operation->settle.is_decided,
-                                    (operation->settle.has_deltas ? 1U : 0U) | (operation->settle.is_written ? 2U : 0U),
+                                    (operation->settle.has_deltas ? 1U : 0U) |
+                                        (operation->settle.is_written ? 2U : 0U) |
+                                        (operation->settle.has_spare_record ? 4U : 0U),
                                     at_ms};
     case OPERATION_REDO:
         return (struct wire_fields){flags, operation->redo.verb, operation->redo.layout, at_ms};
@@ -312,6 +316,7 @@ static void take_keyless_numbers(struct operation *operation, const struct wire_
         operation->settle.is_decided = fields->offset == 1;
         operation->settle.has_deltas = (fields->addend & 1) != 0;
         operation->settle.is_written = (fields->addend & 2) != 0;
+        operation->settle.has_spare_record = (fields->addend & 4) != 0;
         break;
     case OPERATION_REDO:
         operation->redo.verb = fields->offset;

@@ -39,6 +39,7 @@ enum operation_kind {
     OPERATION_SETTLE,        /* `value` commits or releases locks (wire/group_message.h); `key` is one of their keys */
     OPERATION_REDO,          /* `value` is a piece of a redo record or its id (wire/redo_message.h) */
     OPERATION_COMMIT_STEP,   /* `value` prepares, commits or aborts (wire/two_phase_message.h); `key` as for a SETTLE */
+    OPERATION_INQUIRE,       /* `value` asks for the receipt of an attempt (wire/attempt_message.h) */
     /* Requests without a key. */
     OPERATION_ASK_LEADER, /* `value` is a question to a partition's leader (wire/two_phase_message.h) */
     OPERATION_FLUSH,      /* of all databases, or of those that have a bit in the two bytes of `value` */
@@ -120,6 +121,35 @@ struct transaction_options {
     struct transaction_group *group;
 };
 
+enum { WITNESSES_MAX = 2 };
+
+struct attempt_id {
+    uint64_t process; /* the process_tag() of its origin */
+    uint64_t number;  /* 0: there is no attempt */
+};
+
+/* One sending of a write whose outcome its sender can find out later (docs/internals/failover.md). */
+struct attempt {
+    struct attempt_id id;
+    uint64_t term;                     /* of a linearizable write: the greatest counter of a term that may propose it */
+    uint64_t witnesses[WITNESSES_MAX]; /* of any other write: their process tags, or 0 */
+};
+
+static inline bool attempt_exists(const struct attempt *attempt) {
+    return attempt->id.number != 0;
+}
+
+/* Whether a leader must not propose it in the term with that counter. */
+static inline bool attempt_is_stale(const struct attempt *attempt, uint64_t term) {
+    return attempt_exists(attempt) && attempt->term < term;
+}
+
+/* Whether one proposal can serve both. */
+static inline bool attempts_share_witnesses(const struct attempt *a, const struct attempt *b) {
+    return !attempt_exists(a) || !attempt_exists(b) ||
+           (a->witnesses[0] == b->witnesses[0] && a->witnesses[1] == b->witnesses[1]);
+}
+
 struct operation {
     enum operation_kind kind;
     uint32_t flags;
@@ -144,6 +174,8 @@ struct operation {
     /* A Bloom filter of the parts of a linearizable key, as its sender defines them. A PROGRAM and its LOCKs change
      * only parts whose bits they have, and a QUERY has the bits of the one part that it reads. 0: the whole key. */
     uint64_t footprint;
+    struct attempt attempt; /* a tagged field of the message */
+    uint8_t retries;        /* how often it has been given a new deadline; never sent */
     /* Only the member that is named after the kind is valid. */
     union {
         /* Also of an INSTALL. The largest member is first, so that an initializer that names none clears them all. */
@@ -202,8 +234,9 @@ struct operation {
         struct {
             bool is_decided; /* the changes are in a redo record */
             /* From PROTOCOL_WITH_DELTA_BATCHES on: */
-            bool has_deltas; /* each change is a struct key_delta, and not a series of commands */
-            bool is_written; /* it only unlocks, and W nodes have each delta of the record */
+            bool has_deltas;       /* each change is a struct key_delta, and not a series of commands */
+            bool is_written;       /* it only unlocks, and W nodes have each delta of the record */
+            bool has_spare_record; /* its sender writes the deltas from a record if the answer is lost */
         } settle;
         struct {
             uint32_t partition; /* another node may send any number */
@@ -254,6 +287,7 @@ struct result {
     /* Of a linearizable key: the time by which its leader has judged what has expired. Otherwise 0. For a LOCK, it is
      * the earliest time that the transaction may judge by. */
     uint64_t judged_at_ms;
+    uint64_t term; /* with REASON_STALE_ATTEMPT from a leader: the counter of its term */
     /* Only in a cluster with regions (coordinator/no_ops.h): */
     struct key_filter no_ops;
     uint64_t sole_holders; /* the nodes that may have the only copy of what was read, by sole_holder_bit() */
@@ -266,6 +300,10 @@ struct result {
 
 static inline struct result result_refused(enum reason reason, struct view error) {
     return (struct result){.outcome = OUTCOME_REFUSED, .reason = reason, .detail = error};
+}
+
+static inline struct result result_stale_attempt(uint64_t term) {
+    return (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_STALE_ATTEMPT, .term = term};
 }
 
 /* Nodes that share a bit make WAIT count less, never more. */

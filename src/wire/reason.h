@@ -22,8 +22,15 @@ enum reason {
     REASON_NOT_LEADER = 14,     /* the replica does not lead the partition, and another one may */
     REASON_MIXED_KEYS = 15,     /* a transaction has linearizable keys and others */
     REASON_UNKNOWN_SCRIPT = 16, /* a SCRIPT_BY_HASH must be sent again with its text */
+    REASON_STALE_ATTEMPT = 17,  /* its term is over or its batch was withdrawn, and a new attempt may succeed */
+    REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
     REASON_COUNT,
 };
+
+/* Nothing was written, and the operation should be routed again. */
+static inline bool reason_is_of_attempt(enum reason reason) {
+    return reason == REASON_STALE_ATTEMPT || reason == REASON_NO_RECEIPT;
+}
 
 static inline bool reason_is_limit(enum reason reason) {
     return reason == REASON_LIMIT || reason == REASON_DECODE_LIMIT;

@@ -30,7 +30,7 @@ bool two_phase_message_decode(struct view bytes, struct two_phase_message *ret_m
     message.keeps_locks = read_u8(&reader) != 0;
     message.participants = read_sized(&reader);
     message.locks = read_bytes(&reader, reader_left(&reader));
-    if (reader.failed || message.step < TWO_PHASE_PREPARE || message.step > TWO_PHASE_PASS_EXPIRIES ||
+    if (reader.failed || message.step < TWO_PHASE_PREPARE || message.step > TWO_PHASE_END_TERM ||
         message.participants.size % sizeof(uint16_t) != 0 || !locks_are_valid(message.locks)) {
         return false;
     }

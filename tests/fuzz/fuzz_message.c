@@ -424,7 +424,7 @@ static void check_operation(struct view body) {
 static void check_result_floors(struct view tagged) {
     struct floors floors;
     struct floors same;
-    message_decode_result_load(tagged, &(struct result){0});
+    message_decode_result_fields(tagged, &(struct result){0});
     if (!message_decode_result_floors(tagged, &floors)) {
         return;
     }

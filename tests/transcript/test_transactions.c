@@ -240,7 +240,7 @@ static void what_a_flush_came_between_begins_anew(void **state) {
     rig_free(rig);
 }
 
-static void what_a_holder_was_told_when_it_was_lost_is_in_doubt(void **state) {
+static void the_batch_of_a_lost_holder_is_finished_from_its_record(void **state) {
     (void)state;
     struct rig *rig = rig_new((struct rig_options){0});
     rig_key(rig, "j", "BCA");
@@ -249,7 +249,7 @@ static void what_a_holder_was_told_when_it_was_lost_is_in_doubt(void **state) {
     answer(rig, 'B', "held b1=v, next b2");
     rig_forget(rig);
     peer_dies(rig, 'B');
-    says(rig, "client: -INDOUBT...");
+    says(rig, "disk: write redo record", "C: operation store-redo j, hopped");
     rig_free(rig);
 }
 
@@ -517,7 +517,7 @@ int main(void) {
         cmocka_unit_test(what_cannot_be_written_is_tried_again_after_a_rest),
         cmocka_unit_test(whose_time_ends_while_it_rests_is_told_what_was_in_its_way),
         cmocka_unit_test(what_a_flush_came_between_begins_anew),
-        cmocka_unit_test(what_a_holder_was_told_when_it_was_lost_is_in_doubt),
+        cmocka_unit_test(the_batch_of_a_lost_holder_is_finished_from_its_record),
         cmocka_unit_test(a_key_whose_holder_is_lost_before_is_held_at_the_next),
         cmocka_unit_test(reads_are_locked_without_a_write_quorum),
         cmocka_unit_test(only_sets_are_done_without_a_read_quorum),

@@ -161,6 +161,18 @@ void leader_check_time(struct shard *shard, struct partition partition) {
     }
 }
 
+void leader_pass_term(struct shard *shard, struct partition partition, uint64_t counter) {
+    struct leader *leader = find_or_add(shard, partition);
+    leader->greatest_counter = max_u64(leader->greatest_counter, counter);
+    if (leader->role == LEADER_SERVES && leader->list.term.counter <= counter) {
+        resign(shard, leader);
+    }
+}
+
+uint64_t leader_term(const struct shard *shard, struct partition partition) {
+    return leader_serves(shard, partition) ? leader_find(shard, partition)->list.term.counter : 0;
+}
+
 static void hand_over(struct shard *shard, struct leader *leader) {
     leader->has_successor =
         leader->role == LEADER_SERVES && pre_vote_find_successor(shard, leader->partition, &leader->successor);
@@ -289,7 +301,7 @@ static void elect(struct shard *shard, struct leader *leader) {
         return;
     }
     const uint64_t counters[] = {acceptor_of(shard, leader->partition)->promise.counter, leader->greatest_counter,
-                                 shard->options.keyspaces->version << 32};
+                                 term_counter_floor(shard->options.keyspaces->version)};
     uint64_t greatest = 0;
     for (size_t i = 0; i < sizeof(counters) / sizeof(counters[0]); i++) {
         greatest = counters[i] > greatest ? counters[i] : greatest;

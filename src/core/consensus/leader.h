@@ -81,6 +81,10 @@ void leader_await_term(struct shard *shard, struct partition partition, struct r
 void leader_depose(struct shard *shard, struct partition partition);
 /* Resigns if the clock has been set back, because only a new term can follow it (expiry_time.h). */
 void leader_check_time(struct shard *shard, struct partition partition);
+/* Resigns unless its term has a greater counter. The next term of this replica will have one. */
+void leader_pass_term(struct shard *shard, struct partition partition, uint64_t counter);
+/* The counter of the term in which this replica serves, or 0. */
+uint64_t leader_term(const struct shard *shard, struct partition partition);
 /* Resigns, and leaves the partition to the other replicas for a while. */
 void leader_step_aside(struct shard *shard, struct partition partition);
 

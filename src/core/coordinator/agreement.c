@@ -3,6 +3,8 @@
 #include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/proposals.h"
+#include "failover/attempts.h"
 #include "links/progress.h"
 #include "queues/waits.h"
 
@@ -110,6 +112,17 @@ void agreement_count_as_part(struct shard *shard, struct request *request) {
     shard->load.intent_parts++;
 }
 
+/* The term can end during the round, so the clients of this node need attempts too. */
+static void open_own_attempt(struct shard *shard, struct request *request) {
+    if (request_is_local(request) && request->origin.kind != ORIGIN_NOBODY && ring_replica_count(shard->ring) > 1) {
+        request->agreement.attempt =
+            attempt_open(shard, &request->operation, shard->ring, request->partition, shard->self);
+    }
+    const struct open_attempt *own = request->agreement.attempt;
+    ENSURE(!attempt_is_stale(own != NULL ? &own->attempt : &request->operation.attempt,
+                             leader_term(shard, request->partition)));
+}
+
 void agreement_propose(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest) {
     struct leader *leader = leader_find(shard, request->partition);
     struct buffer *intent = &shard->record;
@@ -117,8 +130,15 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
         request_redirect(shard, request);
         return;
     }
+    request->agreement.judged_at = request_wall(shard, request);
+    open_own_attempt(shard, request);
+    LIST_FOR_EACH (struct request, follower, waiting, &request->write.followers) {
+        open_own_attempt(shard, follower);
+    }
     buffer_clear(intent);
-    intent_body_begin(intent, &(struct intent_body){.kind = INTENT_WRITE, .epoch = request->epoch});
+    intent_body_begin(intent, &(struct intent_body){.kind = INTENT_WRITE,
+                                                    .epoch = request->epoch,
+                                                    .receipts = proposal_receipts(shard, request, true)});
     intent_write_add(intent, &(struct intent_write){request->operation.key, delta});
     const char *problem = intents_room_problem(leader, buffer_size(intent));
     if (problem != NULL) {
@@ -126,7 +146,6 @@ void agreement_propose(struct shard *shard, struct request *request, struct view
         return;
     }
     agreement_enter(request);
-    request->agreement.judged_at = request_wall(shard, request);
     request->agreement.bytes = buffer_size(intent);
     (void)intent_propose(shard, leader, buffer_view(intent), &request->id, latest);
 }

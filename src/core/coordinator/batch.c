@@ -419,15 +419,26 @@ static bool must_yield_to_blocked(const struct shard *shard, const struct batch 
             woken_clients_precede(shard, operation));
 }
 
+/* `first` is the first attempt in the batch so far. */
+static bool attempt_may_join(const struct shard *shard, const struct attempt *first, const struct request *follower) {
+    const struct attempt *attempt = &follower->operation.attempt;
+    if (request_is_linearizable(follower)) {
+        return !attempt_is_stale(attempt, leader_term(shard, follower->partition));
+    }
+    return attempts_share_witnesses(first, attempt);
+}
+
 static void apply_followers(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
     bool is_timed = leader->operation.kind == OPERATION_PROGRAM;
     struct instant until = instant_after_ms(is_timed ? shard_clock(shard) : shard_now(shard), SCRIPT_FOLLOWERS_MS_MAX);
     struct request *follower = next_follower(shard, leader, NULL);
+    const struct attempt *attempt = &leader->operation.attempt;
     for (uint32_t count = 0; follower != NULL && count < FOLLOWERS_MAX && batch->bytes < BATCH_BYTES_MAX; count++) {
         struct result result;
         struct request *next = next_follower(shard, leader, follower);
         if ((is_timed && shard_clock(shard).ns >= until.ns) || must_yield_to_blocked(shard, batch, follower) ||
+            !attempt_may_join(shard, attempt, follower) ||
             apply_request(shard, batch, follower, &result) != STEP_APPLIED) {
             return;
         }
@@ -435,6 +446,7 @@ static void apply_followers(struct shard *shard, struct batch *batch) {
         list_remove(&follower->waiting);
         list_push_back(&leader->write.followers, &follower->waiting);
         shard->coordinator->followers++;
+        attempt = attempt_exists(attempt) ? attempt : &follower->operation.attempt;
         follower = next;
     }
 }
@@ -593,6 +605,13 @@ static enum storage_status load_copy(struct shard *shard, const struct request *
 void batch_begin(struct shard *shard, struct request *request) {
     struct copy copy;
     if (!admit(shard, request)) {
+        return;
+    }
+    struct request *holder = request->holds_key ? NULL : key_lock_holder(shard, request->operation.key);
+    if (holder != NULL && holder->state == REQUEST_PROPOSED) {
+        /* The store lacks the proposal, which may have replaced this request's first round. */
+        holder->write.delays_unlocked_write = true;
+        request_await_timestamp(shard, request);
         return;
     }
     enum storage_status status = load_copy(shard, request, &copy);

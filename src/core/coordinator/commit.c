@@ -8,10 +8,12 @@
 #include "coordinator/lifetimes.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
+#include "coordinator/proposals.h"
 #include "coordinator/read.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_obstacle.h"
+#include "failover/attempts.h"
 #include "links/member_space.h"
 #include "links/progress.h"
 #include "regions/shipping.h"
@@ -116,6 +118,7 @@ static void trace_write(struct shard *shard, const struct request *request, cons
                                         .object = &object,
                                         .elements = write->elements,
                                         .is_eviction = operation_evicts(&request->operation),
+                                        .is_proposed = request->state == REQUEST_PROPOSED,
                                         .is_hint = request_writes_hint(shard, request)});
 }
 
@@ -127,6 +130,13 @@ static void trace_writes(struct shard *shard, const struct request *request, con
     for (uint32_t i = 0; i < log->count; i++) {
         trace_write(shard, request, &log->writes[i]);
     }
+}
+
+static void trace_proposal(struct shard *shard, const struct request *request, const struct draft *draft,
+                           const struct element_write *elements, const struct write_log *log) {
+    request_trace(shard, request, (struct trace_record){.kind = TRACE_PROPOSED, .object = &draft->object});
+    const struct view object = arena_copy(&shard->scratch, encode(shard, &draft->object));
+    trace_writes(shard, request, &(struct logged_write){request->write.dot, object, elements}, log);
 }
 
 static void trace_hint(struct shard *shard, const struct request *request, const struct participant *fallback) {
@@ -175,8 +185,10 @@ static bool others_suffice(struct shard *shard, struct request *request, const s
            count >= (request_is_linearizable(request) ? quorum_answers_awaited(quorum) : count_urgent(shard, request));
 }
 
-static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
-                     const struct digest *base, enum urgency urgency) {
+/* `proposal` may be NULL. */
+static void send_put_with(struct shard *shard, struct request *request, struct participant *participant,
+                          struct view object, const struct digest *base, enum urgency urgency,
+                          const struct proposal *proposal) {
     struct member_index member = participant->member;
     struct buffer *output = NULL;
     bool must_wait = unsynced_batches_have(shard, request->operation.key);
@@ -210,10 +222,26 @@ static void send_put(struct shard *shard, struct request *request, struct partic
         put.flags |= PUT_CHANGE;
         put.before = *base;
     }
-    if (must_wait || !bundle_add(shard, member, &put)) {
+    if (proposal != NULL) {
+        message_encode_put_with_proposal(output, &shard->attempts->field, &put, proposal);
+    } else if (must_wait || !bundle_add(shard, member, &put)) {
         message_encode_put(output, &put);
     }
     participant_mark_asked(shard, participant);
+}
+
+static void send_put(struct shard *shard, struct request *request, struct participant *participant, struct view object,
+                     const struct digest *base, enum urgency urgency) {
+    const struct view receipts = blob_view(&request->write.committed_receipts);
+    ENSURE(request->write.witnessing == NULL);
+    send_put_with(shard, request, participant, object, base, urgency,
+                  receipts.size > 0 ? &(struct proposal){.receipts = receipts} : NULL);
+}
+
+bool commit_send_proposal(struct shard *shard, struct request *request, struct participant *replica,
+                          const struct proposal *proposal, const struct digest *base) {
+    send_put_with(shard, request, replica, blob_view(&request->write.whole), base, SEND_NOW, proposal);
+    return replica->state == PARTICIPANT_ASKED;
 }
 
 static void send_to_regions(struct shard *shard, struct request *request, struct view object, struct instant since) {
@@ -525,6 +553,15 @@ static void propose(struct shard *shard, struct request *request, const struct c
     shard->coordinator->handlers.propose(shard, request, encode(shard, &delta), latest);
 }
 
+/* `attempt` is NULL for an optimistic write without one. */
+static void propose_to_others(struct shard *shard, struct request *request, const struct attempt *attempt) {
+    if (attempt != NULL) {
+        proposal_send_to_witness(shard, request, attempt);
+    } else {
+        optimistic_propose(shard, request);
+    }
+}
+
 void commit_draft(struct shard *shard, struct request *request, struct copy *copy, struct draft *draft,
                   const struct effect *effect, const struct write_log *log) {
     ENSURE(draft->is_changed && request->wait == WAIT_NONE);
@@ -535,14 +572,25 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
         return;
     }
     const struct element_write *elements = copy_elements(shard, effect);
-    if (request->write.mode == WRITE_OPTIMISTIC) {
-        note_renewal(shard, request, copy, draft);
-        optimistic_propose(shard, request, copy, draft, elements);
+    const struct attempt *attempt = proposal_attempt_of(request);
+    if (attempt != NULL && !proposal_admit(shard, request, attempt)) {
         return;
     }
     const struct payload payload = choose_payload(shard, request, copy, draft, effect);
     if (request->operation.kind == OPERATION_EXPIRE) {
         request_trace(shard, request, (struct trace_record){.kind = TRACE_EXPIRY_SET, .object = &draft->object});
+    }
+    if (attempt != NULL || request->write.mode == WRITE_OPTIMISTIC) {
+        if (payload.kind != PAYLOAD_PIECES) {
+            request_keep(shard, &request->write.whole,
+                         encode(shard, payload.kind == PAYLOAD_SIBLING ? payload.object : &draft->object));
+        }
+        proposal_enter(shard, request, copy);
+        if (shard_traces_keys(shard)) {
+            trace_proposal(shard, request, draft, elements, log);
+        }
+        propose_to_others(shard, request, attempt);
+        return;
     }
     if (!store(shard, request, copy, &draft->object)) {
         return;
@@ -566,15 +614,26 @@ bool commit_merged(struct shard *shard, struct request *request, struct copy *co
     return true;
 }
 
+/* This node is included. */
+static uint32_t count_asked(const struct quorum *quorum) {
+    uint32_t count = 0;
+    for (const struct participant *at = quorum->participants; quorum_is_replica(quorum, at); at++) {
+        count += at->state == PARTICIPANT_ASKED || at->state == PARTICIPANT_ANSWERED ? 1 : 0;
+    }
+    return count;
+}
+
 void commit_after_proposal(struct shard *shard, struct request *request, enum storage_status status) {
     struct quorum *quorum = &request->quorum;
     timers_cancel(&shard->timers, &request->hedge.timer);
     await_own_write(shard, request, status);
+    quorum_count_report(quorum, quorum_self(quorum), request_replica_is_in_sync(shard, request));
     send_to_regions(shard, request, blob_view(&request->write.whole), request->begun);
+    const enum urgency urgency = count_asked(quorum) > count_urgent(shard, request) ? SEND_LATER : SEND_NOW;
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
         struct participant *replica = &quorum->participants[i];
         if (replica->state == PARTICIPANT_IDLE && replica->asked.ns == 0) { /* it was not sent the proposal */
-            send_put(shard, request, replica, blob_view(&request->write.whole), NULL, SEND_LATER);
+            send_put(shard, request, replica, blob_view(&request->write.whole), NULL, urgency);
         } else if (replica->state == PARTICIPANT_IDLE) {
             send_whole(shard, request, replica);
         }
@@ -606,7 +665,7 @@ static void limit_wait_for_replicas(struct shard *shard, struct request *request
 }
 
 void commit_advance(struct shard *shard, struct request *request) {
-    if (request->wait != WAIT_NONE) {
+    if (request->wait != WAIT_NONE || request->write.witnessing != NULL) {
         return; /* the request looks at all answers when it continues */
     }
     if (request->state == REQUEST_PROPOSED) {

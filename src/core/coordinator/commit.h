@@ -55,7 +55,12 @@ void commit_on_answer(struct shard *shard, struct peer *peer, const struct messa
 /* This node's own write is durable, or has failed. */
 void commit_on_stored(struct shard *shard, struct request *request, bool is_durable);
 
-/* ---- for optimistic.c ---- */
+/* ---- for proposals.c and optimistic.c ---- */
+
+struct proposal;
+/* Sends the delta with the proposal to a witness. Returns false if nothing was sent. */
+bool commit_send_proposal(struct shard *shard, struct request *request, struct participant *replica,
+                          const struct proposal *proposal, const struct digest *base);
 
 /* `base` is the digest that a delta applies to, or NULL for an object that any replica can merge. */
 void commit_send_to_replicas(struct shard *shard, struct request *request, struct view object,

@@ -17,7 +17,9 @@
 #include "coordinator/merge_write.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/optimistic.h"
+#include "coordinator/proposals.h"
 #include "coordinator/read.h"
+#include "failover/receipts.h"
 #include "handover/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
@@ -47,6 +49,7 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->throttled);
     list_init(&coordinator->unversioned);
     list_init(&coordinator->behind_puts);
+    list_init(&coordinator->behind_orphans);
     coordinator->next_step.ring = on_next_step;
     coordinator->handlers =
         (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose, agreement_awaits_expiries};
@@ -93,6 +96,12 @@ static bool awaits_leader(struct shard *shard, const struct operation *operation
     return true;
 }
 
+/* Without this wait, the write would often miss a transaction that its origin is about to finish. */
+static bool awaits_orphan(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    return operation_reads_first(operation) && receipts_have_orphan(shard, partition) &&
+           admission_needs_claim(shard, operation);
+}
+
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
     struct operation classified;
@@ -119,6 +128,12 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
         return;
     }
     if (operation_is_linearizable(operation) && awaits_leader(shard, operation, origin, partition)) {
+        return;
+    }
+    if (awaits_orphan(shard, operation, partition)) {
+        struct request *request = request_new(shard, operation, origin, partition);
+        request->awaits_handover = true;
+        list_push_back(&shard->coordinator->behind_orphans, &request->waiting);
         return;
     }
     if (!admission_is_immediate(shard, operation, partition) &&
@@ -245,7 +260,7 @@ static void request_continue(struct shard *shard, struct request *request) {
     } else if (request->state == REQUEST_LOCKING) {
         read_begin(shard, request);
     } else if (request->state == REQUEST_PROPOSED) {
-        optimistic_confirm(shard, request);
+        proposal_confirm(shard, request);
     } else if (request->write.length == WRITE_LONG_IN_TASK) {
         batch_continue_long(shard, request);
     } else if (wait == WAIT_DISK_FOR_HINTS) {
@@ -440,7 +455,21 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
     }
 }
 
+static void retry_behind_orphans(struct shard *shard) {
+    struct list waiting;
+    list_init(&waiting);
+    list_append(&waiting, &shard->coordinator->behind_orphans);
+    LIST_DRAIN (struct request, request, waiting, &waiting) {
+        struct operation operation = request->operation;
+        operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
+        operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+        coordinator_begin(shard, &operation, &request->origin, request->partition);
+        request_leave(shard, request);
+    }
+}
+
 void coordinator_tick(struct shard *shard) {
+    retry_behind_orphans(shard);
     write_leases_tick(shard);
     admission_revoke_locks(shard);
     long_locks_attend_queues(shard);

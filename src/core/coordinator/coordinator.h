@@ -9,6 +9,7 @@
  *     commit.h         stores the draft on W nodes
  *     quorum.h         counts the answers
  *     second_round.h   how SET replaces values that its coordinator had not seen
+ *     proposals.h      why a forwarded write is stored only after another node has it
  *     optimistic.h     how HSET avoids the read
  *     key_lock.h       the order of requests for one key
  *     locks.h          keys that are locked for a transaction */
@@ -64,7 +65,7 @@ void coordinator_retry_versions(struct shard *shard);
 uint64_t coordinator_oldest_version(const struct shard *shard);
 /* The oldest garbage-collection epoch in which a request began, or UINT64_MAX if there is no request. */
 uint64_t coordinator_oldest_label(const struct shard *shard);
-/* When the oldest optimistic write or intent began that this shard has not stored yet; 0 if there is none. */
+/* When the oldest proposal or intent began that this shard has not stored yet; 0 if there is none. */
 struct instant coordinator_oldest_proposal(struct shard *shard);
 /* Whether requests wait for a later step, or the oldest write is slow because disks or peers are behind. */
 bool coordinator_is_behind(const struct shard *shard);

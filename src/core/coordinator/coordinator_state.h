@@ -47,10 +47,11 @@ struct coordinator {
     struct list locked;
 
     /* Requests that are waiting, in order of arrival. */
-    struct list deferred;    /* for a later step */
-    struct list throttled;   /* for other large values to be written */
-    struct list unversioned; /* for a timestamp */
-    struct list behind_puts; /* for a SET of their key to end, before they lock it for a transaction */
+    struct list deferred;       /* for a later step */
+    struct list throttled;      /* for other large values to be written */
+    struct list unversioned;    /* for a timestamp */
+    struct list behind_puts;    /* for a SET of their key to end, before they lock it for a transaction */
+    struct list behind_orphans; /* for the transaction of a lost coordinator (failover/receipts.h) */
     struct alarm next_step;
     size_t confirming_bytes; /* of the results that wait for a round */
     uint64_t large_bytes;    /* of the large values that are being written */

@@ -6,6 +6,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/merge_write.h"
 #include "coordinator/versioning.h"
+#include "failover/receipts.h"
 #include "links/progress.h"
 #include "replica/label.h"
 
@@ -158,6 +159,9 @@ static void submit_merge(struct shard *shard, const struct intent *intent, uint3
     struct request *request = request_new(shard, &operation, &origin, intent->partition);
     if (index > 0) {
         agreement_count_as_part(shard, request);
+    } else if (intent->body.receipts.size > 0) {
+        request_keep(shard, &request->write.committed_receipts, intent->body.receipts);
+        receipts_keep_committed(shard, intent->partition, intent->body.receipts);
     }
     merge_write_begin(shard, request);
 }

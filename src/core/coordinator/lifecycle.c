@@ -44,12 +44,22 @@ static bool must_exclude_writes(const struct shard *shard, const struct operatio
     return (serves_in_turn || operation_is_linearizable(read)) && key_lock_holder(shard, read->key) == NULL;
 }
 
+/* The dots of a proposal are not in the key's record, so even a write that does not read needs the lock for one. */
+static bool needs_key_lock(const struct request *request) {
+    return request_reads_before_writing(request) || attempt_exists(&request->operation.attempt);
+}
+
 static void start(struct shard *shard, struct request *request) {
     request->queued_us += waited_us(shard, request);
     if (request_is_linearizable(request)) {
         leader_check_time(shard, request->partition);
         if (!leader_serves(shard, request->partition)) {
             request_redirect(shard, request);
+            return;
+        }
+        if (attempt_is_stale(&request->operation.attempt, leader_term(shard, request->partition))) {
+            const struct result refusal = result_stale_attempt(leader_term(shard, request->partition));
+            request_finish(shard, request, &refusal);
             return;
         }
         request->agreement.phase = AGREEMENT_STARTED;
@@ -63,7 +73,7 @@ static void start(struct shard *shard, struct request *request) {
         read_begin(shard, request);
         return;
     }
-    if (!request_reads_before_writing(request)) {
+    if (!needs_key_lock(request)) {
         batch_begin(shard, request);
         return;
     }
@@ -71,9 +81,12 @@ static void start(struct shard *shard, struct request *request) {
     if (!request->holds_key && !skips_key_lock(request)) {
         key_lock_acquire(shard, request);
     }
-    if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
-        optimistic_suits_request(shard, request)) {
+    if (!request_reads_before_writing(request)) {
+        batch_begin(shard, request);
+    } else if (!request_is_linearizable(request) && attached_copy_of(shard, request) == NULL &&
+               optimistic_suits_request(shard, request)) {
         request->write.mode = WRITE_OPTIMISTIC;
+        request->write.trusts_own_copy = optimistic_trusts_own_copy(shard, request);
         batch_begin(shard, request);
     } else {
         read_begin(shard, request);
@@ -201,8 +214,7 @@ static void start_postponed(struct shard *shard, struct request *request) {
         request->version_until = promised_until;
     }
     struct view key = arena_copy(&shard->scratch, request->operation.key);
-    const bool releases_key =
-        !operation_is_read(&request->operation) && request->holds_key && !request_reads_before_writing(request);
+    const bool releases_key = !operation_is_read(&request->operation) && request->holds_key && !needs_key_lock(request);
     request->holds_key = request->holds_key && !releases_key;
     start(shard, request);
     if (releases_key) {
@@ -280,14 +292,6 @@ void request_inspect(struct shard *shard, struct request *request) {
 
 /* ---- ending ---- */
 
-static struct result kept_reply(const struct request *request) {
-    const struct request_reply *reply = &request->reply;
-    return (struct result){.outcome = reply->outcome,
-                           .reason = reply->reason,
-                           .object = blob_view(&reply->object),
-                           .context = blob_view(&reply->context)};
-}
-
 /* Frees the request, and returns its key in scratch memory. */
 static struct view release(struct shard *shard, struct request *request) {
     struct view key = arena_copy(&shard->scratch, request->operation.key);
@@ -304,7 +308,11 @@ static struct view release(struct shard *shard, struct request *request) {
         key_lock_put_transactions_last(key_lock_find(shard, key));
     }
     shard->coordinator->confirming_bytes -= request->agreement.result.size;
+    const bool delays_write = request->write.delays_unlocked_write;
     request_free(shard, request);
+    if (delays_write) {
+        shard->up.stamp_again(shard);
+    }
     if (holds_key) {
         release_key(shard, key);
     }
@@ -320,7 +328,28 @@ static struct result result_of_no_op(const struct shard *shard, const struct req
     return result;
 }
 
-static void answer(struct shard *shard, const struct request *request, struct result result) {
+static bool is_redirect(const struct result *result) {
+    return result->reason == REASON_NOT_LEADER || reason_is_of_attempt(result->reason);
+}
+
+/* Returns true if the router has taken over the operation of a client of this node. */
+static bool returns_to_router(struct shard *shard, struct request *request, const struct result *result) {
+    struct open_attempt *attempt = request->agreement.attempt;
+    if (result->outcome == OUTCOME_INDOUBT && attempt != NULL) {
+        request->agreement.attempt = NULL;
+        shard->up.inquire(shard, &request->operation, &request->origin, attempt);
+        return true;
+    }
+    if (!is_redirect(result) || !request_is_local(request) || request->origin.kind == ORIGIN_NOBODY) {
+        return false;
+    }
+    struct operation again = request->operation;
+    again.deadline_ms = request_left_ms(shard, request, again.deadline_ms);
+    shard->up.route_again(shard, &again, &request->origin, request->partition);
+    return true;
+}
+
+static void answer(struct shard *shard, struct request *request, struct result result) {
     struct coordinator *coordinator = shard->coordinator;
     struct view key = request->operation.key;
     if (request->write.early_reply == EARLY_REPLY_DONE) { /* its client has not waited for the last answer */
@@ -328,10 +357,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
                       (request->queued_us + request->quorum.participants[request->quorum.self].took_us) * NS_PER_US);
         return;
     }
-    if (result.reason == REASON_NOT_LEADER && request_is_local(request) && request->origin.kind != ORIGIN_NOBODY) {
-        struct operation again = request->operation;
-        again.deadline_ms = request_left_ms(shard, request, again.deadline_ms);
-        shard->up.route_again(shard, &again, &request->origin, request->partition);
+    if (returns_to_router(shard, request, &result)) {
         return;
     }
     if (request->agreement.phase == AGREEMENT_PROPOSED && outcome_is_good(result.outcome)) {
@@ -341,11 +367,12 @@ static void answer(struct shard *shard, const struct request *request, struct re
         result = result_of_no_op(shard, request, result);
     }
     result.work_us += request->work_us;
-    coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && result.reason != REASON_NOT_LEADER ? 1 : 0;
-    coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT ? 1 : 0;
+    coordinator->no_replicas += result.outcome == OUTCOME_NOREPLICAS && !is_redirect(&result) ? 1 : 0;
+    const bool is_left_to_inquiry = result.outcome == OUTCOME_INDOUBT && attempt_exists(&request->operation.attempt);
+    coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT && !is_left_to_inquiry ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
-    if (request->events.records.size > 0) {
+    if (request->events.records.size > 0 && !is_left_to_inquiry) {
         request_events_publish(shard, request, result.outcome);
     }
     if (outcome_is_good(result.outcome)) {
@@ -374,7 +401,7 @@ static void answer(struct shard *shard, const struct request *request, struct re
 
 void request_finish_followers(struct shard *shard, struct request *leader, const struct result *result) {
     LIST_DRAIN (struct request, follower, waiting, &leader->write.followers) {
-        const struct result own = outcome_is_good(result->outcome) ? kept_reply(follower) : *result;
+        const struct result own = outcome_is_good(result->outcome) ? request_kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
         follower->read.sole_holder = leader->read.sole_holder;
         follower->agreement.phase = leader->agreement.phase;
@@ -529,7 +556,7 @@ void request_finish_postponed(struct shard *shard, struct request *request, size
 }
 
 void request_succeed(struct shard *shard, struct request *request) {
-    const struct result result = kept_reply(request);
+    const struct result result = request_kept_reply(request);
     request_finish(shard, request, &result);
 }
 

@@ -36,6 +36,9 @@ static bool may_owe_resets(struct shard *shard, const struct request *lock, cons
         (part->kind != VALUE_FIELD && part->kind != VALUE_SCORE && part->kind != VALUE_TOMBSTONE)) {
         return false;
     }
+    if (lock->state == REQUEST_PROPOSED) {
+        return lock->write.base_fingerprint == part->fingerprint;
+    }
     (void)merge_write_decode_lock(shard, lock, &locked);
     return locked.collection != NULL && locked.collection->fingerprint == part->fingerprint;
 }
@@ -81,6 +84,21 @@ static enum storage_status merge_with_copy(struct shard *shard, struct partition
         status = collections_merge_completely(shard, partition, key, copy, delta, result);
     }
     return status;
+}
+
+enum storage_status merge_write_own_delta(struct shard *shard, const struct request *request,
+                                          const struct object *delta, struct copy *ret_copy,
+                                          struct object *ret_merged) {
+    const struct request *lock = request->write.length == WRITE_SHORT ? request : NULL;
+    struct delta_merge merge;
+    const enum storage_status status =
+        merge_with_copy(shard, request->partition, request->operation.key, delta, MERGE_MAY_USE_TASK, lock, &merge);
+    if (status != STORAGE_FOUND) {
+        return status;
+    }
+    *ret_copy = merge.copy;
+    *ret_merged = merge.result.object;
+    return merge.result.progress != MERGE_BEHIND && context_fits(&ret_merged->context) ? STORAGE_FOUND : STORAGE_ERROR;
 }
 
 /* Two locks of a key can have the same timestamp, as when two coordinators grant them, but not the same actor. */

@@ -3,8 +3,10 @@
 #include "coordinator/commit.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
+#include "coordinator/proposals.h"
 #include "coordinator/read.h"
 #include "replica/collections.h"
+#include "replica/missed_writes.h"
 #include "types/type_call.h"
 
 enum { HEDGE_DELAY_MS = 20 };
@@ -23,8 +25,11 @@ bool optimistic_suits_request(const struct shard *shard, const struct request *r
         return false;
     }
     const struct type_command *command = type_command_find(type_arguments_name(operation->value));
-    if (command == NULL || command->use == TYPE_SETS) {
-        return command != NULL;
+    if (command == NULL || (attempt_exists(&operation->attempt) && !optimistic_trusts_own_copy(shard, request))) {
+        return false;
+    }
+    if (command->use == TYPE_SETS) {
+        return true;
     }
     bool is_on_sequence = command->info.group == GROUP_LIST || command->info.group == GROUP_STREAM;
     return is_on_sequence && quorum->primary_read_quorum <= 1;
@@ -35,6 +40,12 @@ bool optimistic_suits_request(const struct shard *shard, const struct request *r
  * gaps, and a PR of at most 1. */
 static bool is_blind(const struct request *request) {
     return type_command_find(type_arguments_name(request->operation.value))->use == TYPE_SETS;
+}
+
+/* With a sloppy quorum, a blind command is also written if its read fails (read.h). */
+bool optimistic_trusts_own_copy(const struct shard *shard, const struct request *request) {
+    return request->quorum.primary_read_quorum <= 1 &&
+           (!missed_writes_are_possible(shard, request->partition) || is_blind(request));
 }
 
 /* No element may be swept as expired on the evidence of this node's copy alone. */
@@ -51,7 +62,7 @@ bool optimistic_suits_effect(const struct result *result, const struct effect *e
 /* A replica that was not sent the proposal cannot have stored it. */
 static void send_proposal(struct shard *shard, struct request *request, bool is_for_all) {
     struct quorum *quorum = &request->quorum;
-    struct view proposal = blob_view(&request->write.proposal);
+    struct view proposal = blob_view(&request->write.whole);
     bool was_idle[PARTICIPANTS_MAX] = {false};
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
         was_idle[i] = quorum->participants[i].state == PARTICIPANT_IDLE;
@@ -70,88 +81,24 @@ static void send_proposal(struct shard *shard, struct request *request, bool is_
     }
 }
 
-void optimistic_propose(struct shard *shard, struct request *request, const struct copy *copy,
-                        const struct draft *draft, const struct element_write *elements) {
+void optimistic_propose(struct shard *shard, struct request *request) {
     struct quorum *quorum = &request->quorum;
-    request->read.own_digest = replica_digest(shard, copy->record.object_bytes);
-    struct object delta;
-    bool has_delta = part_delta(&draft->object, draft->trees, &shard->scratch, &delta);
-    ENSURE(has_delta); /* a single write carries its delta */
-    buffer_clear(&shard->encoded);
-    object_encode(&shard->encoded, &delta);
-    request_keep(shard, &request->write.proposal, buffer_view(&shard->encoded));
-    request_trace(shard, request,
-                  (struct trace_record){.kind = TRACE_STAMPED,
-                                        .dot = request->write.dot,
-                                        .object = &draft->object,
-                                        .elements = elements,
-                                        .is_proposed = true});
-    request->state = REQUEST_PROPOSED;
-    request->write.round = 1;
-    participants_begin_write(shard, request);
     quorum_count_copy(quorum, quorum_self(quorum), true);
     send_proposal(shard, request, false);
     optimistic_advance(shard, request);
 }
 
-static void withdraw(struct shard *shard, struct request *request) {
-    request_trace(shard, request, (struct trace_record){.kind = TRACE_UNSTAMPED, .dot = request->write.dot});
-    timers_cancel(&shard->timers, &request->hedge.timer);
-    request->write.round = 0;
-    request->write.dot = (struct dot){0, 0};
-    request->write.arrivals = 0;
-    blob_give(&shard->blobs, &request->write.proposal);
-    read_begin(shard, request);
-}
-
-/* Other writes may have changed the copy since the proposal. If one of them has replaced the key's local actor, the
- * new actor stays. Returns ERROR if a flush has deleted the proposal, or the result is too large. */
-static enum storage_status merge_proposal(struct shard *shard, const struct request *request, struct copy *copy,
-                                          struct object *ret_merged) {
-    const struct request_version *version = &request->write.version;
-    struct view key = request->operation.key;
-    struct object delta;
-    struct object unflushed;
-    struct collection_merge merge = {0};
-    bool is_valid = object_decode(blob_view(&request->write.proposal), &shard->scratch, &delta);
-    ENSURE(is_valid);
-    if (!floor_leaves(shard, key, &delta, &unflushed)) {
-        return STORAGE_ERROR;
+/* Whether a replica has answered that its copy differs, while all that may have stored the proposal are lost. */
+static bool is_stuck(const struct quorum *quorum) {
+    bool has_other_copy = false;
+    for (uint32_t i = 0; i < quorum->replica_count; i++) {
+        const struct participant *replica = &quorum->participants[i];
+        if (replica->state == PARTICIPANT_ASKED && !replica->is_late) {
+            return false;
+        }
+        has_other_copy |= i != quorum->self && replica->state == PARTICIPANT_IDLE && replica->asked.ns != 0;
     }
-    enum storage_status status = collections_merge(shard, request->partition, key, copy, &unflushed, &merge);
-    if (status != STORAGE_FOUND) {
-        return status;
-    }
-    if (copy->record.local.actor == version->before.actor && copy->record.local.n == version->before.n) {
-        copy->record.local = version->after;
-    }
-    *ret_merged = merge.object;
-    return merge.progress == MERGE_COMPLETE && context_fits(&merge.object.context) ? STORAGE_FOUND : STORAGE_ERROR;
-}
-
-void optimistic_confirm(struct shard *shard, struct request *request) {
-    struct view key = request->operation.key;
-    struct copy copy;
-    struct object merged;
-    enum storage_status status =
-        request_lost_data(shard, request) ? STORAGE_ERROR : replica_load(shard, request->partition, key, &copy);
-    status = status == STORAGE_FOUND ? merge_proposal(shard, request, &copy, &merged) : status;
-    if (status == STORAGE_PENDING) {
-        request_await_disk(shard, request, WAIT_DISK);
-        return;
-    }
-    copy.writer = request_sole_client(request);
-    status = status == STORAGE_FOUND
-                 ? replica_write(shard, request->partition, key, &copy, &merged, request->id, request->write.round)
-                 : STORAGE_ERROR;
-    if (status == STORAGE_ERROR) {
-        request_fail(shard, request);
-        return;
-    }
-    replica_trace_stored(shard, key, &merged, false);
-    request->write.whole = request->write.proposal; /* any replica or fallback can merge the delta of a part */
-    request->write.proposal = (struct blob){0};
-    commit_after_proposal(shard, request, status);
+    return has_other_copy;
 }
 
 void optimistic_on_hedge(struct shard *shard, struct request *request) {
@@ -164,17 +111,20 @@ void optimistic_advance(struct shard *shard, struct request *request) {
     if (quorum_judge_proposal(&request->quorum) == QUORUM_IN_DOUBT) {
         optimistic_on_hedge(shard, request);
     }
-    switch (quorum_judge_proposal(&request->quorum)) {
+    const enum quorum_verdict verdict = quorum_judge_proposal(&request->quorum);
+    const bool is_forced = verdict != QUORUM_RETRY && request->write.trusts_own_copy && is_stuck(&request->quorum);
+    switch (is_forced ? QUORUM_SUCCEEDED : verdict) {
     case QUORUM_PENDING:
         break;
     case QUORUM_SUCCEEDED:
-        optimistic_confirm(shard, request);
+        proposal_confirm(shard, request);
         break;
     case QUORUM_IN_DOUBT:
         request_fail(shard, request);
         break;
     case QUORUM_RETRY:
-        withdraw(shard, request);
+        proposal_withdraw(shard, request);
+        read_begin(shard, request);
         break;
     }
 }

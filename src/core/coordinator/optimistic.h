@@ -4,7 +4,9 @@
  *
  *     APPLYING --> PROPOSED --+-- R nodes had the same copy --> stored here too --> COMMITTING
  *                             +-- all that got it rejected it --> READING, like any other write
- *                             +-- a replica may have stored it, but cannot be heard --> INDOUBT
+ *                             +-- a replica may have stored it, but cannot be heard --> stored here or INDOUBT
+ *
+ * A write with an attempt is proposed to its witnesses instead, on the same condition (proposals.h).
  *
  * A replica that has to fsync answers twice: at once that it had the same copy, and later that the write is durable.
  * The first answer counts only towards R, and lets this node's fsync overlap with the replica's.
@@ -14,7 +16,7 @@
  * after the request has ended, and would then miss every later proposal too.
  *
  * Invariants:
- * - This node stores nothing until R nodes are known to have had its copy, so it never shows a write that is withdrawn.
+ * - This node stores nothing while the write can still be withdrawn.
  * - The key stays locked throughout, and this node does not purge the copy that the delta builds on.
  * - The dots of a proposal that may be stored somewhere are never assigned again (versioning_retire_actor()). */
 #ifndef GRAMME_CORE_COORDINATOR_OPTIMISTIC_H
@@ -27,14 +29,14 @@ bool optimistic_suits_request(const struct shard *shard, const struct request *r
 bool optimistic_suits_copy(struct shard *shard, const struct request *request, const struct copy *copy);
 bool optimistic_suits_effect(const struct result *result, const struct effect *effect);
 
-/* Sends the draft's delta to the other replicas. `elements` is for the trace. */
-void optimistic_propose(struct shard *shard, struct request *request, const struct copy *copy,
-                        const struct draft *draft, const struct element_write *elements);
+/* Whether the write may go on without an equal copy, if a replica that may have stored it is lost. */
+bool optimistic_trusts_own_copy(const struct shard *shard, const struct request *request);
+
+/* Sends the delta of a PROPOSED request to the other replicas. */
+void optimistic_propose(struct shard *shard, struct request *request);
 /* Confirms, withdraws or fails the proposal if enough replicas have answered. */
 void optimistic_advance(struct shard *shard, struct request *request);
 /* Sends the proposal to the remaining replicas. */
 void optimistic_on_hedge(struct shard *shard, struct request *request);
-/* Stores an accepted proposal at this node. */
-void optimistic_confirm(struct shard *shard, struct request *request);
 
 #endif

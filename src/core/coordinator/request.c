@@ -1,6 +1,9 @@
 #include "coordinator/request.h"
 
 #include "consensus/expiry_time.h"
+#include "failover/attempts.h"
+#include "failover/receipts.h"
+#include "failover/witnessing.h"
 #include "links/progress.h"
 #include "replica/cache_usage.h"
 #include "replica/label.h"
@@ -110,6 +113,13 @@ void request_free(struct shard *shard, struct request *request) {
     if (request->read.task != NULL) {
         long_task_cancel_read(request->read.task);
     }
+    if (request->write.witnessing != NULL) {
+        witnessing_cancel(shard, request->write.witnessing);
+    }
+    if (request->agreement.attempt != NULL) {
+        receipts_free_own(shard, request->agreement.attempt->attempt.id);
+        attempt_close(shard, request->agreement.attempt);
+    }
     map_remove(&coordinator->requests, &request->node);
     list_remove(&request->active);
     list_remove_if_linked(&request->waiting);
@@ -133,7 +143,7 @@ void request_free(struct shard *shard, struct request *request) {
     blob_give(&shard->blobs, &request->write.siblings);
     blob_give(&shard->blobs, &request->write.reported);
     blob_give(&shard->blobs, &request->write.whole);
-    blob_give(&shard->blobs, &request->write.proposal);
+    blob_give(&shard->blobs, &request->write.committed_receipts);
     blob_give(&shard->blobs, &request->write.removed_item);
     blob_give(&shard->blobs, &request->reply.object);
     blob_give(&shard->blobs, &request->reply.context);

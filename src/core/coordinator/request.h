@@ -13,7 +13,7 @@
  *        +------|--> APPLYING <--------------------+        a plain SET and an optimistic write skip READING
  *               |       |
  *               |       +--> nothing to write: answered
- *               |       +--> PROPOSED --+                   an optimistic write (optimistic.h)
+ *               |       +--> PROPOSED --+                   a forwarded or optimistic write (proposals.h)
  *               |       |       |       |
  *               +-------|-------+       | accepted
  *               |       v   rejected    |
@@ -134,8 +134,12 @@ struct request_write {
     struct blob siblings;     /* the encoded join of the contexts that replicas reported */
     struct blob reported;     /* likewise, of the dot sets of their collection parts */
     struct blob whole;        /* what any node can merge, if the replicas got less or the key has a collection part */
-    struct blob proposal;     /* the encoded delta of an optimistic write */
-    struct blob removed_item; /* a list item whose lease ends when the write succeeds */
+    struct blob committed_receipts; /* of the intent whose delta it merges */
+    struct blob removed_item;       /* a list item whose lease ends when the write succeeds */
+    struct witnessing *witnessing;  /* while it waits for a witness */
+    uint64_t base_fingerprint;      /* PROPOSED: of the collection part that it was applied to */
+    bool delays_unlocked_write;     /* which has met its proposal, and waits with WAIT_TIMESTAMP */
+    bool trusts_own_copy;           /* optimistic.h */
     struct write_receipts receipts;
     struct wall_time renewal_deadline; /* shared/renewals.h */
     bool has_no_op;                    /* no_ops.h */
@@ -186,10 +190,11 @@ struct request_agreement {
     enum agreement_phase phase;
     enum { LOCK_ENDS_WITH_MERGE, LOCK_KEPT, LOCK_KEPT_AFTER_MERGE } kept; /* for its transaction's messages */
     struct round_waiter waiter;
-    struct wall_time judged_at; /* PROPOSED: when it was applied */
-    size_t bytes;               /* of its intent */
-    struct blob result;         /* CONFIRMING: encoded */
-    bool is_part;               /* see agreement_count_as_part() */
+    struct open_attempt *attempt; /* of a client of this node; or NULL */
+    struct wall_time judged_at;   /* PROPOSED: when it was applied */
+    size_t bytes;                 /* of its intent */
+    struct blob result;           /* CONFIRMING: encoded */
+    bool is_part;                 /* see agreement_count_as_part() */
 };
 
 struct request {
@@ -282,6 +287,14 @@ static inline bool request_is_writing(const struct request *request) {
 
 static inline bool request_awaits_acknowledgements(const struct request *request) {
     return request->state == REQUEST_PROPOSED || request->state == REQUEST_COMMITTING;
+}
+
+static inline struct result request_kept_reply(const struct request *request) {
+    const struct request_reply *reply = &request->reply;
+    return (struct result){.outcome = reply->outcome,
+                           .reason = reply->reason,
+                           .object = blob_view(&reply->object),
+                           .context = blob_view(&reply->context)};
 }
 
 /* The tracking client that the request's write belongs to, unless other requests share it. Otherwise 0. */

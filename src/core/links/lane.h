@@ -65,12 +65,14 @@ struct peer_health {
 struct peer {
     struct member_index member;
     struct node_id id;
-    uint16_t shard_count;   /* 0: not heard yet, taken for ours */
-    uint16_t version;       /* of the protocol, that its links speak: a run of a process has one; 0: not heard yet */
-    uint32_t requests;      /* that it had under way, as it said last; from PROTOCOL_VERSION_NEXT on */
-    uint64_t run;           /* of the peer's process, from its last HELLO */
-    uint64_t leaving_run;   /* of the process that said it leaves (links/leaving.h); 0: none did */
-    struct release release; /* from its last HELLO */
+    uint16_t shard_count; /* 0: not heard yet, taken for ours */
+    uint16_t version;     /* of the protocol, that its links speak: a run of a process has one; 0: not heard yet */
+    uint32_t requests;    /* that it had under way, as it said last; from PROTOCOL_VERSION_NEXT on */
+    uint64_t run;         /* of the peer's process, from its last HELLO */
+    uint64_t process;     /* the process_tag() of that run; 0: not heard yet */
+    struct instant process_since; /* when this shard met that process */
+    uint64_t leaving_run;         /* of the process that said it leaves (links/leaving.h); 0: none did */
+    struct release release;       /* from its last HELLO */
     struct peer_health health;
     uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
     uint64_t echo_ns;       /* the latest round trip */

@@ -1,10 +1,13 @@
 #include "routing/relay.h"
 
+#include "base/ensure.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/long_reads.h"
 #include "coordinator/region_choice.h"
+#include "failover/receipts.h"
+#include "routing/inquiry.h"
 #include "routing/router.h"
 #include "handover/router_choice.h"
 #include "coordinator/write_scope.h"
@@ -18,7 +21,7 @@
 #include "wire/two_phase_message.h"
 #include "coordinator/attached_copy.h"
 
-enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
+enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, RETRIES_MAX = 2 };
 
 struct relay {
     struct map_node node;
@@ -41,9 +44,12 @@ struct relay {
     /* Tries by place in the preference list, bit i for the i-th: sent at all; sent, and neither answered nor lost. */
     uint64_t tried;
     uint64_t open;
-    bool is_uncertain;  /* a try was lost, or ended in doubt: it may have landed */
-    bool met_full_disk; /* of an owner, that turned it away */
-    bool is_resting;    /* until it looks for the partition's leader again */
+    bool is_uncertain;            /* a try was lost, or ended in doubt: it may have landed */
+    bool met_full_disk;           /* of an owner, that turned it away */
+    bool is_resting;              /* until it looks for the partition's leader again */
+    struct open_attempt *attempt; /* of the latest try, or NULL */
+    struct inquiry *inquiry;      /* about that attempt, or NULL */
+    bool is_without_attempts;     /* its coordinator reaches no witness */
 };
 
 static alarm_handler on_alarm;
@@ -108,7 +114,30 @@ static void relay_close(struct shard *shard, struct relay *relay, uint64_t tries
     relay->open &= ~tries;
 }
 
+static void relay_close_attempt(struct shard *shard, struct relay *relay) {
+    if (relay->inquiry != NULL) {
+        inquiry_cancel(shard, relay->inquiry);
+        relay->inquiry = NULL;
+    }
+    if (relay->attempt != NULL) {
+        receipts_free_own(shard, relay->attempt->attempt.id);
+        attempt_close(shard, relay->attempt);
+        relay->attempt = NULL;
+    }
+}
+
+static void relay_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent) {
+    ENSURE(relay->attempt == NULL);
+    if (!relay->is_without_attempts && relay->origin.kind != ORIGIN_NOBODY) {
+        relay->attempt = attempt_open(shard, sent, relay->ring, relay->partition, relay->target);
+    }
+    if (relay->attempt != NULL) {
+        sent->attempt = relay->attempt->attempt;
+    }
+}
+
 static void relay_free(struct shard *shard, struct relay *relay) {
+    relay_close_attempt(shard, relay);
     struct router *router = shard->router;
     relay_close(shard, relay, UINT64_MAX);
     map_remove(&router->relays, &relay->node);
@@ -200,6 +229,7 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
     };
     if (!relay->by_mail) {
         attached_copy_add(shard, relay->partition, &message);
+        relay_open_attempt(shard, relay, &message.operation);
     }
     message_encode_operation(output, &message);
     relay->tries++;
@@ -279,14 +309,18 @@ static bool relay_expects_leader(const struct shard *shard, const struct relay *
 }
 
 /* Replicas are asked again, so the relay takes a new id, as in relay_takes_later_ring(). */
-static void relay_search_again(struct shard *shard, struct relay *relay) {
+static void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
     relay->is_resting = false;
-    relay->tried = 0;
+    relay->tried = excluded;
     relay->tries = 0;
     relay->id = shard->next_request++;
     map_remove(&shard->router->relays, &relay->node);
     map_insert(&shard->router->relays, &relay->node, relay->id);
-    relay_try(shard, relay);
+    if (operation_place(&relay->operation) != PLACE_TARGET) {
+        relay_try(shard, relay);
+    } else if (!relay_send(shard, relay)) {
+        relay_give_up(shard, relay);
+    }
 }
 
 /* Sends the relay to the best owner not tried yet. Without one it waits for the tries that are open, or ends. */
@@ -391,6 +425,127 @@ static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
     }
 }
 
+/* ---- attempts ---- */
+
+/* The attempt will never be stored. A transaction restarts by itself, because its locks have ended with their term.
+ * A replica that has let the deadline pass is not asked again. */
+static void relay_retry_void(struct shard *shard, struct relay *relay) {
+    const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
+    relay_close_attempt(shard, relay);
+    relay_close(shard, relay, UINT64_MAX);
+    if (relay->operation.kind == OPERATION_COMMIT_STEP || relay->operation.retries >= RETRIES_MAX) {
+        relay_give_up(shard, relay);
+        return;
+    }
+    relay->operation.retries++;
+    relay->deadline = instant_after_ms(shard_now(shard), progress_pace_ms(relay->bytes.size) +
+                                                             relay->operation.deadline_ms + relay->distance_ms);
+    shard->router->retried++;
+    relay_start_over(shard, relay, excluded);
+}
+
+static void on_inquiry_ended(struct shard *shard, void *owner, enum inquiry_verdict verdict,
+                             const struct result *result) {
+    struct relay *relay = owner;
+    relay->inquiry = NULL;
+    if (verdict == INQUIRY_FOUND) {
+        relay_finish(shard, relay, result);
+    } else if (verdict == INQUIRY_VOID) {
+        relay_retry_void(shard, relay);
+    } else if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
+        relay_close_attempt(shard, relay); /* the coordinator may still answer, or write */
+        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    } else {
+        relay->is_uncertain = true;
+        relay_give_up(shard, relay);
+    }
+}
+
+/* The coordinator's own result still ends the relay if it comes first. */
+static void relay_inquire(struct shard *shard, struct relay *relay) {
+    timers_cancel(&shard->timers, &relay->alarm.timer);
+    if (relay->inquiry == NULL) {
+        relay->inquiry = inquiry_begin(shard, &(struct inquiry_job){.attempt = relay->attempt,
+                                                                    .operation = &relay->operation,
+                                                                    .ring = relay->ring,
+                                                                    .waits_until = relay->deadline,
+                                                                    .distance_ms = relay->distance_ms,
+                                                                    .owner = relay,
+                                                                    .ended = on_inquiry_ended});
+    }
+}
+
+/* A linearizable transaction that does not write the partition of its attempt can run here without one. */
+static void relay_take_refusal_of_attempt(struct shard *shard, struct relay *relay, const struct result *result) {
+    const bool names_term = relay->attempt->attempt.term != 0;
+    relay_close_attempt(shard, relay);
+    if (result->term != 0) {
+        attempts_learn_term(shard, relay->ring, relay->partition, result->term);
+    }
+    if (result->reason == REASON_NO_RECEIPT && names_term && relay->operation.kind == OPERATION_PROGRAM) {
+        relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
+        relay->operation.transaction.on_keys = true;
+        relay_end_here(shard, relay);
+        return;
+    }
+    relay->is_without_attempts = result->reason == REASON_NO_RECEIPT || (result->term != 0 && !names_term);
+    relay_start_over(shard, relay, 0);
+}
+
+/* Returns false if the result is to be handled like that of any other try. */
+static bool relay_takes_attempt_result(struct shard *shard, struct relay *relay, const struct result *result) {
+    if (relay->attempt == NULL) {
+        return false;
+    }
+    relay_close(shard, relay, UINT64_MAX);
+    if (result->outcome == OUTCOME_INDOUBT) {
+        relay_inquire(shard, relay);
+    } else if (relay->inquiry != NULL &&
+               (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM)) {
+        relay_retry_void(shard, relay);
+    } else if (result->outcome == OUTCOME_NOREPLICAS && reason_is_of_attempt(result->reason)) {
+        relay_take_refusal_of_attempt(shard, relay, result);
+    } else {
+        relay_close_attempt(shard, relay);
+        return false;
+    }
+    return true;
+}
+
+void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             struct open_attempt *attempt) {
+    struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
+    relay->attempt = attempt;
+    relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);
+    relay_inquire(shard, relay);
+}
+
+static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
+    struct relay *relay = relay_find(shard, id);
+    if (relay != NULL && !relay_takes_attempt_result(shard, relay, result)) {
+        relay_finish(shard, relay, result);
+    }
+}
+
+void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                       struct partition partition) {
+    static const struct requester requester = {.answer = on_own_result};
+    struct open_attempt *attempt = attempt_open(shard, operation, shard->ring, partition, shard->self);
+    if (attempt == NULL) {
+        shard->up.serve(shard, operation, origin);
+        return;
+    }
+    const struct operation outline = {
+        .kind = operation->kind, .key = operation->key, .deadline_ms = operation->deadline_ms};
+    struct relay *relay = relay_new(shard, &outline, origin, partition);
+    const struct origin of_relay = origin_of(&requester, relay->id);
+    struct operation step = *operation;
+    relay->attempt = attempt;
+    relay->target = shard->self;
+    step.attempt = attempt->attempt;
+    shard->up.serve(shard, &step, &of_relay);
+}
+
 /* ---- forwarding ---- */
 
 void relay_to_replica(struct shard *shard, const struct operation *operation, const struct origin *origin,
@@ -427,6 +582,10 @@ void relay_to_member(struct shard *shard, const struct operation *operation, con
                      struct partition partition, struct member_index member) {
     struct relay *relay = relay_new(shard, operation, origin, partition);
     relay->target = member;
+    if (operation->kind == OPERATION_COMMIT_STEP && !ring_is_local(shard->ring, member)) {
+        ring_free(relay->ring);
+        relay->ring = ring_retain(region_ring(shard, ring_region_of(shard->ring, member)));
+    }
     relay_allow_for_distance(shard, relay, ring_region_of(shard->ring, member));
     if (!relay_send(shard, relay)) {
         relay_give_up(shard, relay);
@@ -494,7 +653,7 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         return;
     }
     if (tagged.size > 0) {
-        message_decode_result_load(tagged, &message.result);
+        message_decode_result_fields(tagged, &message.result);
         work_window_hear_delay(&shard->load.queue.window, message.result.delay_us * NS_PER_US);
     }
     struct floors flushed;
@@ -518,6 +677,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
+    if ((is_single || try != 0) && relay_takes_attempt_result(shard, relay, &message.result)) {
+        return;
+    }
     if (is_single) {
         relay_finish(shard, relay, &message.result); /* mail, or an inspection: asked once, of one */
     } else if (try != 0) {
@@ -584,7 +746,8 @@ static bool may_be_done_yet(const struct shard *shard, const struct relay *relay
     bool is_hold = operation.kind == OPERATION_LOCK ||
                    (operation.kind == OPERATION_COMMIT_STEP && operation.value.data[0] != TWO_PHASE_COMMIT);
     bool is_decided =
-        operation.kind == OPERATION_MERGE || (operation.kind == OPERATION_SETTLE && operation.settle.is_decided);
+        operation.kind == OPERATION_MERGE ||
+        (operation.kind == OPERATION_SETTLE && (operation.settle.is_decided || operation.settle.has_spare_record));
     return operation_is_write(&operation) && !is_hold && !is_decided && relay_left_ms(shard, relay) > 0 &&
            peer_is_silent(shard, member, relay->partition);
 }
@@ -603,7 +766,10 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     }
     for (size_t index = 0; index < count; index++) {
         struct relay *relay = relay_find(shard, ids[index]);
-        if (relay != NULL && !may_be_done_yet(shard, relay, member)) {
+        if (relay != NULL && relay->attempt != NULL) {
+            relay_close(shard, relay, may_be_done_yet(shard, relay, member) ? 0 : UINT64_MAX);
+            relay_inquire(shard, relay);
+        } else if (relay != NULL && !may_be_done_yet(shard, relay, member)) {
             relay_lost(shard, relay, relay_open_try(relay, member));
         }
     }
@@ -620,7 +786,11 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
     struct operation operation = relay->operation;
     if (relay->is_resting) {
-        relay_search_again(shard, relay);
+        relay_start_over(shard, relay, 0);
+        return;
+    }
+    if (relay->attempt != NULL) {
+        relay_inquire(shard, relay);
         return;
     }
     if (relay_is_being_done(shard, relay, &operation)) {

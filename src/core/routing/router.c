@@ -37,6 +37,8 @@ static void route_to_target(struct shard *shard, const struct operation *operati
     struct member_index target;
     if (!ring_find_member(shard->ring, operation->target, &target)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, "ERR no such node");
+    } else if (member_index_equal(target, shard->self) && operation->kind == OPERATION_COMMIT_STEP && !hopped) {
+        relay_commit_here(shard, operation, origin, partition);
     } else if (member_index_equal(target, shard->self)) {
         shard->up.serve(shard, operation, origin);
     } else if (hopped) {

@@ -8,9 +8,9 @@
  *
  * - A read also goes to another replica.
  * - A plain SET goes to another replica when its lease has ended (write_lines.h).
- * - Any other write is tried once. It is in doubt at once if the connection breaks. If the target is only silent, the
- *   reply waits for the deadline, so that the write cannot take effect after the client's next one. Meanwhile other
- *   writes of the key use another replica.
+ * - Any other write is an attempt (failover/attempts.h). An inquiry finds its reply, or allows another attempt.
+ * - A write without an attempt, or whose inquiry fails, is in doubt. If its target is only silent, the reply waits for
+ *   the deadline, so that the write cannot take effect after the client's next one.
  * - An operation on a linearizable key that no replica has taken is offered to all of them again, until one leads.
  * - A LOCK is answered as soon as its target is silent. Its relay stays, to release a lock that is granted later. */
 #ifndef GRAMME_CORE_ROUTING_ROUTER_H

@@ -18,6 +18,9 @@ enum {
     OUTBOX_DIVISOR = 64,
     OUTBOX_BYTES_MIN = 1024 * 1024,
     OUTBOX_BYTES_MAX = 32 * 1024 * 1024,
+    RECEIPT_DIVISOR = 32,
+    RECEIPT_BUDGET_MIN = 4 * 1024 * 1024,
+    RECEIPT_BUDGET_MAX = 256 * 1024 * 1024,
     TRACKING_DIVISOR = 16,
     TRACKING_BYTES_MAX = 1024 * 1024 * 1024,
     UNWRITTEN_DIVISOR = 64,
@@ -67,6 +70,7 @@ struct budget budget_for(uint64_t memory_limit, uint32_t shard_count) {
     uint64_t limit = memory_limit == 0 ? UINT64_MAX : memory_limit;
     struct budget budget = {
         .reply_bytes = clamp(limit / REPLY_DIVISOR, REPLY_BYTES_MIN, LIMIT_OUTPUT_BYTES),
+        .receipt_bytes = clamp(limit / RECEIPT_DIVISOR / shard_count, RECEIPT_BUDGET_MIN, RECEIPT_BUDGET_MAX),
         .command_bytes = clamp(limit / COMMAND_DIVISOR, COMMAND_BYTES_MIN, COMMAND_BYTES_MAX),
         .step_bytes = STEP_BYTES,
         .expiry_queue_bytes =

@@ -23,6 +23,8 @@ struct budget {
     size_t unwritten_bytes;
     /* Of writes that wait in memory for one other region. */
     size_t outbox_bytes;
+    /* Of the receipts that one shard keeps, beyond which it keeps only their ids. */
+    size_t receipt_bytes;
     /* For each of a shard's tables of client-side caching: tracked keys, watches, and expiries under prefixes.
      */
     size_t tracking_bytes;

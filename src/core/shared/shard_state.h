@@ -27,6 +27,7 @@ struct message_revoke;
 struct claim;
 struct copy;
 struct draft;
+struct open_attempt;
 struct request;
 struct waiting_write;
 
@@ -55,7 +56,7 @@ struct shard_calls {
     void (*survey_writes)(struct shard *shard);
     void (*admit)(struct shard *shard, struct claim *claim);
     void (*revoke)(struct shard *shard, const struct message_revoke *revoke);
-    /* Whether an optimistic write still has to merge its delta into the key's copy (coordinator/optimistic.h). */
+    /* Whether a proposed write still has to merge its delta into the key's copy (coordinator/proposals.h). */
     bool (*is_proposing)(const struct shard *shard, struct view key);
     /* What kept requests from stamping may be over. */
     void (*stamp_again)(struct shard *shard);
@@ -75,6 +76,12 @@ struct shard_calls {
     /* Routes an operation again that this replica has not served, because it does not lead the partition. */
     void (*route_again)(struct shard *shard, const struct operation *operation, const struct origin *origin,
                         struct partition partition);
+    /* Takes over a write that is in doubt at this leader, together with its attempt (routing/relay.h). */
+    void (*inquire)(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                    struct open_attempt *attempt);
+    /* Brings the deltas that an inquiry has found to W nodes (transactions/redo.h). */
+    void (*finish_write)(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
+                         const struct origin *origin);
     /* Applies a script to a batch's draft, and frees the memory of that batch's scripts (transactions/single_key.h). */
     bool (*apply_script)(struct shard *shard, struct request *request, const struct copy *copy, struct draft *draft,
                          struct result *ret_result);
@@ -233,6 +240,10 @@ struct shard {
     struct leaders *leaders;
     struct intents *intents;
     struct participants *participants;
+    struct attempts *attempts;
+    struct receipts *receipts;
+    struct witnessings *witnessings;
+    struct inquiries *inquiries;
     struct router *router;
     struct coordinator *coordinator;
     struct handovers *handovers;

@@ -8,6 +8,7 @@
 
 enum trace_kind {
     TRACE_STAMPED,           /* a coordinator made a dot: key, dot, object as it wrote it */
+    TRACE_PROPOSED,          /* the draft of a batch that is not stored yet; a STAMPED follows for each of its writes */
     TRACE_UNSTAMPED,         /* nobody has taken what was proposed: key, dot: the first; as if it had not been */
     TRACE_STORED,            /* a replica wrote an object it merged: key, object */
     TRACE_REPAIRED,          /* a read sent its merged object to a stale replica: key, peer */

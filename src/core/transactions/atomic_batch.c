@@ -26,6 +26,7 @@ struct atomic_batch {
     uint32_t done;
     bool has_deltas;
     bool is_decided;
+    bool has_spare_record;
     bool is_committing;
     bool is_in_doubt;
     enum outcome failure;
@@ -73,7 +74,7 @@ static void end(struct shard *shard, struct atomic_batch *batch, struct result r
 /* What has become of the version of a lock that ends without a write by this module. */
 enum lock_ending {
     LOCK_UNUSED,
-    LOCK_WRITTEN,      /* from the redo record, to W nodes */
+    LOCK_WRITTEN,      /* from the redo record, to W nodes; or a spare record may still write it */
     LOCK_IN_DOUBT,     /* a replay of the record may write it */
     LOCK_AWAITS_DELTA, /* the transaction is about to write it from the record */
 };
@@ -85,6 +86,11 @@ static enum lock_ending ending_of(struct shard *shard, const struct settle_part 
                                   ? key_delta_decode(part->changes, &shard->scratch, &delta) && delta.staged_tree == 0
                                   : part->changes.size > 0 && !protocol_12_installs_tree(part);
     return is_in_record ? LOCK_AWAITS_DELTA : LOCK_IN_DOUBT;
+}
+
+/* If the refusal is lost, the sender writes its spare record, so the lock's dots must not be used again. */
+static enum lock_ending undecided_ending(bool has_spare_record) {
+    return has_spare_record ? LOCK_WRITTEN : LOCK_UNUSED;
 }
 
 static void unlock(struct shard *shard, struct request *request, enum lock_ending ending) {
@@ -108,7 +114,9 @@ static void fail_with(struct shard *shard, struct atomic_batch *batch, struct re
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) &&
             request->origin.token == batch->id) {
-            unlock(shard, request, batch->is_decided ? ending_of(shard, &part, batch->has_deltas) : LOCK_UNUSED);
+            unlock(shard, request,
+                   batch->is_decided ? ending_of(shard, &part, batch->has_deltas)
+                                     : undecided_ending(batch->has_spare_record));
         }
     }
     end(shard, batch, result);
@@ -309,7 +317,8 @@ static void commit_all(struct shard *shard, struct atomic_batch *batch, struct c
     const uint64_t id = batch->id;
     const struct partition partition = changes[0].request->partition;
     struct view *keys = ARENA_ARRAY(&shard->scratch, struct view, count);
-    bool may_tear = count > 1 && !batch->is_decided; /* a redo record would complete it */
+    bool may_tear =
+        count > 1 && (!batch->is_decided || batch->has_spare_record); /* a stored redo record would complete it */
     batch->is_committing = true;
     shard->atomic_batches->written++;
     shard->options.storage.begin_atomic(shard->options.storage.self);
@@ -422,7 +431,7 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
         struct request *request = locks_find(shard, part.hold, part.key);
         if (request != NULL) {
             unlock(shard, request,
-                   !settle->settle.is_decided  ? LOCK_UNUSED
+                   !settle->settle.is_decided  ? undecided_ending(settle->settle.has_spare_record)
                    : settle->settle.is_written ? LOCK_WRITTEN
                                                : ending_of(shard, &part, settle->settle.has_deltas));
         }
@@ -466,6 +475,7 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     batch->fingerprints = blob_copy(&shard->blobs, settle.context);
     batch->has_deltas = settle.settle.has_deltas;
     batch->is_decided = settle.settle.is_decided;
+    batch->has_spare_record = settle.settle.has_spare_record;
     batch->count = survey.changed_keys;
     batch->pending = survey.changed_keys;
     map_insert(&shard->atomic_batches->map, &batch->node, batch->id);

@@ -10,7 +10,7 @@
 
 struct transaction_key;
 
-enum commit_stage { STAGE_PREPARING, STAGE_STORING, STAGE_BATCH, STAGE_MERGING };
+enum commit_stage { STAGE_PREPARING, STAGE_PROPOSING, STAGE_STORING, STAGE_BATCH, STAGE_STORING_SPARE, STAGE_MERGING };
 
 enum commit_state {
     COMMIT_UNDER_WAY,
@@ -27,7 +27,9 @@ struct transaction_commit {
     struct redo *redo;                     /* or NULL */
     struct transaction_key *batch;         /* a changed key of the atomic batch, or NULL if there is no batch */
     bool is_one_slot;                      /* the batch has all changed keys, and not only a transfer's destination */
-    bool is_decided;                       /* the record has been sent */
+    bool is_decided;                       /* the record has been sent, to a keeper or a witness */
+    bool needs_witness;                    /* transaction_receipts.h */
+    bool is_record_spare;                  /* the record is stored only if the batch cannot finish the commit */
     bool has_transferred;                  /* its transfer has finished under the present locks */
     uint64_t label;                        /* the garbage-collection epoch before the first key was locked */
     uint64_t breaks;                       /* the count at that time (handover/lock_breaks.h) */

@@ -6,6 +6,7 @@
 #include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
+#include "failover/attempts.h"
 #include "replica/due.h"
 #include "routing/leader_questions.h"
 #include "version/object_codec.h"
@@ -200,12 +201,18 @@ static void check_barrier(struct shard *shard, struct question *barrier) {
     }
     for (const struct intent *intent = intent_next(leader, NULL); intent != NULL;
          intent = intent_next(leader, intent)) {
-        if (intent->id <= barrier->intent && intent->key_count > 0) {
+        const bool is_awaited =
+            barrier->step == TWO_PHASE_END_TERM ? intent->body.receipts.size > 0 : intent->key_count > 0;
+        if (intent->id <= barrier->intent && is_awaited) {
             list_push_back(&shard->participants->barriers, &barrier->waiter.link);
             timers_schedule(&shard->timers, &shard->participants->barrier_check.timer,
                             instant_after_ms(shard_now(shard), BARRIER_CHECK_MS));
             return;
         }
+    }
+    if (barrier->step == TWO_PHASE_END_TERM) {
+        answer(shard, barrier, OUTCOME_DONE); /* that holds even if this term has ended too */
+        return;
     }
     leader_refresh(shard, leader);
     answer_after_round(shard, barrier, OUTCOME_DONE);
@@ -226,7 +233,10 @@ static void check_barriers(struct shard *shard, struct alarm *alarm) {
 static void serve_question(struct shard *shard, struct question *question) {
     struct leader *leader = leader_find(shard, question->partition);
     const struct transaction_id transaction = question->transaction;
-    if (question->step == TWO_PHASE_BARRIER) {
+    if (question->step == TWO_PHASE_END_TERM) {
+        leader_pass_term(shard, question->partition, transaction.lock);
+    }
+    if (question->step == TWO_PHASE_BARRIER || question->step == TWO_PHASE_END_TERM) {
         question->intent = shard->intents->next_id;
         question->term = leader->list.term.counter;
         check_barrier(shard, question);
@@ -265,11 +275,14 @@ void participant_take_question(struct shard *shard, const struct operation *oper
     const struct partition partition = {(uint16_t)operation->ask_leader.partition};
     struct two_phase_message message;
     if (!two_phase_message_decode(operation->value, &message) || message.step < TWO_PHASE_COMMITTED ||
-        operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
+        message.transaction.lock > INT64_MAX || operation->ask_leader.partition >= ring_partition_count(shard->ring)) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
         return;
     }
     leader_check_time(shard, partition);
+    if (message.step == TWO_PHASE_END_TERM) {
+        leader_pass_term(shard, partition, message.transaction.lock);
+    }
     if (leader_serves(shard, partition)) {
         serve_question(shard, question_new(shard, &message, partition, operation, origin));
     } else if (leader_may_serve(shard, partition)) {
@@ -328,12 +341,25 @@ static bool check_locks(struct shard *shard, struct partition partition, struct 
     return found.written_count + found.read_count > 0;
 }
 
+/* The context of a COMMIT has the receipts of a forwarded transaction. */
+static struct view receipts_of(struct shard *shard, const struct operation *commit) {
+    struct buffer *receipts = &shard->attempts->receipts;
+    buffer_clear(receipts);
+    if (attempt_exists(&commit->attempt)) {
+        receipt_add(receipts, &shard->attempts->field, commit->attempt.id,
+                    &(struct receipt_body){.result.outcome = OUTCOME_DONE});
+    }
+    buffer_append_view(receipts, commit->context);
+    return buffer_view(receipts);
+}
+
 static void encode_intent(const struct shard *shard, const struct two_phase_message *message, uint64_t epoch,
-                          struct buffer *intent) {
+                          struct view receipts, struct buffer *intent) {
     struct two_phase_lock lock;
     intent_body_begin(intent,
                       &(struct intent_body){.kind = message->step == TWO_PHASE_COMMIT ? INTENT_WRITE : INTENT_PREPARED,
                                             .is_of_transaction = true,
+                                            .receipts = receipts,
                                             .epoch = epoch,
                                             .transaction = message->transaction});
     for (struct reader reader = reader_of(message->locks); two_phase_lock_read(&reader, &lock);) {
@@ -374,9 +400,10 @@ static uint64_t add_record(struct shard *shard, struct leader *leader, const str
 
 /* Returns NULL, or the error if nothing was added. */
 static const char *add_intent(struct shard *shard, struct leader *leader, const struct two_phase_message *message,
-                              const struct step_locks *locks) {
+                              const struct operation *operation, const struct step_locks *locks) {
     struct buffer encoded = {0};
-    encode_intent(shard, message, locks->epoch, &encoded);
+    encode_intent(shard, message, locks->epoch,
+                  message->step == TWO_PHASE_COMMIT ? receipts_of(shard, operation) : (struct view){0}, &encoded);
     const char *problem = intents_room_problem(leader, buffer_size(&encoded));
     if (problem == NULL) {
         take_written_locks(shard, message);
@@ -402,7 +429,7 @@ static void prepare_or_commit(struct shard *shard, const struct two_phase_messag
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
         return;
     }
-    const char *problem = locks.written_count > 0 ? add_intent(shard, leader, message, &locks) : NULL;
+    const char *problem = locks.written_count > 0 ? add_intent(shard, leader, message, operation, &locks) : NULL;
     if (problem != NULL) {
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, problem);
         return;
@@ -442,6 +469,9 @@ void participant_take_step(struct shard *shard, const struct operation *operatio
         origin_answer_outcome(shard, origin, OUTCOME_REFUSED, MALFORMED_ERROR);
     } else if (!leader_serves(shard, partition)) {
         origin_answer_outcome(shard, origin, OUTCOME_UNCHANGED, "");
+    } else if (attempt_is_stale(&operation->attempt, leader_term(shard, partition))) {
+        const struct result refusal = result_stale_attempt(leader_term(shard, partition));
+        origin_answer(shard, origin, &refusal);
     } else if (message.step == TWO_PHASE_RELEASE) {
         const struct origin asker = *origin;
         release_locks(shard, arena_copy(&shard->scratch, message.locks));

@@ -12,6 +12,7 @@
 #include "shared/shard_state.h"
 #include "transactions/one_step.h"
 #include "version/object_codec.h"
+#include "wire/attempt_message.h"
 
 enum {
     PIECE_BYTES = 1024 * 1024,
@@ -24,6 +25,7 @@ enum {
     /* A staged tree can be installed no later than this after its record was stored (replica/staging.h). */
     INSTALL_MS = 4000,
     INSTALL_DEADLINES = 8,
+    FINISH_DEADLINES = 2, /* that a client waits for the deltas of a found write */
 };
 
 enum redo_state { STATE_BUILDING, STATE_WRITING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
@@ -56,6 +58,8 @@ struct redo {
     struct redo_header header;
     struct blob condition_key;
     uint8_t client_write_quorum;
+    uint8_t client_primary_quorum;
+    bool is_unstored; /* it has one key, and so needs no keepers */
     struct buffer entries;
     struct buffer piece_starts; /* size_t offsets into `entries`, of all pieces but the first */
     struct buffer is_written;   /* a byte for each entry */
@@ -470,6 +474,7 @@ static void send_merge(struct shard *shard, const struct redo *redo, const struc
     const struct operation operation = {
         .kind = OPERATION_MERGE,
         .write_quorum = redo->client_write_quorum,
+        .primary_write_quorum = redo->client_primary_quorum,
         .awaits_all_regions = has_client && write_scope_is_all_regions(shard, &write),
         .key = entry->key,
         .value = entry->delta,
@@ -522,7 +527,8 @@ static enum progress_made advance_merging(struct shard *shard, struct redo *redo
         send_merges(shard, redo);
     }
     extend_after_progress(shard, redo);
-    if (redo->unwritten == 0 || MUTANT(REDO_DROPPED_EARLY)) {
+    if (redo->unwritten == 0 || (redo->is_unstored && shard_now(shard).ns >= redo->until.ns) ||
+        MUTANT(REDO_DROPPED_EARLY)) {
         return RECORD_ENDED;
     }
     if (round->is_open && round->awaited == 0 && round->offset < buffer_size(&redo->entries)) {
@@ -542,7 +548,9 @@ static void answer_waiter(struct shard *shard, struct redo *redo, enum outcome o
 
 static void end(struct shard *shard, struct redo *redo) {
     const struct origin waiter = redo->waiter;
-    const struct result result = {.outcome = redo->state == STATE_MERGING ? OUTCOME_DONE : OUTCOME_INDOUBT,
+    const struct result result = {.outcome = redo->state == STATE_MERGING && !(redo->is_unstored && redo->unwritten > 0)
+                                                 ? OUTCOME_DONE
+                                                 : OUTCOME_INDOUBT,
                                   .regions = redo->regions,
                                   .detail = VIEW("")};
     drop_everywhere(shard, redo);
@@ -686,6 +694,57 @@ void redo_abandon(struct shard *shard, struct redo *redo) {
 void redo_cancel(struct shard *shard, struct redo *redo) {
     drop_everywhere(shard, redo);
     redo_free(shard, redo);
+}
+
+/* ---- for witnesses and inquiries ---- */
+
+struct view redo_entries_for_witness(const struct redo *redo, uint64_t label) {
+    const bool is_usable = redo->header.label == label && buffer_size(&redo->entries) <= RECEIPT_BYTES_MAX;
+    return is_usable ? buffer_view(&redo->entries) : (struct view){0};
+}
+
+/* Returns false if the entries are malformed. */
+static bool add_found_entries(struct shard *shard, struct redo *redo, struct view entries) {
+    struct reader reader = reader_of(entries);
+    struct object delta;
+    redo->is_unstored = true;
+    for (struct redo_entry entry; redo_entry_read(&reader, &entry);) {
+        if (!object_decode(entry.delta, &shard->scratch, &delta)) {
+            return false;
+        }
+        raise_safety(shard, redo, entry.key);
+        append_entry(redo, &entry);
+        redo->header.latest = hybrid_time_max(redo->header.latest, object_greatest_time(&delta));
+        redo->is_unstored &= view_equal(entry.key, first_key(redo));
+    }
+    return reader_finished(&reader) && redo->unwritten > 0;
+}
+
+void redo_finish_found(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
+                       const struct origin *origin) {
+    struct redo *redo = redo_new(shard, label, operation->write_quorum);
+    if (!add_found_entries(shard, redo, entries) || redo_obstacle(shard, redo) != REDO_NO_OBSTACLE) {
+        redo_free(shard, redo);
+        origin_answer_outcome(shard, origin, OUTCOME_INDOUBT, "");
+        return;
+    }
+    clock_observe(&shard->clock, shard_wall(shard), redo->header.latest);
+    if (!redo->is_unstored) {
+        disown(shard, redo);
+    }
+    redo->is_owned = false;
+    redo->client_primary_quorum = operation->primary_write_quorum;
+    redo->waiter = *origin;
+    redo->until = instant_after_ms(shard_now(shard), FINISH_DEADLINES * (uint64_t)shard->options.deadline_ms);
+    if (redo->is_unstored) {
+        map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
+        enter(shard, redo, STATE_MERGING);
+        advance(shard, redo);
+    } else {
+        shard->redos->replayed++;
+        trace(shard, redo, TRACE_REDO_SENT);
+        begin_storing(shard, redo);
+    }
 }
 
 /* ---- replays ---- */

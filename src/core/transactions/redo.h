@@ -97,4 +97,12 @@ void redo_abandon(struct shard *shard, struct redo *redo);
 /* Likewise, but the caller knows that the record's condition will never hold. */
 void redo_cancel(struct shard *shard, struct redo *redo);
 
+/* ---- for witnesses and inquiries (docs/internals/failover.md) ---- */
+
+/* The result is empty if the entries are too large, or have data from before that epoch. */
+struct view redo_entries_for_witness(const struct redo *redo, uint64_t label);
+/* Replays the entries that an inquiry has found for the operation. Answers with DONE or INDOUBT. */
+void redo_finish_found(struct shard *shard, const struct operation *operation, struct view entries, uint64_t label,
+                       const struct origin *origin);
+
 #endif

@@ -1,6 +1,7 @@
 #include "transactions/transaction_commit.h"
 
 #include "coordinator/commit.h"
+#include "failover/witnessing.h"
 #include "handover/lock_breaks.h"
 #include "routing/router.h"
 #include "coordinator/write_leases.h"
@@ -14,6 +15,7 @@
 #include "transactions/protocol_12.h"
 #include "transactions/redo.h"
 #include "transactions/transaction_queue.h"
+#include "transactions/transaction_receipts.h"
 #include "transactions/transfer.h"
 #include "transactions/two_phase.h"
 #include "wire/limit_errors.h"
@@ -125,6 +127,7 @@ static void send_batch(struct shard *shard, struct transaction_key *lead, enum b
         .context = buffer_view(&fingerprints),
         .settle = {.is_decided = has_changes && is_decided(transaction),
                    .has_deltas = has_deltas && writes,
+                   .has_spare_record = writes && transaction->commit.is_record_spare,
                    .is_written = has_deltas && has_changes && is_written},
     };
     ENSURE(!operation.settle.is_written || transaction->awaited == 0);
@@ -223,6 +226,13 @@ static struct changed_keys survey_changes(const struct transaction *transaction,
     return changed;
 }
 
+/* The commit can then be finished if the lock holder fails. A staged tree does not fit into a record. */
+static bool wants_spare_record(const struct shard *shard, const struct transaction_key *first) {
+    const struct transaction_commit *commit = &first->transaction->commit;
+    return !commit->has_transferred && !first->first_in_partition->needs_commands &&
+           (commit->needs_witness || !node_id_equal(first->holder, ring_member(shard->ring, shard->self)->id));
+}
+
 void transaction_commit_plan(struct shard *shard, struct transaction *transaction, bool publishes,
                              size_t changed_bytes) {
     struct transaction_commit *commit = &transaction->commit;
@@ -231,13 +241,18 @@ void transaction_commit_plan(struct shard *shard, struct transaction *transactio
     commit->is_too_large = false;
     commit->renewal_deadline = (struct wall_time){0};
     commit->batch = NULL;
+    commit->needs_witness = false;
+    commit->is_record_spare = false;
     const struct changed_keys changed = survey_changes(transaction, changed_bytes);
     if (transaction->is_linearizable || changed.count == 0) {
         return;
     }
     /* A single key that has a record only because it publishes is faster without a batch. */
     commit->is_one_slot = changed.fit_one_batch && !(publishes && changed.count == 1);
-    if (!commit->is_one_slot || publishes || transaction_converts(transaction)) {
+    commit->needs_witness = transaction_attempted_operation(transaction) != NULL;
+    const bool needs_record = !commit->is_one_slot || publishes || transaction_converts(transaction);
+    commit->is_record_spare = !needs_record && wants_spare_record(shard, changed.first);
+    if (needs_record || commit->is_record_spare) {
         commit->redo = redo_new(shard, commit->label, transaction->operation.write_quorum);
     }
     if (commit->is_one_slot) {
@@ -396,9 +411,24 @@ static void check_before_deciding(struct shard *shard, struct transaction *trans
     }
 }
 
-static void store_record(struct shard *shard, struct transaction *transaction) {
+/* An origin that finds the record will finish it, so this decides the commit unless all witnesses refuse. */
+static void propose(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
-    const struct origin origin = await_record(shard, transaction, STAGE_STORING);
+    const struct operation *attempted = transaction_attempted_operation(transaction);
+    if (!witnessing_is_possible(shard, &attempted->attempt, ring_partition_of_key(shard->ring, attempted->key))) {
+        transaction_take_failure(shard, transaction,
+                                 &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
+        return;
+    }
+    commit->stage = STAGE_PROPOSING;
+    commit->is_decided = commit->redo != NULL && !commit->has_transferred;
+    transaction->awaited++;
+    transaction_propose(shard, transaction);
+}
+
+static void store_record(struct shard *shard, struct transaction *transaction, enum commit_stage stage) {
+    struct transaction_commit *commit = &transaction->commit;
+    const struct origin origin = await_record(shard, transaction, stage);
     commit->is_decided = true;
     if (commit->batch == NULL) {
         redo_allow_one_step(shard, commit->redo);
@@ -434,6 +464,18 @@ static void merge_record(struct shard *shard, struct transaction *transaction) {
         (struct redo_client){transaction->origin, transaction->operation.deadline_ms, extra_commit_ms(transaction)});
 }
 
+/* The batch has not confirmed a commit that may have happened. */
+static void store_spare_record(struct shard *shard, struct transaction *transaction) {
+    struct transaction_commit *commit = &transaction->commit;
+    commit->is_record_spare = false;
+    if (redo_obstacle(shard, commit->redo) != REDO_NO_OBSTACLE ||
+        flush_was_under_way(shard, transaction->flush_words)) {
+        transaction->is_in_doubt = true;
+        return;
+    }
+    store_record(shard, transaction, STAGE_STORING_SPARE);
+}
+
 static enum commit_state abort_commit(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     ENSURE(commit->stage == STAGE_PREPARING || depends_on_batch(commit));
@@ -449,12 +491,16 @@ static enum commit_state advance_eventual(struct shard *shard, struct transactio
     if (has_failed(transaction)) {
         return transaction->is_in_doubt ? COMMIT_IN_DOUBT : abort_commit(shard, transaction);
     }
-    if (commit->redo != NULL && commit->stage < STAGE_STORING) {
-        store_record(shard, transaction);
+    if (commit->needs_witness && commit->stage < STAGE_PROPOSING) {
+        propose(shard, transaction);
+    } else if (commit->redo != NULL && !commit->is_record_spare && commit->stage < STAGE_STORING) {
+        store_record(shard, transaction, STAGE_STORING);
     } else if (transaction->published.size > 0) {
         send_messages(shard, transaction);
     } else if (commit->batch != NULL && commit->stage < STAGE_BATCH) {
         write_batch(shard, transaction);
+    } else if (commit->redo != NULL && commit->is_record_spare) {
+        store_spare_record(shard, transaction);
     } else if (commit->redo != NULL) {
         merge_record(shard, transaction);
     } else {
@@ -480,7 +526,7 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     const struct transaction_commit *commit = &transaction->commit;
     transaction->phase = PHASE_COMMITTING;
     shard->transactions->commits++;
-    if (transaction->is_linearizable || commit->redo != NULL) {
+    if (transaction->is_linearizable || (commit->redo != NULL && (commit->needs_witness || !commit->is_record_spare))) {
         check_before_deciding(shard, transaction);
     }
     if (transaction->is_linearizable) {
@@ -531,7 +577,11 @@ static void take_batch_answer(struct shard *shard, struct transaction *transacti
             key->state = keeps_locks ? KEY_HELD : KEY_FREE;
         }
     }
-    if (!depends_on_batch(commit)) {
+    if (commit->is_record_spare && result->outcome == OUTCOME_DONE) {
+        abandon_record(shard, commit);
+    } else if (commit->is_record_spare && result->outcome == OUTCOME_INDOUBT) {
+        commit->is_decided = true;
+    } else if (!depends_on_batch(commit)) {
         if (result->outcome == OUTCOME_DONE) {
             redo_mark_all_written(commit->redo);
         }
@@ -550,6 +600,10 @@ void transaction_commit_answered(struct shard *shard, struct transaction_key *fi
         two_phase_answered(shard, transaction, result);
     } else if (transaction->commit.stage == STAGE_BATCH) {
         take_batch_answer(shard, transaction, result);
+    } else if (transaction->commit.stage == STAGE_PROPOSING && result->outcome == OUTCOME_NOREPLICAS) {
+        transaction->commit.stage = STAGE_PREPARING;
+        transaction->commit.is_decided = false;
+        transaction_take_failure(shard, transaction, result);
     } else {
         transaction->is_in_doubt = result->outcome != OUTCOME_DONE;
     }

@@ -47,6 +47,7 @@ struct operation group_operation(struct shard *shard, const struct transaction_g
     }
     struct buffer encoded = {0};
     script_message_encode(&encoded, &(struct script_message){.keys = keys, .key_count = key_count, .protocol = 2});
+    shared.attempt = (struct attempt){0};
     shared.key = arena_copy(scratch, shared.key);
     shared.value = arena_adopt(scratch, &encoded);
     shared.transaction = (struct transaction_options){.on_keys = true, .is_impatient = shared.transaction.is_impatient};

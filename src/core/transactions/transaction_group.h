@@ -42,7 +42,8 @@ struct transaction_group {
     uint32_t member_count;
     size_t key_count;
     size_t bytes;
-    bool is_throttled; /* all members are */
+    bool is_throttled;                 /* all members are */
+    const struct operation *attempted; /* while it is formed: of its first member with an attempt, or NULL */
     struct instant began;
     uint64_t rival_wait_ns;       /* for locks that other transactions had */
     struct alarm pause;           /* after its end */

@@ -297,13 +297,21 @@ static bool may_share(const struct shard *shard, const struct group_member *memb
            group_member_left_ms(shard, member) >= shard->options.deadline_ms;
 }
 
+/* One commit leaves its receipts in one place (transaction_receipts.h). */
+static bool shares_receipts(const struct shard *shard, const struct operation *first, const struct operation *other) {
+    return first == NULL || !attempt_exists(&other->attempt) ||
+           (attempts_share_witnesses(&first->attempt, &other->attempt) &&
+            ring_partition_of_key(shard->ring, first->key).value ==
+                ring_partition_of_key(shard->ring, other->key).value);
+}
+
 static bool may_join(const struct shard *shard, const struct transaction_group *group,
                      const struct group_member *member) {
     const struct transaction_class *class = &group_first(group)->class;
     const bool is_throttled = group->is_throttled && member->operation.transaction.is_throttled;
-    return may_share(shard, member) && class->flags == member->class.flags &&
-           class->is_linearizable == member->class.is_linearizable && class->is_internal == member->class.is_internal &&
-           class->may_postpone == member->class.may_postpone &&
+    return may_share(shard, member) && shares_receipts(shard, group->attempted, &member->operation) &&
+           class->flags == member->class.flags && class->is_linearizable == member->class.is_linearizable &&
+           class->is_internal == member->class.is_internal && class->may_postpone == member->class.may_postpone &&
            group->key_count + member->key_count <= (is_throttled ? THROTTLED_GROUP_KEYS_MAX : GROUP_KEYS_MAX) &&
            group->bytes + member->operation.value.size <= GROUP_BYTES_MAX;
 }
@@ -323,6 +331,9 @@ static struct transaction_group *take_next_group(struct shard *shard) {
             list_remove(node);
             queue->waiting_bytes -= member->bytes.size;
             group_add(group, member, &member->operation);
+            if (group->attempted == NULL && attempt_exists(&member->operation.attempt)) {
+                group->attempted = &member->operation;
+            }
             next = may_share(shard, member) ? next : NULL;
             continue;
         }

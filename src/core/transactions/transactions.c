@@ -257,7 +257,10 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .no_ops = transaction->no_ops,
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
-        .reason = transaction->failure == OUTCOME_REFUSED ? transaction->reason : REASON_NONE,
+        .reason = transaction->failure == OUTCOME_REFUSED ||
+                          (transaction->failure == OUTCOME_NOREPLICAS && reason_is_of_attempt(transaction->reason))
+                      ? transaction->reason
+                      : REASON_NONE,
         .detail = blob_view(&detail),
     };
     if (transaction->is_linearizable && reason_is_limit(result.reason) &&
@@ -576,7 +579,7 @@ static void go_on_committing(struct shard *shard, struct transaction *transactio
         end_done(shard, transaction);
         break;
     case COMMIT_IN_DOUBT:
-        if (!transaction->is_linearizable) {
+        if (!transaction->is_linearizable && transaction->commit.stage != STAGE_PROPOSING) {
             publish_events(shard, transaction);
         }
         end_with(shard, transaction, OUTCOME_INDOUBT, (struct view){0});

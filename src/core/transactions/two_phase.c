@@ -2,12 +2,14 @@
 
 #include "base/mutant.h"
 #include "consensus/expiry_time.h"
+#include "consensus/leader.h"
 #include "coordinator/intents.h"
 #include "coordinator/region_choice.h"
 #include "links/progress.h"
 #include "routing/router.h"
 #include "shared/shard_state.h"
 #include "transactions/lock_leases.h"
+#include "transactions/transaction_receipts.h"
 #include "version/object_codec.h"
 #include "wire/two_phase_message.h"
 
@@ -88,6 +90,27 @@ static bool choose_primary(const struct shard *shard, struct transaction *transa
     return true;
 }
 
+/* The origin of a forwarded transaction looks for its receipt in the partition and the terms that it has named. Locks
+ * end with their term, so none is of a later term than the present one. Returns false if there is no such primary. */
+static bool choose_attempted_primary(const struct shard *shard, struct transaction *transaction) {
+    const struct operation *attempted = transaction_attempted_operation(transaction);
+    if (attempted == NULL || transaction->commit.primary == NULL) {
+        return true;
+    }
+    const struct partition partition = ring_partition_of_key(shard->ring, attempted->key);
+    struct transaction_key *first = next_partition(transaction, NULL);
+    while (first != NULL && first->partition.value != partition.value) {
+        first = next_partition(transaction, first);
+    }
+    if (first == NULL || written_bytes(first) == 0 ||
+        !node_id_equal(first->holder, ring_member(shard->ring, shard->self)->id) || !leader_serves(shard, partition) ||
+        attempt_is_stale(&attempted->attempt, leader_term(shard, partition))) {
+        return false;
+    }
+    transaction->commit.primary = first;
+    return true;
+}
+
 /* The patience doubles with each failure, so that slow disks cannot abort a transaction for ever. */
 static uint32_t patience_ms(const struct shard *shard, const struct transaction_key *first) {
     const struct transaction *transaction = first->transaction;
@@ -143,7 +166,11 @@ static void send_step(struct shard *shard, struct transaction_key *first, enum t
     struct buffer encoded = {0};
     encode_step(shard, first, step, &encoded);
     const uint32_t pace_ms = 2 * (uint32_t)progress_pace_ms(buffer_size(&encoded));
+    const struct view receipts = step == TWO_PHASE_COMMIT
+                                     ? arena_copy(&shard->scratch, transaction_receipts(shard, transaction))
+                                     : (struct view){0};
     const struct operation operation = {.kind = OPERATION_COMMIT_STEP,
+                                        .context = receipts,
                                         .key = blob_view(&first->name),
                                         .value = buffer_view(&encoded),
                                         .target = first->holder,
@@ -165,6 +192,11 @@ static enum commit_state prepare(struct shard *shard, struct transaction *transa
     if (!choose_primary(shard, transaction)) {
         const struct result refusal = result_refused(REASON_LIMIT, VIEW(INTENT_TOO_LARGE_ERROR));
         transaction_take_failure(shard, transaction, &refusal);
+        return COMMIT_REFUSED;
+    }
+    if (!choose_attempted_primary(shard, transaction)) {
+        transaction_take_failure(shard, transaction,
+                                 &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
         return COMMIT_REFUSED;
     }
     transaction->commit.two_phase = TWO_PHASE_PREPARING;

@@ -4,12 +4,12 @@
  *
  *     PLANNED --> PREPARING --every other partition has voted--> COMMITTING --the primary's round succeeds--> DONE
  *                     |                                              |
- *                     +--> aborted <------- the primary refuses -----+--> in doubt, if it does not answer
+ *                     +--> aborted <------- the primary refuses -----+--> in doubt, if an inquiry fails
  *
  * A transaction in one partition only commits. One that writes nothing only prepares, which confirms its reads.
  *
- * Invariant: COMMIT is sent at most once, and no participant is told to abort once it may have succeeded. Its outcome
- * cannot be asked for later, because a missing record can also mean a commit that has finished. */
+ * Invariant: no participant is told to abort while COMMIT may have succeeded. COMMIT is an attempt
+ * (failover/attempts.h), so its relay usually finds that out even if the primary's leader is lost. */
 #ifndef GRAMME_CORE_TRANSACTIONS_TWO_PHASE_H
 #define GRAMME_CORE_TRANSACTIONS_TWO_PHASE_H
 

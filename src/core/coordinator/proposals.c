@@ -1,0 +1,194 @@
+#include "coordinator/proposals.h"
+
+#include "base/ensure.h"
+#include "coordinator/commit.h"
+#include "coordinator/lifecycle.h"
+#include "coordinator/merge_write.h"
+#include "coordinator/participants.h"
+#include "coordinator/read.h"
+#include "coordinator/second_round.h"
+#include "coordinator/versioning.h"
+#include "failover/attempts.h"
+#include "failover/witnessing.h"
+#include "replica/unsynced_batches.h"
+#include "version/object_codec.h"
+
+/* ---- receipts ---- */
+
+const struct attempt *proposal_attempt_of(const struct request *request) {
+    if (attempt_exists(&request->operation.attempt)) {
+        return &request->operation.attempt;
+    }
+    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
+        if (attempt_exists(&follower->operation.attempt)) {
+            return &follower->operation.attempt;
+        }
+    }
+    return NULL;
+}
+
+static void add_receipt(struct shard *shard, const struct request *leader, const struct request *request,
+                        bool has_reply) {
+    const struct open_attempt *own = request->agreement.attempt;
+    const struct attempt *attempt = own != NULL ? &own->attempt : &request->operation.attempt;
+    if (attempt_exists(attempt)) {
+        struct receipt_body body = {.result = request_kept_reply(request),
+                                    .events = blob_view(&request->events.records)};
+        body.result.judged_at_ms = leader->agreement.judged_at.ms;
+        receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt->id, has_reply ? &body : NULL);
+    }
+}
+
+struct view proposal_receipts(struct shard *shard, const struct request *request, bool has_replies) {
+    buffer_clear(&shard->attempts->receipts);
+    add_receipt(shard, request, request, has_replies);
+    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
+        add_receipt(shard, request, follower, has_replies);
+    }
+    return buffer_view(&shard->attempts->receipts);
+}
+
+/* An origin that finishes a write makes no second round. That is enough only if the read has seen all earlier writes.
+ */
+static bool relies_on_second_round(const struct request *request) {
+    const struct placement_quorum *placement = &request->quorum.placements[PLACEMENT_READ];
+    return second_round_check(request) != SIBLINGS_IGNORED &&
+           (request->write.mode == WRITE_UNREAD || !request_reads_before_writing(request) ||
+            request->quorum.read_quorum + placement->write_quorum <= placement->replica_count);
+}
+
+/* ---- proposing ---- */
+
+bool proposal_admit(struct shard *shard, struct request *request, const struct attempt *attempt) {
+    if (!request_writes_hint(shard, request) && witnessing_is_possible(shard, attempt, request->partition)) {
+        return true;
+    }
+    if (request->write.round > 0) {
+        request_fail(shard, request);
+    } else {
+        request_finish(shard, request, &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
+    }
+    return false;
+}
+
+void proposal_enter(struct shard *shard, struct request *request, const struct copy *copy) {
+    ENSURE(request->holds_key && request->write.whole.size > 0);
+    request->state = REQUEST_PROPOSED;
+    request->write.round++;
+    request->write.version.after = copy->record.local;
+    request->write.base_fingerprint = copy->object.collection != NULL ? copy->object.collection->fingerprint : 0;
+    if (request->write.mode == WRITE_OPTIMISTIC) {
+        request->read.own_digest = replica_digest(shard, copy->record.object_bytes);
+    }
+    timers_cancel(&shard->timers, &request->hedge.timer);
+    participants_begin_write(shard, request);
+}
+
+/* A witness that is no replica only keeps the delta. */
+static bool send(struct shard *shard, void *owner, struct member_index witness, struct proposal *proposal,
+                 bool is_conditional) {
+    struct request *request = owner;
+    struct participant *replica = quorum_find(&request->quorum, witness);
+    const struct redo_entry entry = {.key = request->operation.key, .delta = blob_view(&request->write.whole)};
+    proposal->renewal_deadline = request->write.renewal_deadline;
+    if (replica != NULL) {
+        return commit_send_proposal(shard, request, replica, proposal,
+                                    is_conditional ? &request->read.own_digest : NULL);
+    }
+    buffer_clear(&shard->attempts->field);
+    if (entry.delta.size <= RECEIPT_BYTES_MAX) {
+        redo_entry_add(&shard->attempts->field, &entry);
+    }
+    proposal->entries = buffer_view(&shard->attempts->field);
+    struct buffer *output =
+        is_conditional ? NULL : key_lane_output(shard, entry.key, witness, request->partition, proposal->entries.size);
+    if (output != NULL) {
+        message_encode_proposal(output, proposal);
+    }
+    return output != NULL;
+}
+
+void proposal_withdraw(struct shard *shard, struct request *request) {
+    ENSURE(request->state == REQUEST_PROPOSED && request->write.round == 1);
+    request_trace(shard, request, (struct trace_record){.kind = TRACE_UNSTAMPED, .dot = request->write.dot});
+    timers_cancel(&shard->timers, &request->hedge.timer);
+    request->state = REQUEST_APPLYING;
+    request->write.round = 0;
+    request->write.dot = (struct dot){0, 0};
+    request->write.arrivals = 0;
+    blob_give(&shard->blobs, &request->write.whole);
+}
+
+static void on_verdict(struct shard *shard, void *owner, enum witness_verdict verdict) {
+    struct request *request = owner;
+    request->write.witnessing = NULL;
+    if (verdict == WITNESS_ACCEPTED) {
+        proposal_confirm(shard, request);
+    } else if (verdict == WITNESS_IN_DOUBT || request->write.round > 1) {
+        request_fail(shard, request);
+    } else if (verdict == WITNESS_DIFFERS) {
+        proposal_withdraw(shard, request);
+        read_begin(shard, request);
+    } else {
+        proposal_withdraw(shard, request);
+        versioning_retire_actor(shard, request);
+        request_finish(shard, request, &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_STALE_ATTEMPT});
+    }
+}
+
+/* The origin's connection has traffic anyway, so it is the cheapest witness. */
+void proposal_send_to_witness(struct shard *shard, struct request *request, const struct attempt *attempt) {
+    static const struct witnessing_host host = {send, on_verdict};
+    const struct witnessing_job job = {.host = &host,
+                                       .owner = request,
+                                       .attempt = *attempt,
+                                       .partition = request->partition,
+                                       .receipts = proposal_receipts(shard, request, !relies_on_second_round(request)),
+                                       .until = {UINT64_MAX}, /* the request has a deadline of its own */
+                                       .preferred = attempt->id.process,
+                                       .is_conditional = request->write.mode == WRITE_OPTIMISTIC};
+    request->write.witnessing = witnessing_begin(shard, &job);
+}
+
+/* ---- confirming ---- */
+
+/* Repair or eviction may have changed the record since the proposal. If it has lost its actor, that stays so. */
+static void store_merged(struct shard *shard, struct request *request, struct copy *copy, const struct object *merged) {
+    const struct view key = request->operation.key;
+    if (local_actor_equal(&copy->record.local, &request->write.version.before)) {
+        copy->record.local = request->write.version.after;
+    }
+    copy->writer = request_sole_client(request);
+    replica_trace_stored(shard, key, merged, false);
+    const enum storage_status status =
+        replica_write(shard, request->partition, key, copy, merged, request->id, request->write.round);
+    if (status == STORAGE_ERROR) {
+        request_fail(shard, request);
+        return;
+    }
+    versioning_forget_retired(shard, key, copy->record.local.actor);
+    commit_after_proposal(shard, request, status);
+}
+
+void proposal_confirm(struct shard *shard, struct request *request) {
+    struct object sent;
+    struct object delta;
+    struct copy copy;
+    struct object merged;
+    const bool is_valid = object_decode(blob_view(&request->write.whole), &shard->scratch, &sent);
+    ENSURE(is_valid && request->write.witnessing == NULL);
+    if (!floor_leaves(shard, request->operation.key, &sent, &delta)) {
+        request_succeed(shard, request); /* it counts as written, and as removed by the flush */
+        return;
+    }
+    const enum storage_status status = request_lost_data(shard, request) || request_writes_hint(shard, request)
+                                           ? STORAGE_ERROR
+                                           : merge_write_own_delta(shard, request, &delta, &copy, &merged);
+    if (status == STORAGE_PENDING) {
+        request_await_disk(shard, request, WAIT_DISK);
+    } else if (status == STORAGE_FOUND) {
+        store_merged(shard, request, &copy, &merged);
+    } else {
+        request_fail(shard, request);
+    }
+}
