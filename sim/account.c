@@ -159,9 +159,21 @@ static void check_dropped(struct account *account, struct account_key *key, uint
     }
 }
 
+static void note_stored_proposals(struct account *account, struct account_key *key, const struct object *object) {
+    for (size_t index = key->count; key->only_proposed > 0 && index-- > 0;) {
+        struct stamp_record *stamp = key->stamps[index];
+        if (stamp->is_only_proposed && context_contains(&object->context, stamp->dot)) {
+            stamp->is_only_proposed = false;
+            key->only_proposed--;
+            counter_check_added_once(account, key, stamp);
+        }
+    }
+}
+
 static void hold(struct account *account, struct account_key *key, uint32_t place, const struct object *object,
                  uint64_t floor) {
     struct held *held = &key->held[place];
+    note_stored_proposals(account, key, object);
     check_dropped(account, key, place, object);
     hold_nothing(key, place, account->world->now);
     uint32_t *moved = realloc(held->stamps, sizeof(*moved) * (object->value_count + 1));
@@ -300,7 +312,8 @@ static void check_time(struct account *account, const struct account_key *key, u
 static void notice_second_coordinator(struct account *account, const struct account_key *key,
                                       const struct stamp_record *stamp) {
     for (size_t index = 0; stamp->value_id != 0 && index + 1 < key->count; index++) {
-        if (key->stamps[index]->value_id == stamp->value_id && key->stamps[index]->made_by != stamp->made_by) {
+        if (key->stamps[index]->value_id == stamp->value_id && key->stamps[index]->made_by != stamp->made_by &&
+            !stamp->is_only_proposed && !key->stamps[index]->is_only_proposed) {
             struct instant now = account->world->now;
             history_note_doubt(history_find_key(account->history, view_of_string(key->name)), now, now);
             return;
@@ -417,6 +430,8 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
     }
     check_time(account, key, node, shard, wall, record->dot, value);
     struct stamp_record *stamp = stamp_add(key, record->dot, value, account->world->now);
+    stamp->is_only_proposed = record->is_proposed;
+    key->only_proposed += record->is_proposed ? 1 : 0;
     stamp->made_by = node;
     if (key->described->is_counter) {
         counter_stamped(account, key, stamp, record->object);

@@ -18,6 +18,16 @@ static struct stamp_record *addition_before(const struct account_key *key, struc
     return before;
 }
 
+void counter_check_added_once(struct account *account, const struct account_key *key,
+                              const struct stamp_record *stamp) {
+    for (size_t index = 0; index < key->count && stamp->is_addition && !stamp->is_only_proposed; index++) {
+        const struct stamp_record *other = key->stamps[index];
+        if (other != stamp && other->is_addition && !other->is_only_proposed && other->value_id == stamp->value_id) {
+            account_violate(account, "one INCRBY was added twice", "G3", key, stamp->dot, stamp->value_id);
+        }
+    }
+}
+
 static void addition_stamped(struct account *account, struct account_key *key, struct stamp_record *stamp,
                              uint64_t sum) {
     const struct history *history = account->history;
@@ -34,11 +44,7 @@ static void addition_stamped(struct account *account, struct account_key *key, s
         return;
     }
     stamp->value_id = (uint32_t)id;
-    for (size_t index = 0; index + 1 < key->count; index++) {
-        if (key->stamps[index]->is_addition && key->stamps[index]->value_id == id) {
-            account_violate(account, "one INCRBY was added twice", "G3", key, stamp->dot, (uint32_t)id);
-        }
-    }
+    counter_check_added_once(account, key, stamp);
 }
 
 /* The version entry of a folded counter is pruned, so later copies show it only by the counter that absorbed it. */

@@ -24,6 +24,7 @@ struct stamp_record {
     bool is_pruned;  /* its actor's entry went from some vector: from then on no context tells that it was seen */
     bool is_reached; /* check_final */
     bool is_addition;
+    bool is_only_proposed;            /* no store has had it, and its attempt may be void */
     bool is_only_merged;              /* from a redo record; its lock holder may yet write it too */
     uint64_t sum;                     /* of an addition: all that its actor had added by then */
     struct stamp_record *folded_into; /* of an addition: the counter that has absorbed its sum, or NULL */
@@ -46,6 +47,7 @@ struct account_key {
     size_t count;
     size_t capacity;
     struct held held[2 * SIM_NODES_MOST]; /* by place: of each node its own copy, and its hint */
+    uint32_t only_proposed;               /* how many stamps are */
     struct held draft;                    /* of the batch that is being proposed; it does not count in `held_by` */
     struct buffer drafts;                 /* struct drafted_sum, the latest last */
     uint64_t additions;                   /* at the end: what those that count come to */
@@ -73,6 +75,8 @@ void addition_replaces(struct account_key *key, struct stamp_record *stamp, cons
 /* The delta of a redo record is being merged. Its lock holder may never have assigned its dot. */
 void counter_recorded(struct account *account, struct account_key *key, struct stamp_record *stamp,
                       const struct object *delta);
+/* Reports it if another stored addition belongs to the same command. */
+void counter_check_added_once(struct account *account, const struct account_key *key, const struct stamp_record *stamp);
 /* The node has folded the counters that it `held`. The final sum shows whether it has done so correctly. */
 void counter_folded(struct account *account, struct account_key *key, const struct held *held,
                     const struct trace_record *record);

@@ -150,9 +150,10 @@ static uint32_t element_of(const struct key_record *key, const struct held_versi
 /* A SET whose first coordinator was silent is sent to a second one, and the first may still apply it later. */
 static void note_twins(struct element_account *elements, struct element_key *key, struct version_record *version) {
     struct history *history = elements->account->history;
-    for (uint32_t i = 0; version->id != 0 && i < key->versions.count; i++) {
+    for (uint32_t i = 0; write_has_happened(version->write) && version->id != 0 && i < key->versions.count; i++) {
         struct version_record *twin = key->versions.items[i];
-        if (twin->id != version->id || twin->element != version->element || twin->write->is_withdrawn) {
+        if (twin->id != version->id || twin->element != version->element || twin == version ||
+            !write_has_happened(twin->write)) {
             continue;
         }
         twin->has_twin = version->has_twin = true;
@@ -191,7 +192,7 @@ static struct version_record *add_version(struct element_account *elements, stru
 
 static bool is_removed(const struct version_record *version) {
     const struct removal_record *removal = version->removals;
-    while (removal != NULL && removal->write->is_withdrawn) {
+    while (removal != NULL && !write_has_happened(removal->write)) {
         removal = removal->next;
     }
     return removal != NULL;
@@ -280,7 +281,7 @@ static void check_held(struct element_account *elements, const struct change_of_
         element_violate(elements, change->key, "G6", version, "a removed version is back after it was purged");
     }
     for (const struct removal_record *removal = version->removals; removal != NULL; removal = removal->next) {
-        if (!removal->is_repeated && !removal->is_given_up && !removal->write->is_withdrawn &&
+        if (!removal->is_repeated && !removal->is_given_up && write_has_happened(removal->write) &&
             has_applied(&change->contents, version, removal->write) && version->held.kind != VALUE_TOMBSTONE) {
             element_violate(elements, change->key, "G2", version,
                             "a copy has a version, and the write that removed it");
@@ -450,12 +451,36 @@ static void note_expiry(struct element_account *elements, const struct change_of
     }
 }
 
+static void note_stored_proposals(struct element_account *elements, struct element_key *key,
+                                  const struct object *object) {
+    const struct contents contents = contents_of_header(object, scratch_of(elements));
+    const struct dot_set stored = contents_dots(&contents, scratch_of(elements));
+    for (struct write_record **link = &key->only_proposed; *link != NULL;) {
+        struct write_record *write = *link;
+        if (!write->is_withdrawn && !dot_set_overlaps(stored, write->dots)) {
+            link = &write->next_proposed;
+            continue;
+        }
+        *link = write->next_proposed;
+        write->is_only_proposed = false;
+        increments_check_once(elements, key, write);
+        for (uint32_t i = 0; i < key->versions.count; i++) {
+            if (key->versions.items[i]->write == write) {
+                note_twins(elements, key, key->versions.items[i]);
+            }
+        }
+    }
+}
+
 void element_account_record(struct element_account *elements, const struct node *node, bool is_hint, struct view name,
                             const struct object *object, enum record_trust trust) {
     struct element_key *key = element_key_of(elements, history_find_key(elements->account->history, name));
     struct change_of_copy change = {
         .key = key, .node = node, .held = &key->held[2 * node->index + (is_hint ? 1 : 0)], .trust = trust};
     struct version_list versions = {0};
+    if (key->only_proposed != NULL) {
+        note_stored_proposals(elements, key, object);
+    }
     if (!object_is_absent(object) && read_copy(elements, &change, object)) {
         versions = take_versions(elements, &change);
         check_missing(elements, &change);
@@ -480,6 +505,11 @@ static void note_proposal(struct element_account *elements, struct element_key *
     struct change_of_copy change = {
         .key = key, .node = node, .held = &key->held[2 * (size_t)node->index], .trust = RECORD_MAY_HAVE_LOST};
     if (read_copy(elements, &change, object)) {
+        if (change.write != NULL) {
+            change.write->is_only_proposed = true;
+            change.write->next_proposed = key->only_proposed;
+            key->only_proposed = change.write;
+        }
         (void)take_versions(elements, &change);
         check_missing(elements, &change);
     }
@@ -611,7 +641,8 @@ bool element_account_dot_of(struct element_account *elements, const struct key_r
         }
     }
     for (uint32_t i = key->increment_count; operation->name == OP_FIELD_ADD && i-- > 0;) {
-        if (key->increments[i].id == operation->value_id) {
+        if (key->increments[i].id == operation->value_id &&
+            (write_has_happened(key->increments[i].write) || key->increments[i].time.value <= floor)) {
             *ret_dot = key->increments[i].dot;
             return key->increments[i].time.value > floor && !dot_set_has(key->stable, *ret_dot);
         }
@@ -621,7 +652,7 @@ bool element_account_dot_of(struct element_account *elements, const struct key_r
     }
     for (uint32_t i = key->versions.count; i-- > 0;) {
         const struct version_record *version = key->versions.items[i];
-        if (version->id == operation->value_id && !version->write->is_withdrawn) {
+        if (version->id == operation->value_id && write_has_happened(version->write)) {
             *ret_dot = version->held.version.dot;
             const bool has_moved = version->has_twin && (version->held.kind != VALUE_STRING || operation->is_repeated);
             return !has_moved && version->held.version.time.value > floor && !dot_set_has(key->stable, *ret_dot);
@@ -646,7 +677,7 @@ bool element_account_is_flushed(const struct element_account *elements, const st
 
 static bool is_acknowledged(const struct history *history, const struct version_record *version,
                             struct instant before) {
-    if (version->write->is_withdrawn || version->has_twin) {
+    if (!write_has_happened(version->write) || version->has_twin) {
         return false;
     }
     const struct op_record *writer = version->id != 0 ? &history->operations[history->writer_of[version->id]] : NULL;
@@ -660,7 +691,7 @@ static bool is_acknowledged(const struct history *history, const struct version_
 static bool has_acknowledged_removal(const struct history *history, const struct version_record *version,
                                      struct instant before) {
     for (const struct removal_record *removal = version->removals; removal != NULL; removal = removal->next) {
-        if (!removal->write->is_withdrawn && causes_are_acknowledged(history, &removal->causes, before)) {
+        if (write_has_happened(removal->write) && causes_are_acknowledged(history, &removal->causes, before)) {
             return true;
         }
     }
@@ -678,7 +709,7 @@ const char *element_account_judge_field(const struct element_account *elements, 
     for (uint32_t i = 0; !key->is_unfollowed && i < key->versions.count; i++) {
         const struct version_record *version = key->versions.items[i];
         const uint64_t time = version->held.version.time.value;
-        if (version->element != field || version->write->is_withdrawn) {
+        if (version->element != field || !write_has_happened(version->write)) {
             continue;
         }
         if (id != 0 && (is_set || version->id == id)) {

@@ -20,8 +20,14 @@ struct write_record {
     struct dot_set part_dots; /* those that only the part has */
     struct instant made;
     uint32_t node;
-    bool is_withdrawn; /* a proposal that no replica took; its dots are assigned again */
+    bool is_withdrawn;     /* a proposal that no replica took; its dots are assigned again */
+    bool is_only_proposed; /* no store has had it, and its attempt may be void */
+    struct write_record *next_proposed;
 };
+
+static inline bool write_has_happened(const struct write_record *write) {
+    return !write->is_withdrawn && !write->is_only_proposed;
+}
 
 struct removal_record {
     struct removal_record *next;
@@ -57,6 +63,7 @@ struct version_list {
 };
 
 struct increment {
+    const struct write_record *write;
     uint32_t id;
     uint32_t field;
     struct dot dot;
@@ -86,6 +93,7 @@ struct element_key {
     struct version_list open;                     /* those that nothing has removed, or that some node holds */
     struct version_list held[2 * SIM_NODES_MOST]; /* of each node: its own copy, and its hint */
     struct write_record *latest[SIM_NODES_MOST];  /* each node's last write, until its next record */
+    struct write_record *only_proposed;           /* a list */
     struct write_record *proposed[SIM_NODES_MOST];
     struct dot_set assigned;
     struct dot_set recorded;         /* merged from a redo record before their lock holder had written them */
@@ -125,6 +133,8 @@ void increments_note_command(struct element_account *elements, struct element_ke
                              const struct write_record *write, const struct trace_record *record);
 /* A conversion has moved the counter with that dot into a total, or has dropped it if `total` is dot 0. */
 void increments_note_move(struct element_key *key, struct dot counter, struct dot total);
+/* Reports it if an increment of that write belongs to the same command as another that has happened. */
+void increments_check_once(struct element_account *elements, struct element_key *key, const struct write_record *write);
 void increments_note_stable(struct element_key *key, struct instant now);
 void increments_check_sum(const struct element_account *elements, const struct element_key *key, uint32_t field,
                           uint64_t sum);

@@ -4,11 +4,24 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void note_increment(struct element_account *elements, struct element_key *key, const struct object *object,
-                           const struct element_change *change) {
+void increments_check_once(struct element_account *elements, struct element_key *key,
+                           const struct write_record *write) {
+    for (uint32_t i = 0; i < key->increment_count && write_has_happened(write); i++) {
+        for (uint32_t j = 0; j < key->increment_count && key->increments[i].write == write; j++) {
+            if (i != j && key->increments[i].id == key->increments[j].id &&
+                write_has_happened(key->increments[j].write)) {
+                element_violate(elements, key, "G3", NULL, "one increment was applied twice");
+            }
+        }
+    }
+}
+
+static void note_increment(struct element_account *elements, struct element_key *key, const struct write_record *write,
+                           const struct object *object, const struct element_change *change) {
     const struct history *history = elements->account->history;
     const struct contents seen = contents_of_header(object, &elements->account->world->scratch);
-    const struct increment increment = {.id = (uint32_t)change->addend.whole,
+    const struct increment increment = {.write = write,
+                                        .id = (uint32_t)change->addend.whole,
                                         .field = field_of_name(change->name),
                                         .dot = change->dot,
                                         .time = object->context.greatest,
@@ -21,13 +34,10 @@ static void note_increment(struct element_account *elements, struct element_key 
         element_violate(elements, key, "G3", NULL, "a field grew by what no client added");
         return;
     }
-    for (uint32_t i = 0; i < key->increment_count; i++) {
-        if (key->increments[i].id == increment.id) {
-            element_violate(elements, key, "G3", NULL, "one increment was applied twice");
-        }
-    }
+
     key->increments = arena_grow(&elements->memory, key->increments, key->increment_count, sizeof(increment));
     key->increments[key->increment_count++] = increment;
+    increments_check_once(elements, key, write);
 }
 
 static void note_reset(struct element_account *elements, struct element_key *key, const struct write_record *write,
@@ -60,7 +70,7 @@ void increments_note_command(struct element_account *elements, struct element_ke
         if (field == FIELDS) {
             element_violate(elements, key, "G3", NULL, "a field was written that no client named");
         } else if (change->verb == ELEMENT_ADD) {
-            note_increment(elements, key, record->object, change);
+            note_increment(elements, key, write, record->object, change);
         } else {
             key->last_set[field] = change->verb == ELEMENT_SET ? write->made : key->last_set[field];
             note_reset(elements, key, write, record->object, field);
@@ -108,13 +118,14 @@ static enum certainty counts(const struct element_account *elements, const struc
     const struct history *history = elements->account->history;
     const struct increment *increment = &key->increments[index];
     const enum op_outcome outcome = history->operations[history->writer_of[increment->id]].outcome;
-    if (outcome == OP_FAILED || increment->time.value <= element_flush_floor(elements, key)) {
+    if (outcome == OP_FAILED || !write_has_happened(increment->write) ||
+        increment->time.value <= element_flush_floor(elements, key)) {
         return NEVER;
     }
     enum certainty certainty = outcome == OP_OK && !increment->may_be_dropped ? SURELY : PERHAPS;
     for (size_t place = 0; place < key->reset_count; place++) {
         const struct reset_record *reset = &key->resets[place];
-        const bool applies = index < reset->increment_count && !reset->write->is_withdrawn &&
+        const bool applies = index < reset->increment_count && write_has_happened(reset->write) &&
                              (reset->field == ANY_ELEMENT || reset->field == increment->field);
         const enum certainty is_seen = applies ? has_seen(reset, increment) : NEVER;
         if (is_seen == SURELY && causes_are_acknowledged(history, &reset->causes, elements->account->world->now)) {

@@ -73,6 +73,22 @@ static void where_nobody_has_the_same_it_was_not_done_and_owners_are_read(void *
     rig_free(rig);
 }
 
+/* C may have it, so it cannot be withdrawn. */
+static void a_blind_write_goes_on_without_an_equal_copy(void **state) {
+    (void)state;
+    struct rig *rig = rig_with_a_hash();
+    client(rig, "HSET k g w");
+    pass_ms(rig, HEDGED_MS);
+    rig_forget(rig);
+    answer(rig, 'B', "other");
+    peer_dies(rig, 'C');
+    says(rig, "disk: write k tree(a1=f:v & a2=g:w) of a1-2", "B: put k delta(a2=g:w) of a2");
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "client: :1");
+    rig_free(rig);
+}
+
 /* C may have it, and the dot is C's then: the next write here has another actor. */
 static void what_may_have_been_taken_is_in_doubt(void **state) {
     (void)state;
@@ -80,7 +96,7 @@ static void what_may_have_been_taken_is_in_doubt(void **state) {
     client(rig, "HSET k g w");
     pass_ms(rig, HEDGED_MS);
     rig_forget(rig);
-    answer(rig, 'B', "other");
+    answer(rig, 'B', "refused");
     peer_dies(rig, 'C');
     says(rig, "client: -INDOUBT...");
     client(rig, "HSET k h x");
@@ -111,6 +127,7 @@ int main(void) {
         cmocka_unit_test(who_has_the_same_was_read_and_takes_the_change_at_once),
         cmocka_unit_test(an_owner_that_missed_a_write_gets_the_confirmed_delta),
         cmocka_unit_test(where_nobody_has_the_same_it_was_not_done_and_owners_are_read),
+        cmocka_unit_test(a_blind_write_goes_on_without_an_equal_copy),
         cmocka_unit_test(what_may_have_been_taken_is_in_doubt),
         cmocka_unit_test(who_waits_for_the_key_is_not_tried_at_once),
     };
