@@ -372,7 +372,7 @@ static void answer(struct shard *shard, struct request *request, struct result r
     coordinator->in_doubt += result.outcome == OUTCOME_INDOUBT && !is_left_to_inquiry ? 1 : 0;
     coordinator->no_quorum += result.outcome == OUTCOME_NOQUORUM ? 1 : 0;
     load_measured(shard, shard_now(shard).ns - request->begun.ns);
-    if (request->events.records.size > 0 && !is_left_to_inquiry) {
+    if (request->events.records.size > 0 && (!is_left_to_inquiry || request->write.is_witnessed)) {
         request_events_publish(shard, request, result.outcome);
     }
     if (outcome_is_good(result.outcome)) {
@@ -403,6 +403,7 @@ void request_finish_followers(struct shard *shard, struct request *leader, const
     LIST_DRAIN (struct request, follower, waiting, &leader->write.followers) {
         const struct result own = outcome_is_good(result->outcome) ? request_kept_reply(follower) : *result;
         follower->write.receipts = leader->write.receipts;
+        follower->write.is_witnessed = leader->write.is_witnessed;
         follower->read.sole_holder = leader->read.sole_holder;
         follower->agreement.phase = leader->agreement.phase;
         follower->agreement.judged_at = leader->agreement.judged_at;

@@ -123,6 +123,7 @@ static void on_verdict(struct shard *shard, void *owner, enum witness_verdict ve
     struct request *request = owner;
     request->write.witnessing = NULL;
     if (verdict == WITNESS_ACCEPTED) {
+        request->write.is_witnessed = true;
         proposal_confirm(shard, request);
     } else if (verdict == WITNESS_IN_DOUBT || request->write.round > 1) {
         request_fail(shard, request);
@@ -132,21 +133,24 @@ static void on_verdict(struct shard *shard, void *owner, enum witness_verdict ve
     } else {
         proposal_withdraw(shard, request);
         versioning_retire_actor(shard, request);
-        request_finish(shard, request, &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_STALE_ATTEMPT});
+        request_finish(shard, request,
+                       &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = witness_verdict_reason(verdict)});
     }
 }
 
-/* The origin's connection has traffic anyway, so it is the cheapest witness. */
+/* The origin's connection has traffic anyway, so it is the cheapest witness. With many replicas, the next coordinator's
+ * reads could miss it, so that node itself is asked first. */
 void proposal_send_to_witness(struct shard *shard, struct request *request, const struct attempt *attempt) {
     static const struct witnessing_host host = {send, on_verdict};
-    const struct witnessing_job job = {.host = &host,
-                                       .owner = request,
-                                       .attempt = *attempt,
-                                       .partition = request->partition,
-                                       .receipts = proposal_receipts(shard, request, !relies_on_second_round(request)),
-                                       .until = {UINT64_MAX}, /* the request has a deadline of its own */
-                                       .preferred = attempt->id.process,
-                                       .is_conditional = request->write.mode == WRITE_OPTIMISTIC};
+    const struct witnessing_job job = {
+        .host = &host,
+        .owner = request,
+        .attempt = *attempt,
+        .partition = request->partition,
+        .receipts = proposal_receipts(shard, request, !relies_on_second_round(request)),
+        .until = {UINT64_MAX}, /* the request has a deadline of its own */
+        .preferred = request->quorum.read_quorum + 1U >= request->quorum.replica_count ? attempt->id.process : 0,
+        .is_conditional = request->write.mode == WRITE_OPTIMISTIC};
     request->write.witnessing = witnessing_begin(shard, &job);
 }
 

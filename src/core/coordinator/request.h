@@ -138,6 +138,7 @@ struct request_write {
     struct blob removed_item;       /* a list item whose lease ends when the write succeeds */
     struct witnessing *witnessing;  /* while it waits for a witness */
     uint64_t base_fingerprint;      /* PROPOSED: of the collection part that it was applied to */
+    bool is_witnessed;              /* its attempt can no longer be void */
     bool delays_unlocked_write;     /* which has met its proposal, and waits with WAIT_TIMESTAMP */
     bool trusts_own_copy;           /* optimistic.h */
     struct write_receipts receipts;

@@ -83,7 +83,10 @@ static bool any_is(const struct witnessing *witnessing, enum witness_state state
 }
 
 static enum witness_verdict refusal_of(const struct witnessing *witnessing) {
-    return witnessing->job.is_conditional && !any_is(witnessing, HAS_REFUSED) ? WITNESS_DIFFERS : WITNESS_REFUSED;
+    if (any_is(witnessing, HAS_REFUSED)) {
+        return WITNESS_REFUSED;
+    }
+    return witnessing->job.is_conditional ? WITNESS_DIFFERS : WITNESS_NOT_ASKED;
 }
 
 /* A silent witness may still answer. */

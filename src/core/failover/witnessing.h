@@ -1,7 +1,7 @@
 /* Offers a coordinator's proposal to the witnesses of its attempts (docs/internals/failover.md). One witness is asked
  * at once, and the other if the first is slow.
  *
- * Invariant: REFUSED and DIFFERS mean that no witness has accepted the proposal, and none ever will. */
+ * Invariant: REFUSED, DIFFERS and NOT_ASKED mean that no witness has accepted the proposal, and none ever will. */
 #ifndef GRAMME_CORE_FAILOVER_WITNESSING_H
 #define GRAMME_CORE_FAILOVER_WITNESSING_H
 
@@ -9,7 +9,12 @@
 #include "shared/origin.h"
 #include "wire/attempt_message.h"
 
-enum witness_verdict { WITNESS_ACCEPTED, WITNESS_REFUSED, WITNESS_DIFFERS, WITNESS_IN_DOUBT };
+enum witness_verdict { WITNESS_ACCEPTED, WITNESS_REFUSED, WITNESS_DIFFERS, WITNESS_NOT_ASKED, WITNESS_IN_DOUBT };
+
+/* What the origins are told about a proposal that was withdrawn. */
+static inline enum reason witness_verdict_reason(enum witness_verdict verdict) {
+    return verdict == WITNESS_NOT_ASKED ? REASON_NO_RECEIPT : REASON_STALE_ATTEMPT;
+}
 
 struct witnessing;
 

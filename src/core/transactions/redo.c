@@ -1,6 +1,7 @@
 #include "transactions/redo.h"
 
 #include "base/mutant.h"
+#include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -29,6 +30,9 @@ enum {
 };
 
 enum redo_state { STATE_BUILDING, STATE_WRITING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
+/* Whether a merge that a client waits for also waits for the other regions. */
+enum client_scope { SCOPE_OF_KEYSPACE, SCOPE_ALL_REGIONS, SCOPE_THIS_REGION };
+
 enum keeper_state { KEEPER_ASKED, KEEPER_FAILED, KEEPER_STORED };
 
 struct keeper {
@@ -59,6 +63,7 @@ struct redo {
     struct blob condition_key;
     uint8_t client_write_quorum;
     uint8_t client_primary_quorum;
+    enum client_scope client_scope;
     bool is_unstored; /* it has one key, and so needs no keepers */
     struct buffer entries;
     struct buffer piece_starts; /* size_t offsets into `entries`, of all pieces but the first */
@@ -470,12 +475,14 @@ static void send_merge(struct shard *shard, const struct redo *redo, const struc
         redo_lock_add(&shard->encoded, lock);
     }
     const bool has_client = redo->is_owned || redo->waiter.kind != ORIGIN_NOBODY;
-    const struct operation write = {.kind = OPERATION_PUT, .key = entry->key};
+    const struct operation write = {
+        .kind = OPERATION_PUT, .key = entry->key, .awaits_all_regions = redo->client_scope == SCOPE_ALL_REGIONS};
     const struct operation operation = {
         .kind = OPERATION_MERGE,
         .write_quorum = redo->client_write_quorum,
         .primary_write_quorum = redo->client_primary_quorum,
-        .awaits_all_regions = has_client && write_scope_is_all_regions(shard, &write),
+        .awaits_all_regions =
+            has_client && redo->client_scope != SCOPE_THIS_REGION && write_scope_is_all_regions(shard, &write),
         .key = entry->key,
         .value = entry->delta,
         .context = arena_copy(&shard->scratch, buffer_view(&shard->encoded)),
@@ -734,6 +741,10 @@ void redo_finish_found(struct shard *shard, const struct operation *operation, s
     }
     redo->is_owned = false;
     redo->client_primary_quorum = operation->primary_write_quorum;
+    /* An error would lose the item of a pop (coordinator/write_scope.h). */
+    redo->client_scope = operation_is_pop(operation)     ? SCOPE_THIS_REGION
+                         : operation->awaits_all_regions ? SCOPE_ALL_REGIONS
+                                                         : SCOPE_OF_KEYSPACE;
     redo->waiter = *origin;
     redo->until = instant_after_ms(shard_now(shard), FINISH_DEADLINES * (uint64_t)shard->options.deadline_ms);
     if (redo->is_unstored) {

@@ -468,7 +468,7 @@ static void merge_record(struct shard *shard, struct transaction *transaction) {
 static void store_spare_record(struct shard *shard, struct transaction *transaction) {
     struct transaction_commit *commit = &transaction->commit;
     commit->is_record_spare = false;
-    if (redo_obstacle(shard, commit->redo) != REDO_NO_OBSTACLE ||
+    if (commit->obstacle != WRITE_OBSTACLE_NONE || redo_obstacle(shard, commit->redo) != REDO_NO_OBSTACLE ||
         flush_was_under_way(shard, transaction->flush_words)) {
         transaction->is_in_doubt = true;
         return;
@@ -528,6 +528,8 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     shard->transactions->commits++;
     if (transaction->is_linearizable || (commit->redo != NULL && (commit->needs_witness || !commit->is_record_spare))) {
         check_before_deciding(shard, transaction);
+    } else if (commit->is_record_spare && may_have_lost_locks(shard, transaction)) {
+        transaction->must_restart = true;
     }
     if (transaction->is_linearizable) {
         return;

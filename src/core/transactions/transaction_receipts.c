@@ -79,7 +79,7 @@ static void on_verdict(struct shard *shard, void *owner, enum witness_verdict ve
     if (verdict == WITNESS_ACCEPTED || verdict == WITNESS_IN_DOUBT) {
         origin_answer_outcome(shard, &origin, verdict == WITNESS_ACCEPTED ? OUTCOME_DONE : OUTCOME_INDOUBT, "");
     } else {
-        origin_answer_because(shard, &origin, OUTCOME_NOREPLICAS, REASON_STALE_ATTEMPT, "");
+        origin_answer_because(shard, &origin, OUTCOME_NOREPLICAS, witness_verdict_reason(verdict), "");
     }
 }
 
