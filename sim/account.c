@@ -354,28 +354,44 @@ static void replaces_what_was_held(struct account_key *key, struct stamp_record 
 }
 
 /* By a transaction, at R owners, since it began. */
-static void replaces_what_was_read(struct account_key *key, struct stamp_record *stamp,
-                                   const struct op_record *operation, const struct object *object) {
+static void replaces_what_was_read(struct account_key *key, struct stamp_record *stamp, struct instant began,
+                                   const struct object *object) {
     for (size_t index = 0; index + 1 < key->count; index++) {
         const struct stamp_record *other = key->stamps[index];
-        bool was_held = other->held_by > 0 || other->left.ns >= operation->start.ns;
+        bool was_held = other->held_by > 0 || other->left.ns >= began.ns;
         if (was_held && context_contains(&object->context, other->dot) && object_find(object, other->dot) == NULL) {
             stamp_replaces(stamp, (uint32_t)index);
         }
     }
 }
 
-/* Of the keys in this account, only counters are written by transactions that have a redo record. */
+/* The operation that has written the value; NULL for a tombstone. */
+static const struct op_record *writer_of(const struct account *account, const struct stamp_record *stamp) {
+    const struct history *history = account->history;
+    const bool is_known = stamp->value_id != 0 && stamp->value_id <= history->value_count;
+    return is_known ? &history->operations[history->writer_of[stamp->value_id]] : NULL;
+}
+
+/* A redo record can bring a value that no lock holder has stored. A tombstone's transaction is not known, so it may
+ * replace any value that a node has held. */
 static void on_merging(struct account *account, struct account_key *key, uint32_t node, const struct object *delta) {
     for (const struct value *value = delta->values; value < delta->values + delta->value_count; value++) {
-        if (key->described->is_counter && stamp_find(key, value->dot) == NULL) {
-            (void)counter_add_group(account, key, node, value->dot);
-            struct stamp_record *stamp = stamp_add(key, value->dot, value, account->world->now);
-            stamp->made_by = node;
-            stamp->is_only_merged = true;
-            counter_recorded(account, key, stamp, delta);
-            account->latest = value->time.value > account->latest.value ? value->time : account->latest;
+        if (stamp_find(key, value->dot) != NULL) {
+            continue;
         }
+        if (key->described->is_counter) {
+            (void)counter_add_group(account, key, node, value->dot);
+        }
+        struct stamp_record *stamp = stamp_add(key, value->dot, value, account->world->now);
+        const struct op_record *writer = writer_of(account, stamp);
+        stamp->made_by = node;
+        stamp->is_only_merged = true;
+        if (key->described->is_counter) {
+            counter_recorded(account, key, stamp, delta);
+        } else {
+            replaces_what_was_read(key, stamp, writer != NULL ? writer->start : (struct instant){1}, delta);
+        }
+        account->latest = value->time.value > account->latest.value ? value->time : account->latest;
     }
 }
 
@@ -438,17 +454,14 @@ static void on_stamped(struct account *account, struct account_key *key, uint32_
     }
     account->latest = value->time.value > account->latest.value ? value->time : account->latest;
     notice_second_coordinator(account, key, stamp);
-    const struct op_record *operation = NULL;
-    if (stamp->value_id != 0 && stamp->value_id <= account->history->value_count) {
-        operation = &account->history->operations[account->history->writer_of[stamp->value_id]];
-    }
+    const struct op_record *operation = writer_of(account, stamp);
     /* A tombstone does not tell whose it is: DEL replaces what is held, GRAMME.DEL less than that, which the context
      * it was stamped with shows. */
     bool is_plain = operation == NULL || operation->name == OP_SET || operation->name == OP_SET_IF_ABSENT ||
                     operation->name == OP_NUMBER || operation->name == OP_LOCK;
     const struct held *own = record->is_proposed ? &key->draft : &key->held[place_of(node, record->is_hint)];
     if (operation != NULL && operation->name == OP_COUNT_UP) {
-        replaces_what_was_read(key, stamp, operation, record->object);
+        replaces_what_was_read(key, stamp, operation->start, record->object);
     } else if (stamp->is_addition) {
         addition_replaces(key, stamp, own, record->object);
     } else if (!is_plain) {

@@ -3,7 +3,8 @@
 enum { THINK_MS = 40, PATIENCE_MS = 4000 };
 
 static void think(struct line_client *client) {
-    world_schedule(client->cluster->world, &client->next, 1 + rng_below(client->rng, THINK_MS * NS_PER_MS));
+    const uint64_t think_ms = client->think_ms != 0 ? client->think_ms : THINK_MS;
+    world_schedule(client->cluster->world, &client->next, 1 + rng_below(client->rng, think_ms * NS_PER_MS));
 }
 
 static void on_received(struct sim_session *session, struct view bytes) {
@@ -20,6 +21,8 @@ static void on_received(struct sim_session *session, struct view bytes) {
             bool is_in_doubt = reply->kind == RESP_REPLY_ERROR && view_starts_with(reply->text, VIEW("INDOUBT"));
             client->take(client, is_in_doubt ? NULL : reply);
             think(client);
+        } else if (client->take_earlier != NULL) {
+            client->take_earlier(client, reply);
         }
     }
 }
@@ -47,11 +50,14 @@ static void on_next(struct world *world, struct world_event *event) {
     }
     client->ask(client, &request);
     const struct view text = buffer_view(&request);
+    if (text.size == 0) {
+        return;
+    }
     for (size_t i = 0; i < text.size; i++) {
         client->replies_left += text.data[i] == '\n' ? 1 : 0;
     }
     world_trace(world, "node %u is asked: %.*s", node->index, (int)text.size - 1, (const char *)text.data);
-    world_schedule(world, event, PATIENCE_MS * NS_PER_MS);
+    world_schedule(world, event, (client->patience_ms != 0 ? client->patience_ms : PATIENCE_MS) * NS_PER_MS);
     node_session_send(&client->session, text);
     buffer_release(&request);
 }

@@ -11,10 +11,14 @@ struct line_client {
     struct rng *rng;
     uint32_t avoided_regions; /* a bit for each region whose nodes it does not use */
     struct node *only_node;   /* NULL: any */
-    /* Appends the next request. Each of its commands ends with a newline. */
+    uint32_t think_ms;        /* the longest pause between requests; 0: 40 ms */
+    uint32_t patience_ms;     /* for a reply; 0: four seconds */
+    /* Appends the next request, or nothing. Each of its commands ends with a newline. */
     void (*ask)(struct line_client *client, struct buffer *request);
     /* Gets the reply to the last of those commands, or NULL if none came or it is INDOUBT. */
     void (*take)(struct line_client *client, const struct resp_reply *reply);
+    /* Gets the replies to the other commands. It may be NULL. */
+    void (*take_earlier)(struct line_client *client, const struct resp_reply *reply);
 
     struct sim_session session;
     struct world_event next;

@@ -20,6 +20,7 @@
     X(PIPELINE_OVERLAPS, "pipeline-overlaps", "a command does not wait for earlier ones on other keys")                \
     X(REWIND_REVIVES, "rewind-revives", "a leader that sets its time back forgets what had expired")                   \
     X(FAULT_UNANNOUNCED, "fault-unannounced", "a node with a stalled disk or a slow link stays in use")                \
+    X(RECEIPT_IGNORED, "receipt-ignored", "a write is repeated although a node has its receipt")                       \
     X(NO_RUN_QUEUE, "no-run-queue", "every command starts as soon as it arrives")                                      \
     X(OUTCOME_NEVER_ASKED, "outcome-never-asked", "a participant never asks for the outcome")                          \
     X(PUBLISH_AFTER_UNLOCK, "publish-after-unlock", "such a script publishes when its keys are unlocked")              \

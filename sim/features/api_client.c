@@ -105,7 +105,8 @@ static void send_call(struct api_client *client, struct node *node) {
     world_trace(&run->world, "node %u is asked %s: %.*s", node->index, client->operation, (int)request.body.size,
                 (const char *)request.body.data);
     if (!client->is_patient) {
-        world_schedule(&run->world, &client->next, PATIENCE_MS * NS_PER_MS);
+        world_schedule(&run->world, &client->next,
+                       (client->patience_ms != 0 ? client->patience_ms : PATIENCE_MS) * NS_PER_MS);
     }
     client->node = node;
     node_call_api(node, (uint32_t)rng_below(&run->rng, SIM_SHARDS_MOST), &request, &caller, &client->call);

@@ -23,6 +23,7 @@ struct api_answer {
 struct api_client {
     struct feature_run *run;
     uint32_t think_ms;
+    uint32_t patience_ms;   /* for a reply; 0: three seconds */
     bool is_patient;        /* it never abandons a call, so no earlier call of its own is still running */
     bool stays_in_region;   /* it only uses the first region */
     struct node *only_node; /* NULL: any */

@@ -1,11 +1,13 @@
 /* Breaks machines in one of many ways, with the shipped quorums and deadline (--bad-machines). The checks do not know
  * the way, and have no excuses. After the usual faults have healed, a run has three episodes:
  *
- * 1. One machine goes bad. From ten seconds later on, no request to another node may fail (G32).
+ * 1. One machine goes bad and returns, several times. The clients of the other nodes must get no error, and each of
+ *    their writes must count once (G32, G35, bystanders.h).
  * 2. Several machines go bad. A node whose clients keep failing must have a critical finding, and must name a bad
  *    machine or its own lack of a quorum (G33).
  * 3. All clocks jump, and are corrected. No request may fail afterwards, and TTLs must work again (timed_keys.h). */
 #include "admin/findings.h"
+#include "sim/features/bystanders.h"
 #include "sim/features/probes.h"
 #include "sim/features/timed_keys.h"
 #include "sim/machine_faults.h"
@@ -15,6 +17,9 @@
 #include <stdio.h>
 
 enum { GRACE_S = 10, SERVING_S = 8, FAILING_S = 15, SETTLING_S = 3, HALF = 500000 };
+enum { OUTAGES = 2, OUTAGE_MS_MAX = 8000, BUSY_THINK_MS = 2, CALM_THINK_MS = 400 };
+/* The longest waits of a bystander. */
+enum { AFTER_CRASH_MS = 1000, AFTER_FAILURE_MS = 2000, BESIDE_SLOW_MACHINE_MS = 7000 };
 
 enum defect {
     DEFECT_CRASH,
@@ -173,12 +178,11 @@ static void pass_s(struct machines *machines, uint32_t seconds) {
 
 /* ---- episodes ---- */
 
-static void expect_service(struct machines *machines) {
-    const struct instant from = machines->run->world.now;
+static void expect_service(struct machines *machines, struct instant from, uint32_t seconds) {
     for (uint32_t i = 0; i < machines->count; i++) {
         machines->of[i].probe.successes = 0;
     }
-    pass_s(machines, SERVING_S);
+    pass_s(machines, seconds);
     for (const struct machine *machine = machines->of; machine < machines->of + machines->count; machine++) {
         if (!machine->is_bad && (machine->probe.failure_sent.ns >= from.ns || machine->probe.successes == 0)) {
             fail(machines, "G32: a healthy majority does not serve", machine);
@@ -215,14 +219,55 @@ static void await_table(struct machines *machines) {
     }
 }
 
+static uint32_t wait_ms_max(enum defect defect) {
+    const bool is_slow = defect == DEFECT_DEAF || defect == DEFECT_DISTANT || defect == DEFECT_NARROW ||
+                         defect == DEFECT_SLOW_DISK || defect == DEFECT_HUNG_DISK;
+    return defect == DEFECT_CRASH ? AFTER_CRASH_MS : is_slow ? BESIDE_SLOW_MACHINE_MS : AFTER_FAILURE_MS;
+}
+
+static void pass_some_ms(struct feature_run *run, uint64_t least_ms, uint64_t most_ms) {
+    world_run(&run->world,
+              instant_after_ns(run->world.now, rng_between(&run->rng, least_ms * NS_PER_MS, most_ms * NS_PER_MS)));
+}
+
+/* The clients are busiest just before the fault, so that it meets writes in every state. */
+static void break_and_repair_one(struct machines *machines, enum defect defect, uint32_t number) {
+    struct feature_run *run = machines->run;
+    struct machine *victim = &machines->of[rng_below(&run->rng, machines->count)];
+    struct bystanders *bystanders = bystanders_start(run, victim->node, number);
+    bystanders_set_think_ms(bystanders, BUSY_THINK_MS);
+    pass_some_ms(run, 30, 80);
+    break_machine(run, victim, defect);
+    bystanders_set_think_ms(bystanders, CALM_THINK_MS);
+    pass_some_ms(run, 1, rng_chance(&run->rng, HALF) ? OUTAGE_MS_MAX : OUTAGE_MS_MAX / 16);
+    repair_all(machines);
+    bystanders_limit_waits(bystanders, wait_ms_max(defect));
+    bystanders_finish(bystanders);
+    feature_run_fail(run, disk_loss_await_ready(&run->cluster));
+    pass_s(machines, SETTLING_S);
+}
+
+/* The probes rest meanwhile, which saves most of the run's time. */
+static void run_outages(struct machines *machines) {
+    struct feature_run *run = machines->run;
+    for (uint32_t i = 0; i < machines->count; i++) {
+        probe_stop(&machines->of[i].probe);
+    }
+    for (uint32_t i = 0; i < OUTAGES && !run->world.failed; i++) {
+        break_and_repair_one(machines, (enum defect)((i == 0 ? run->options->seed : rng_next(&run->rng)) % DEFECTS), i);
+    }
+    for (uint32_t i = 0; i < machines->count; i++) {
+        probe_start(&machines->of[i].probe, run, machines->of[i].node);
+    }
+}
+
 static void break_one(struct machines *machines) {
     struct feature_run *run = machines->run;
     machines->timed_keys.steady_since = run->world.now;
     pass_s(machines, 1);
     break_machine(run, &machines->of[rng_below(&run->rng, machines->count)],
                   (enum defect)(run->options->seed % DEFECTS));
-    pass_s(machines, GRACE_S);
-    expect_service(machines);
+    expect_service(machines, machines->timed_keys.steady_since, GRACE_S + SERVING_S);
 }
 
 /* The first bad machine stays so. */
@@ -243,7 +288,7 @@ static void shift_all_clocks(struct machines *machines) {
     pass_s(machines, GRACE_S - 2 * SETTLING_S);
     repair_all(machines);
     machines->timed_keys.steady_since = machines->run->world.now;
-    expect_service(machines);
+    expect_service(machines, machines->run->world.now, SERVING_S);
 }
 
 /* ---- phases of the run ---- */
@@ -275,9 +320,10 @@ static void run_episodes(struct feature_run *run, void *state) {
             probe_start(&machines->of[machines->count++].probe, run, node);
         }
     }
-    start(run, state);
     repair_all(machines);
     await_table(machines);
+    run_outages(machines);
+    start(run, state);
     break_one(machines);
     break_more(machines);
     repair_all(machines);

@@ -109,14 +109,22 @@ static void take_answer(struct api_client *client, const struct api_answer *answ
 
 void probe_start(struct probe *probe, struct feature_run *run, struct node *node) {
     probe->run = run;
-    probe->table_client = (struct api_client){
-        .run = run, .think_ms = TABLE_THINK_MS, .only_node = node, .ask = call_table, .take = take_answer};
+    probe->table_client = (struct api_client){.run = run,
+                                              .think_ms = TABLE_THINK_MS,
+                                              .patience_ms = PROBE_PATIENCE_MS,
+                                              .only_node = node,
+                                              .ask = call_table,
+                                              .take = take_answer};
     api_client_start(&probe->table_client);
     for (uint32_t i = 0; i < PROBE_CONNECTIONS; i++) {
-        probe->connections[i] = (struct probe_connection){
-            .client = {.cluster = &run->cluster, .rng = &run->rng, .only_node = node, .ask = ask, .take = take},
-            .probe = probe,
-            .prefix = i % 2 == 0 ? PROBE_EVENTUAL : PROBE_LINEARIZABLE};
+        probe->connections[i] = (struct probe_connection){.client = {.cluster = &run->cluster,
+                                                                     .rng = &run->rng,
+                                                                     .only_node = node,
+                                                                     .patience_ms = PROBE_PATIENCE_MS,
+                                                                     .ask = ask,
+                                                                     .take = take},
+                                                          .probe = probe,
+                                                          .prefix = i % 2 == 0 ? PROBE_EVENTUAL : PROBE_LINEARIZABLE};
         line_client_start(&probe->connections[i].client);
     }
 }

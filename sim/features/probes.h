@@ -9,6 +9,8 @@
 #define PROBE_LINEARIZABLE "probe:l:"
 
 enum { PROBE_CONNECTIONS = 2, PROBE_TEXT_SIZE = 400 };
+/* The longest that the product lets a request take (links/progress.h). */
+enum { PROBE_PATIENCE_MS = 8000 };
 
 struct probe_connection {
     struct line_client client;

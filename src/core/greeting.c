@@ -4,6 +4,7 @@
 #include "routing/read_batch.h"
 #include "core/shard.h"
 #include "core/steps.h"
+#include "links/keepalive.h"
 #include "links/lane.h"
 #include "links/leaving.h"
 #include "links/progress.h"
@@ -28,6 +29,7 @@
 #include "tracking/tracking.h"
 #include "wire/attempt_message.h"
 #include "wire/moving_message.h"
+#include "wire/unheard_message.h"
 #include "wire/removal_message.h"
 #include "links/member_space.h"
 #include "links/impairment.h"
@@ -572,6 +574,10 @@ static bool link_receive(struct shard *shard, struct link *link, const struct fr
     }
     if (frame->kind == MESSAGE_MOVING) {
         progress_peer_moved(shard, link->lane->peer);
+        return true;
+    }
+    if (frame->kind == MESSAGE_UNHEARD) {
+        keepalive_on_unheard(shard, link);
         return true;
     }
     if (frame->kind == MESSAGE_LEAVING) {

@@ -8,6 +8,7 @@
 #include "failover/witnessing.h"
 #include "handover/handover.h"
 #include "routing/read_batch.h"
+#include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "core/steps.h"
 #include "links/member_space.h"
@@ -144,8 +145,8 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_ITEM_LEASE] = {.of_several = handovers_receive},
     [MESSAGE_HANDED_OVER] = {.of_several = handovers_receive},
     [MESSAGE_REVOKE] = {.of_one = revocation_receive},
-    [MESSAGE_RENEW_LEASE] = {.of_one = write_lines_on_renewal},
-    [MESSAGE_LEASE_RETURNED] = {.of_one = write_lines_on_lease_returned},
+    [MESSAGE_RENEW_LEASE] = {.of_one = relay_on_lease_renewal},
+    [MESSAGE_LEASE_RETURNED] = {.of_one = relay_on_lease_returned},
     [MESSAGE_LEASE_RENEWED] = {.of_one = coordinator_on_lease_renewed},
     [MESSAGE_EVICTED] = {.of_one = eviction_on_notice},
     [MESSAGE_SHIPMENT] = {.of_several = shipping_receive},

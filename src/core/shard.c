@@ -21,6 +21,8 @@
 #include "coordinator/region_choice.h"
 #include "routing/read_batch.h"
 #include "routing/relay.h"
+#include "routing/relay_attempts.h"
+#include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "core/health.h"
@@ -287,7 +289,7 @@ static struct shard_calls calls_up(void) {
                                 .is_proposing = coordinator_is_proposing,
                                 .stamp_again = coordinator_retry_versions,
                                 .absorbed = absorbed,
-                                .count_own_copy = write_lines_count_own_copy,
+                                .count_own_copy = relay_count_own_copy,
                                 .partition_lost = partition_lost,
                                 .peer_lost = peer_lost,
                                 .returned = handovers_return,

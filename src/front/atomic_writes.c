@@ -100,7 +100,7 @@ static bool next_piece(struct answer *answer, struct operation *ret_operation) {
     struct atomic_write *write = write_of(pending);
     if (write->keys_left == 0 || pending->tally.failed > 0) {
         for (uint32_t i = 0; i < write->key_count; i++) {
-            busy_key_end(&answer->front->busy_keys, write->busy_keys[i], KEY_USE_OTHER);
+            busy_key_end(&answer->front->busy_keys, write->busy_keys[i], KEY_USE_WRITE);
         }
         return false;
     }
@@ -239,7 +239,7 @@ bool atomic_write_run(struct call *call, enum atomic_write_kind kind) {
     struct buffer rest = {0};
     for (uint32_t i = 0; i < key_count; i++) {
         const struct view *own = call->arguments + first + i * stride;
-        write->busy_keys[i] = busy_key_begin(&front->busy_keys, session->id, hash64(own[0], 0), KEY_USE_OTHER);
+        write->busy_keys[i] = busy_key_begin(&front->busy_keys, session->id, hash64(own[0], 0), KEY_USE_WRITE);
         write_sized(&rest, database_strip(own[0]));
         if (kind == ATOMIC_MSET) {
             write_sized(&rest, own[1]);

@@ -1,16 +1,9 @@
 #include "front/state.h"
 
-#include "front/key_consistency.h"
-
 enum { BUSY_KEYS_PER_SLAB = 256 };
 
-/* SETs of a linearizable key could overtake each other on their way to a new leader. */
-enum key_use operation_key_use(const struct front *front, const struct operation *operation) {
-    if (operation_is_read(operation) || operation->kind == OPERATION_INSPECT) {
-        return KEY_USE_READ;
-    }
-    const bool is_set = (operation->flags & OPERATION_PLAIN) != 0 && !operation_reads_first(operation);
-    return is_set && !key_is_linearizable(front, operation->key) ? KEY_USE_SET : KEY_USE_OTHER;
+enum key_use operation_key_use(const struct operation *operation) {
+    return operation_is_read(operation) || operation->kind == OPERATION_INSPECT ? KEY_USE_READ : KEY_USE_WRITE;
 }
 
 void busy_keys_init(struct busy_keys *keys) {
@@ -38,12 +31,7 @@ static struct busy_key *find(const struct busy_keys *keys, uint64_t session_id, 
 }
 
 static bool may_go_beside(const struct busy_key *key, enum key_use use) {
-    for (int other = 0; other < KEY_USE_COUNT; other++) {
-        if (key->counts[other] > 0 && (other != (int)use || use == KEY_USE_OTHER)) {
-            return false;
-        }
-    }
-    return true;
+    return key->counts[KEY_USE_WRITE] == 0 && (use == KEY_USE_READ || key->counts[KEY_USE_READ] == 0);
 }
 
 bool busy_keys_allow(const struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use) {
@@ -85,7 +73,7 @@ void busy_key_end(struct busy_keys *keys, struct busy_key *key, enum key_use use
         list_remove(first);
         list_push_back(&keys->ready, first);
     }
-    if (key->counts[KEY_USE_READ] + key->counts[KEY_USE_SET] + key->counts[KEY_USE_OTHER] == 0) {
+    if (key->counts[KEY_USE_READ] + key->counts[KEY_USE_WRITE] == 0) {
         map_remove(&keys->map, &key->node);
         pool_give(&keys->pool, key);
     }

@@ -53,8 +53,7 @@ static bool keeps_order(const struct call *call) {
 
 static bool is_key_free(const struct call *call) {
     const struct view key = database_stored(call->session->database, call->arguments[1], call->turn->arena);
-    return busy_keys_allow(&call->front->busy_keys, call->session->id, hash64(key, 0),
-                           call_is_repeatable_set(call) ? KEY_USE_SET : KEY_USE_OTHER);
+    return busy_keys_allow(&call->front->busy_keys, call->session->id, hash64(key, 0), KEY_USE_WRITE);
 }
 
 static bool may_overlap(const struct call *call, enum overlap overlap) {

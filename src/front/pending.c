@@ -198,7 +198,7 @@ void pending_submit(struct front *front, struct pending *pending, uint32_t part,
     front->port.submit(front->port.self, &submitted, token);
     struct flight *flight = flight_find(&front->flights, token);
     if (flight != NULL) {
-        flight->use = operation_key_use(front, operation);
+        flight->use = operation_key_use(operation);
         bool keeps_waiting = pending->session != NULL; /* the session's next command on the key */
         flight->key = !keeps_waiting
                           ? NULL
@@ -220,7 +220,7 @@ static void stand_in_line(struct front *front, struct pending *pending, uint32_t
     operation_encode(&keys->encoded, &kept);
     const struct key_waiter waiter = {
         .token = flight_begin_operation(&front->flights, pending, part, operation),
-        .use = operation_key_use(front, operation),
+        .use = operation_key_use(operation),
         .bytes = key_waiter_bytes(operation),
         .operation = blob_copy(&front->blobs, buffer_view(&keys->encoded)),
     };

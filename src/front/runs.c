@@ -67,10 +67,10 @@ static bool note_written(struct candidates *candidates, struct view key) {
 
 static void note_series(struct candidates *candidates, const struct call *call) {
     const enum overlap overlap = ordering_overlap_of(call);
-    const bool goes_on = candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
-                         (overlap != OVERLAP_WRITES ||
-                          (call->command == candidates->calls[candidates->count - 1].command &&
-                           (call_is_repeatable_set(call) || !note_written(candidates, call->arguments[1]))));
+    const bool goes_on =
+        candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
+        (overlap != OVERLAP_WRITES || (call->command == candidates->calls[candidates->count - 1].command &&
+                                       !note_written(candidates, call->arguments[1])));
     if (!goes_on) {
         candidates->series_count++;
         candidates->overlap = overlap;
@@ -220,7 +220,7 @@ bool run_begin(struct call *call) {
 
 /* ---- the replies ---- */
 
-/* A plain SET is also repeated when its own coordinator fails (routing/write_lines.h). */
+/* A plain SET is also repeated when its own coordinator fails (routing/relay_leases.h). */
 static bool must_run_again(const struct call *call, enum run_outcome outcome) {
     if (outcome == RUN_KILLED) {
         return !command_runs_script(call->command);

@@ -30,7 +30,7 @@ enum key_turn session_turn(struct front *front, struct session *session, const s
         return KEY_TURN_NOW;
     }
     session->waiting_hash = hash64(operation->key, 0);
-    session->waiting_use = operation_key_use(front, operation);
+    session->waiting_use = operation_key_use(operation);
     if (busy_keys_allow(&front->busy_keys, session->id, session->waiting_hash, session->waiting_use)) {
         return KEY_TURN_NOW;
     }

@@ -44,9 +44,9 @@ struct rights;
 
 /* ---- the order of a session's operations on one key ---- */
 
-/* Operations of one use may be in flight together: reads, since they change nothing, and plain SETs, which one router
- * passes on in their order. Any other two wait for each other, or a GET could be told the value of a later SET. */
-enum key_use { KEY_USE_READ, KEY_USE_SET, KEY_USE_OTHER, KEY_USE_COUNT };
+/* Reads of a key may be in flight together. A write is alone: if it is retried at another node, the next one must not
+ * overtake it. Pipelined writes of one key share a run instead (runs.h). */
+enum key_use { KEY_USE_READ, KEY_USE_WRITE, KEY_USE_COUNT };
 
 /* A key of a session with operations in flight. Those that have to wait for them stand in its line, and the session
  * goes on with other keys. */
@@ -86,7 +86,7 @@ enum key_turn {
     KEY_TURN_LATER, /* so much of the session's stands in lines that it waits */
 };
 
-enum key_use operation_key_use(const struct front *front, const struct operation *operation);
+enum key_use operation_key_use(const struct operation *operation);
 void busy_keys_init(struct busy_keys *keys);
 void busy_keys_release(struct busy_keys *keys);
 /* Whether an operation may start beside those in flight. `hash`: hash64() of the key, seed 0. */

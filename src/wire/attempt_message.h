@@ -20,6 +20,8 @@ enum {
 
 /* The limit for all replies of one write, and also for its deltas. Beyond it, receipts have only their ids. */
 enum { RECEIPT_BYTES_MAX = 1024 * 1024 };
+/* Commands share a write only up to this size, so that together they do not exceed a limit that each would keep. */
+enum { SHARED_RECEIPT_BYTES_MAX = RECEIPT_BYTES_MAX / 4 };
 
 /* Names one incarnation of one node. It is never 0. */
 uint64_t process_tag(struct node_id node, uint64_t run);

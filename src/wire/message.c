@@ -279,7 +279,12 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     return true;
 }
 
-enum operation_tag { OPERATION_TAG_COPY = 1, OPERATION_TAG_TIMED_OUT = 2, OPERATION_TAG_ATTEMPT = 3 };
+enum operation_tag {
+    OPERATION_TAG_COPY = 1,
+    OPERATION_TAG_TIMED_OUT = 2,
+    OPERATION_TAG_ATTEMPT = 3,
+    OPERATION_TAG_FIRST_TRY = 4
+};
 
 /* Three u64s for a linearizable write, and two more for the witnesses of any other. */
 static void write_attempt(struct buffer *buffer, const struct attempt *attempt) {
@@ -309,7 +314,8 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     operation_encode(buffer, &message->operation);
     const bool has_timed_out = (message->operation.flags & OPERATION_TIMED_OUT) != 0;
     const bool has_attempt = attempt_exists(&message->operation.attempt);
-    if (!message->has_copy && !has_timed_out && !has_attempt) {
+    const uint64_t first_try_ns = message->hopped ? 0 : message->operation.first_try.ns;
+    if (!message->has_copy && !has_timed_out && !has_attempt && first_try_ns == 0) {
         frame_end(buffer, frame);
         return;
     }
@@ -319,6 +325,9 @@ void message_encode_operation(struct buffer *buffer, const struct message_operat
     }
     if (has_timed_out) {
         tagged_write_number(buffer, OPERATION_TAG_TIMED_OUT, 1);
+    }
+    if (first_try_ns != 0) {
+        tagged_write_number(buffer, OPERATION_TAG_FIRST_TRY, first_try_ns);
     }
     if (message->has_copy) {
         const uint64_t copy[] = {htole64(message->copy.low), htole64(message->copy.high)};
@@ -334,6 +343,8 @@ void message_decode_operation_fields(struct view tagged, struct message_operatio
     message->has_copy = reader_finished(&copy);
     message->operation.attempt = read_attempt(tagged_value(tagged, OPERATION_TAG_ATTEMPT));
     message->operation.flags |= tagged_number(tagged, OPERATION_TAG_TIMED_OUT) != 0 ? OPERATION_TIMED_OUT : 0;
+    const uint64_t first_try_ns = tagged_number(tagged, OPERATION_TAG_FIRST_TRY);
+    message->operation.first_try.ns = !message->hopped && time_is_sane(first_try_ns) ? first_try_ns : 0;
 }
 
 static size_t value_bytes_max(enum operation_kind kind) {

@@ -175,7 +175,9 @@ struct operation {
      * only parts whose bits they have, and a QUERY has the bits of the one part that it reads. 0: the whole key. */
     uint64_t footprint;
     struct attempt attempt; /* a tagged field of the message */
-    uint8_t retries;        /* how often it has been given a new deadline; never sent */
+    /* When its first try began, if it has been given a new deadline since; otherwise 0. Only mail carries it. */
+    struct instant first_try;
+    uint8_t retries; /* how many new deadlines it has had in this shard */
     /* Only the member that is named after the kind is valid. */
     union {
         /* Also of an INSTALL. The largest member is first, so that an initializer that names none clears them all. */

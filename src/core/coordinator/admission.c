@@ -4,6 +4,7 @@
 #include "coordinator/commit_waits.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/write_leases.h"
+#include "failover/receipts.h"
 #include "handover/claims.h"
 #include "handover/router_choice.h"
 #include "links/detection.h"
@@ -17,6 +18,16 @@ bool admission_needs_claim(const struct shard *shard, const struct operation *op
     return operation_writes_key(operation) && !operation_is_linearizable(operation) &&
            (operation->flags & OPERATION_DELEGATED) == 0 && operation->kind != OPERATION_UPKEEP &&
            router_needs_first_replica(shard, operation);
+}
+
+bool admission_awaits_orphan(const struct shard *shard, const struct operation *operation, struct partition partition) {
+    return operation_reads_first(operation) && receipts_have_orphan(shard, partition) &&
+           admission_needs_claim(shard, operation);
+}
+
+void admission_queue_behind_orphan(struct shard *shard, struct request *request) {
+    request->awaits_handover = true;
+    list_push_back(&shard->coordinator->behind_orphans, &request->waiting);
 }
 
 static bool read_needs_coordinator(const struct shard *shard, const struct operation *operation) {
@@ -91,7 +102,10 @@ void admission_continue(struct shard *shard, struct claim *claim) {
             continue;
         }
         ENSURE(queued->awaits_handover && queued->state == REQUEST_QUEUED);
-        if (may_begin(shard, claim, &queued->operation) || has_waited_enough(shard, claim, queued)) {
+        if (admission_awaits_orphan(shard, &queued->operation, queued->partition)) {
+            list_remove(&queued->waiting);
+            admission_queue_behind_orphan(shard, queued);
+        } else if (may_begin(shard, claim, &queued->operation) || has_waited_enough(shard, claim, queued)) {
             list_remove(&queued->waiting);
             queued->awaits_handover = false;
             request_queue_again(shard, queued);

@@ -26,6 +26,10 @@ bool admission_needs_claim(const struct shard *shard, const struct operation *op
 /* Returns true if it has queued a request for the operation. */
 bool admission_holds_back(struct shard *shard, const struct operation *operation, const struct origin *origin,
                           struct partition partition);
+/* Whether the write would miss a transaction of a lost coordinator, which its origin is about to finish
+ * (failover/receipts.h). A request that is queued for that reason begins again in the next tick. */
+bool admission_awaits_orphan(const struct shard *shard, const struct operation *operation, struct partition partition);
+void admission_queue_behind_orphan(struct shard *shard, struct request *request);
 /* Begins the queued requests that may begin now. */
 void admission_continue(struct shard *shard, struct claim *claim);
 /* Calls handover_note_busy() for each write and lock that has been admitted. */

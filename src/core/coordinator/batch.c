@@ -25,6 +25,7 @@
 #include "replica/collections.h"
 #include "replica/due.h"
 #include "replica/informed.h"
+#include "wire/attempt_message.h"
 #include "wire/operation_cost.h"
 
 enum {
@@ -40,6 +41,7 @@ struct batch {
     struct draft draft;
     struct effect effect; /* of the latest operation */
     size_t bytes;
+    size_t receipt_bytes; /* the arguments and replies, as an estimate of the delta and the receipts */
     struct write_log log;
 };
 
@@ -372,6 +374,7 @@ static enum step_outcome apply_request(struct shard *shard, struct batch *batch,
     }
     if (outcome == STEP_APPLIED) {
         request->work_us += reported_work_us(work_clock_ns(shard, request) - began_ns);
+        batch->receipt_bytes += request->operation.value.size + request->reply.object.size;
     }
     return outcome;
 }
@@ -428,13 +431,17 @@ static bool attempt_may_join(const struct shard *shard, const struct attempt *fi
     return attempts_share_witnesses(first, attempt);
 }
 
+static bool is_full(const struct batch *batch) {
+    return batch->bytes >= BATCH_BYTES_MAX || batch->receipt_bytes >= SHARED_RECEIPT_BYTES_MAX;
+}
+
 static void apply_followers(struct shard *shard, struct batch *batch) {
     struct request *leader = batch->leader;
     bool is_timed = leader->operation.kind == OPERATION_PROGRAM;
     struct instant until = instant_after_ms(is_timed ? shard_clock(shard) : shard_now(shard), SCRIPT_FOLLOWERS_MS_MAX);
     struct request *follower = next_follower(shard, leader, NULL);
     const struct attempt *attempt = &leader->operation.attempt;
-    for (uint32_t count = 0; follower != NULL && count < FOLLOWERS_MAX && batch->bytes < BATCH_BYTES_MAX; count++) {
+    for (uint32_t count = 0; follower != NULL && count < FOLLOWERS_MAX && !is_full(batch); count++) {
         struct result result;
         struct request *next = next_follower(shard, leader, follower);
         if ((is_timed && shard_clock(shard).ns >= until.ns) || must_yield_to_blocked(shard, batch, follower) ||

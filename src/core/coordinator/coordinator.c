@@ -19,7 +19,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/proposals.h"
 #include "coordinator/read.h"
-#include "failover/receipts.h"
+#include "coordinator/rerouting.h"
 #include "handover/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
@@ -96,12 +96,6 @@ static bool awaits_leader(struct shard *shard, const struct operation *operation
     return true;
 }
 
-/* Without this wait, the write would often miss a transaction that its origin is about to finish. */
-static bool awaits_orphan(const struct shard *shard, const struct operation *operation, struct partition partition) {
-    return operation_reads_first(operation) && receipts_have_orphan(shard, partition) &&
-           admission_needs_claim(shard, operation);
-}
-
 void coordinator_begin(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition) {
     struct operation classified;
@@ -130,10 +124,8 @@ void coordinator_begin(struct shard *shard, const struct operation *operation, c
     if (operation_is_linearizable(operation) && awaits_leader(shard, operation, origin, partition)) {
         return;
     }
-    if (awaits_orphan(shard, operation, partition)) {
-        struct request *request = request_new(shard, operation, origin, partition);
-        request->awaits_handover = true;
-        list_push_back(&shard->coordinator->behind_orphans, &request->waiting);
+    if (admission_awaits_orphan(shard, operation, partition)) {
+        admission_queue_behind_orphan(shard, request_new(shard, operation, origin, partition));
         return;
     }
     if (!admission_is_immediate(shard, operation, partition) &&
@@ -388,7 +380,8 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
                                   ? shard->options.deadline_ms
                                   : deadline_ms;
     const uint64_t limit_ms = deadline_ms - usual_ms + (usual_ms + request->write.task_ms) * DEADLINES_MOST;
-    if (since_ms >= limit_ms + progress_pace_ms(request->bytes.size)) {
+    if (since_ms >= limit_ms + progress_pace_ms(request->bytes.size) ||
+        (request->write.task_ms == 0 && shard_now(shard).ns >= rerouting_limit(shard, &request->operation).ns)) {
         return false;
     }
     switch (request->state) {

@@ -8,7 +8,7 @@
  *     replies                                      |
  *        | ---- "counted", a moment later -------> |   ALLOWED -> DONE: the request ends without a RESULT
  *
- * The sender counts its copy if that is durable, is in sync and has no sibling (routing/write_lines.h). Otherwise it
+ * The sender counts its copy if that is durable, is in sync and has no sibling (routing/relay_leases.h). Otherwise it
  * answers like any replica, and waits for the RESULT. The coordinator goes on counting all answers in either case.
  *
  * Invariants:

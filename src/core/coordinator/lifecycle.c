@@ -10,6 +10,7 @@
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
 #include "coordinator/read.h"
+#include "coordinator/rerouting.h"
 #include "coordinator/request_events.h"
 #include "coordinator/versioning.h"
 #include "handover/lock_breaks.h"
@@ -357,7 +358,8 @@ static void answer(struct shard *shard, struct request *request, struct result r
                       (request->queued_us + request->quorum.participants[request->quorum.self].took_us) * NS_PER_US);
         return;
     }
-    if (returns_to_router(shard, request, &result)) {
+    if (returns_to_router(shard, request, &result) ||
+        rerouting_takes(shard, &request->operation, &request->origin, &result, request->begun)) {
         return;
     }
     if (request->agreement.phase == AGREEMENT_PROPOSED && outcome_is_good(result.outcome)) {

@@ -1,5 +1,5 @@
 /* A forwarded SET comes with a lease: its coordinator assigns no version after the lease has ended, and its sender
- * tries no other node before then (write_lines.h). The lease is short, so that a SET soon gets past a failed node.
+ * tries no other node before then (relay_leases.h). The lease is short, so that a SET soon gets past a failed node.
  *
  * A healthy coordinator can need longer, because the key is locked or the disks are busy. A second try would then run
  * beside the lock's holder, or apply the SET twice. The coordinator therefore asks to renew the lease in every tick,

@@ -6,7 +6,7 @@
 
 #include "shared/origin.h"
 
-/* Whether the write may be tried at a second node although the first may have applied it (write_lines.h). */
+/* Whether the write may be tried at a second node although the first may have applied it (relay_leases.h). */
 bool operation_is_repeatable_write(const struct operation *operation);
 bool router_needs_first_replica(const struct shard *shard, const struct operation *operation);
 /* Returns the coordinator's index in the preference list, or -1. `tried` has a bit for each index to leave out. */

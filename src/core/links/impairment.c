@@ -15,6 +15,7 @@ enum {
     DEADLINE_MS_MIN = 1000,
     FSYNCS_PER_DEADLINE = 5,      /* a transaction needs about that many in series */
     ROUND_TRIPS_PER_DEADLINE = 8, /* a write needs seven if it waits for the lock of a transaction */
+    SEVERE_FACTOR = 4,            /* a symptom that is so many times worse fails requests already */
     PACE_MS_MAX = 2000,           /* writes pile up before a hung disk, and must not excuse it for ever */
     COMMON_WAIT_MS_MAX = 3000,    /* nor must the hung disks of other members */
 };
@@ -25,35 +26,41 @@ static uint64_t slow_ms(const struct shard *shard, uint32_t steps) {
     return (shard->options.deadline_ms > DEADLINE_MS_MIN ? shard->options.deadline_ms : DEADLINE_MS_MIN) / steps;
 }
 
-static bool disk_stalls(struct shard *shard) {
+static bool disk_stalls(struct shard *shard, uint32_t factor) {
     const uint64_t stall_ms = shard->impairment->speed.disk_stall_ms;
     const uint64_t patience_ms =
-        slow_ms(shard, FSYNCS_PER_DEADLINE) + min_u64(progress_pace_ms(shard->progress->bytes), PACE_MS_MAX);
+        factor * slow_ms(shard, FSYNCS_PER_DEADLINE) + min_u64(progress_pace_ms(shard->progress->bytes), PACE_MS_MAX);
     return stall_ms > patience_ms &&
            stall_ms > min_u64(SPEED_FACTOR * speed_peers_disk_wait_ms(shard), COMMON_WAIT_MS_MAX);
 }
 
-/* A slow round trip counts until the next one ends, which can take longer still. A peer that has sent other messages
- * since a ping was due is running, so the ping or its answer is in a queue. */
-static bool link_is_slow(const struct shard *shard, const struct peer *peer, uint64_t excused_ms) {
+static const struct link *link_to(const struct shard *shard, const struct peer *peer) {
     const struct lane *lane = peer->lanes[0][peer_shard_of(shard, peer->member, lanes_path(shard))];
-    const struct link *link = lane != NULL ? lane->link : NULL;
-    if (link == NULL || link->state != LINK_UP) {
-        return false;
-    }
+    return lane != NULL && lane->link != NULL && lane->link->state == LINK_UP ? lane->link : NULL;
+}
+
+/* A peer that has sent other messages since a ping was due is running, so the ping or its answer is in a queue. */
+static bool ping_is_overdue(const struct link *link, uint64_t limit_ms) {
+    return link != NULL && link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, limit_ms).ns;
+}
+
+/* A slow round trip counts until the next one ends, which can take longer still. */
+static bool link_is_slow(const struct shard *shard, const struct peer *peer, uint64_t excused_ms) {
+    const struct link *link = link_to(shard, peer);
     const uint64_t limit_ms = slow_ms(shard, ROUND_TRIPS_PER_DEADLINE) + excused_ms;
-    const uint64_t counts_until_ns = instant_after_ms(peer->echoed, PROBE_MS).ns + 2 * peer->echo_ns;
-    return (peer->echo_ns > limit_ms * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
-           (link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, limit_ms).ns);
+    const uint64_t counts_until_ns = instant_after_ms(peer->echoed, LOCAL_PROBE_MS).ns + 2 * peer->echo_ns;
+    return (link != NULL && peer->echo_ns > limit_ms * NS_PER_MS && shard_now(shard).ns < counts_until_ns) ||
+           ping_is_overdue(link, limit_ms);
 }
 
 /* One slow link does not show which of its ends is at fault. */
-static bool links_are_slow(const struct shard *shard) {
+static bool links_are_slow(const struct shard *shard, uint32_t factor) {
+    const uint64_t excess_ms = (factor - 1) * slow_ms(shard, ROUND_TRIPS_PER_DEADLINE);
     uint32_t slow = 0;
     uint32_t fast = 0;
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (ring_is_local(shard->ring, peer->member)) {
-            const bool is_slow = link_is_slow(shard, peer, speed_backlog_ms(shard, peer->member));
+            const bool is_slow = link_is_slow(shard, peer, excess_ms + speed_backlog_ms(shard, peer->member));
             slow += is_slow ? 1 : 0;
             fast += !is_slow && peer_is_heard(shard, peer) ? 1 : 0;
         }
@@ -72,7 +79,24 @@ static const char *find_symptom(struct shard *shard) {
     if (shard->has_failed_store) {
         return "its disk has failed";
     }
-    return disk_stalls(shard) ? "its disk is slow or hangs" : links_are_slow(shard) ? "its links are slow" : NULL;
+    return disk_stalls(shard, 1) ? "its disk is slow or hangs" : links_are_slow(shard, 1) ? "its links are slow" : NULL;
+}
+
+static bool fails_requests(struct shard *shard) {
+    return load_disk_is_full(&shard->load) || shard->load.memory_is_short || shard->has_failed_store ||
+           disk_stalls(shard, SEVERE_FACTOR) || links_are_slow(shard, SEVERE_FACTOR);
+}
+
+bool impairment_suspects_peer(const struct shard *shard) {
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (ring_is_local(shard->ring, peer->member) && ring_is_awaited(shard->ring, peer->member) &&
+            !member_index_equal(peer->member, shard->self) &&
+            (peer_is_impaired(shard, peer->member) || !shard_has_elapsed(shard, peer->process_since, RELINK_MS) ||
+             link_is_slow(shard, peer, speed_backlog_ms(shard, peer->member)))) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* ---- announcements ---- */
@@ -182,6 +206,18 @@ static void announce_from_all_shards(struct shard *shard, enum slowness slowness
     }
 }
 
+/* A congested node's own announcement can wait behind its other messages for many seconds. A link that takes a whole
+ * deadline fails requests in any case, so the nodes lose nothing if they disagree about it. */
+static void mark_congested_peers(struct shard *shard) {
+    for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (ring_is_local(shard->ring, peer->member) && peer_is_heard(shard, peer) &&
+            ping_is_overdue(link_to(shard, peer), slow_ms(shard, 1) + speed_backlog_ms(shard, peer->member)) &&
+            !links_are_slow(shard, 1) && !MUTANT(FAULT_UNANNOUNCED)) {
+            mark_impaired(shard, peer, 2 * HEARTBEAT_MS, NULL);
+        }
+    }
+}
+
 static void observe(struct impairment *impairment, uint64_t second, const char *symptom) {
     const uint64_t passed_s = second - impairment->second;
     impairment->second = second;
@@ -201,10 +237,11 @@ void impairment_tick(struct shard *shard) {
         impairment->speed.probes_disk = false;
         return;
     }
+    mark_congested_peers(shard);
     observe(impairment, shard_now(shard).ns / NS_PER_S, find_symptom(shard));
-    const bool is_lasting = load_disk_is_full(&shard->load) || __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
+    const bool is_lasting = __builtin_popcount(impairment->history) >= SYMPTOM_S_MIN;
     const enum slowness slowness = impairment->speed.slowness.verdict;
-    if ((impairment->history & LAST_TWO_SECONDS) != 0 && is_lasting) {
+    if ((impairment->history & LAST_TWO_SECONDS) != 0 && (is_lasting || fails_requests(shard))) {
         announce_from_all_shards(shard, SLOWNESS_NONE, impairment->symptom);
     } else if (slowness != SLOWNESS_NONE && shard_now(shard).ns >= impairment->peer_fault_until.ns) {
         announce_from_all_shards(shard, slowness,

@@ -4,15 +4,16 @@
  *
  *     healthy --symptoms in 3 of the last 10 seconds--> impaired --no symptom for 3 to 4 seconds--> healthy
  *
- * A full disk does not pass by itself, so it impairs the node at once. Load is no symptom: waiting for a busy shard
- * counts against neither a link nor a disk, and a disk may stall for as long as those of the peers do.
+ * A node that fails requests already is impaired at once: it refuses writes, or its disk or its links take about half
+ * of the deadline. Load is no symptom: waiting for a busy shard counts against neither a link nor a disk, and a disk
+ * may stall for as long as those of the peers do.
  *
  * A node without such a *fault* is also impaired while it is much slower than its peers (links/speed.h). It can still
  * serve, so it takes its keys back when another member has a fault.
  *
- * Only the node itself decides, and it repeats its announcement in every tick. All members therefore
- * change a key's coordinator at nearly the same moment. If half of a partition's replicas are impaired, as when all
- * disks are full, none of them yields. */
+ * The node itself decides, and repeats its announcement in every tick. All members therefore change a key's coordinator
+ * at nearly the same moment. A member does not wait for the announcement of a peer whose pings take a whole deadline.
+ * If half of a partition's replicas are impaired, as when all disks are full, none of them yields. */
 #ifndef GRAMME_CORE_LINKS_IMPAIRMENT_H
 #define GRAMME_CORE_LINKS_IMPAIRMENT_H
 
@@ -40,6 +41,8 @@ void impairment_receive(struct shard *shard, const struct source *source, struct
 void impairment_greet(struct shard *shard, struct link *link);
 /* Call it when the peer has restarted. Its new process takes its keys back at once, so this node must agree. */
 void impairment_forget(struct shard *shard, struct peer *peer);
+/* Whether another member of this region is impaired, has a slow link, or has just started. */
+bool impairment_suspects_peer(const struct shard *shard);
 /* NONE unless this node is impaired only because it is slower than its peers. */
 enum slowness impairment_slowness(const struct shard *shard);
 /* Whether the shard should keep writing to its disk, to find out if the disk is slow. */

@@ -33,6 +33,19 @@ static bool is_watched(const struct shard *shard, const struct link *link) {
            offset_ms < -CLOCK_SKEW_LIMIT_MS;
 }
 
+uint64_t keepalive_unheard_ns(const struct shard *shard, const struct link *link) {
+    const bool has_stopped =
+        link->unheard_at.ns == 0 || shard_has_elapsed(shard, link->unheard_at, KEEPALIVE_MISSED_MS);
+    return has_stopped ? 0 : link->unheard_at.ns - link->unheard_since.ns;
+}
+
+void keepalive_on_unheard(const struct shard *shard, struct link *link) {
+    if (link->unheard_at.ns == 0 || shard_has_elapsed(shard, link->unheard_at, KEEPALIVE_MISSED_MS)) {
+        link->unheard_since = shard_now(shard);
+    }
+    link->unheard_at = shard_now(shard);
+}
+
 uint64_t keepalive_tick(const struct shard *shard, struct link *link) {
     const uint64_t now = shard_now(shard).ns;
     if (!is_watched(shard, link)) {

@@ -9,7 +9,10 @@
  *
  * A first shard misses a peer well before it declares it unreachable, and tells the node's other shards. They therefore
  * notice a failed node as soon as the first shard does. A failure of only one idle connection is noticed at its next
- * use. Connections to other regions follow the same rule with longer times, because their traffic is paid for. */
+ * use. Connections to other regions follow the same rule with longer times, because their traffic is paid for.
+ *
+ * A peer that hears nothing goes on pinging, and says so. Its pings then count as no sign of life, because no request
+ * would reach it. */
 #ifndef GRAMME_CORE_LINKS_KEEPALIVE_H
 #define GRAMME_CORE_LINKS_KEEPALIVE_H
 
@@ -23,6 +26,9 @@ enum {
 /* Call this at each tick. Returns for how long the peer has owed a sign of life on the link. */
 uint64_t keepalive_tick(const struct shard *shard, struct link *link);
 bool keepalive_needs_ping(const struct shard *shard, const struct link *link);
+void keepalive_on_unheard(const struct shard *shard, struct link *link);
+/* For how long the peer has been reporting that it hears nothing on the link; 0 if it has stopped. */
+uint64_t keepalive_unheard_ns(const struct shard *shard, const struct link *link);
 
 /* Whether the first shard, which alone may call this, misses the peer. */
 bool keepalive_misses(const struct shard *shard, struct member_index member);

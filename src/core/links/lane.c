@@ -7,6 +7,7 @@
 #include "links/progress.h"
 #include "shared/shard_state.h"
 #include "wire/moving_message.h"
+#include "wire/unheard_message.h"
 
 /* Heartbeats in which a pause is forgotten, but for a third of it: thirteen seconds. */
 enum { PAUSE_FADES = 128 };
@@ -303,6 +304,11 @@ static void peer_observe_pause(struct peer *peer, uint64_t ns) {
     peer->pause_ns = ns > peer->pause_ns ? ns : peer->pause_ns;
 }
 
+/* After a pause of this node, the peer's reports arrive all at once, and so span no time. */
+static bool is_one_way(const struct shard *shard, const struct link *link) {
+    return keepalive_unheard_ns(shard, link) > KEEPALIVE_MISSED_MS * NS_PER_MS;
+}
+
 void link_heard(struct shard *shard, struct link *link, size_t bytes) {
     link->pinged_at = (struct instant){0};
     enum { PING_AND_PONG_BYTES = 104 };
@@ -315,7 +321,7 @@ void link_heard(struct shard *shard, struct link *link, size_t bytes) {
     if (link->lane != NULL && link->state == LINK_UP && !link->is_refused) {
         detection_heard(shard, link->lane->peer->member);
     }
-    if (link->silent) {
+    if (link->silent && !is_one_way(shard, link)) {
         lanes_note_return(shard);
         link->silent = false;
         shard_trace_peer(shard, TRACE_PEER_HEARD, link->lane->peer->member, NULL);
@@ -689,7 +695,8 @@ void link_ping(struct shard *shard, struct link *link) {
         link->probed = shard_clock(shard);
     }
     const bool is_probe = link->pings_open == 0 || link->probe_at.ns <= shard_now(shard).ns;
-    link->probe_at = is_probe ? instant_after_ms(shard_now(shard), PROBE_MS) : link->probe_at;
+    const uint64_t period_ms = ring_is_local(shard->ring, link->lane->peer->member) ? LOCAL_PROBE_MS : PROBE_MS;
+    link->probe_at = is_probe ? instant_after_ms(shard_now(shard), period_ms) : link->probe_at;
     link->probed_again = is_probe && link->pings_open > 0 ? shard_clock(shard) : (struct instant){0};
     link_say_ping(shard, link, MESSAGE_PING, (struct instant){0});
     link->pings_open++;
@@ -730,7 +737,8 @@ static void link_check(struct shard *shard, struct link *link) {
     bool is_local = ring_is_local(shard->ring, link->lane->peer->member);
     uint64_t silence_ns = keepalive_tick(shard, link);
     uint64_t patience_ms = is_local ? peer_patience_ms(link->lane->peer) : SILENCE_MOST_MS;
-    if (!link->silent && silence_ns > (patience_ms + shard->options.extra_silence_ms) * NS_PER_MS) {
+    const bool hears_nothing = silence_ns > (patience_ms + shard->options.extra_silence_ms) * NS_PER_MS;
+    if (!link->silent && (hears_nothing || is_one_way(shard, link))) {
         link->silent = true;
         shard_trace_peer(shard, TRACE_PEER_SILENT, link->lane->peer->member, link->lane->is_bulk ? "bulk" : "small");
         shard->up.peer_lost(shard, link->lane->peer->member);
@@ -741,6 +749,9 @@ static void link_check(struct shard *shard, struct link *link) {
     }
     if (keepalive_needs_ping(shard, link) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_ping(shard, link);
+        if (hears_nothing) {
+            message_encode_unheard(&link->output);
+        }
     }
     if (!link->silent && !link->lane->is_bulk && progress_is_news(shard)) {
         link_wake(shard, link);

@@ -37,9 +37,10 @@
 #include "wire/space_message.h"
 
 enum {
-    HEARTBEAT_MS = 100, /* a watched link (keepalive.h) is pinged when it was quiet for so long */
-    PROBE_MS = 1000,    /* and whatever was sent, so that the peer's clock is known */
-    SILENCE_MS = 500,   /* nothing heard for so long: out of reach */
+    HEARTBEAT_MS = 100,   /* a watched link (keepalive.h) is pinged when it was quiet for so long */
+    PROBE_MS = 1000,      /* and whatever was sent, so that the peer's clock is known */
+    LOCAL_PROBE_MS = 300, /* within a region, a slow link must be known before a request misses its deadline */
+    SILENCE_MS = 500,     /* nothing heard for so long: out of reach */
     SILENCE_MOST_MS = 1500,
     ABANDON_MS = 5000,    /* nothing heard for so long: closed */
     REDIAL_LEAST_MS = 50, /* doubled at each failure */
@@ -146,6 +147,7 @@ struct link {
     uint32_t timed_pongs;        /* pongs until that ping is answered; 0: none is being timed */
     struct instant since;
     struct instant last_heard;
+    struct instant unheard_since, unheard_at; /* the peer's first and latest report that it hears nothing */
     struct instant last_sent;
     struct instant used_at; /* for more than pings, in either direction (keepalive.h) */
     struct space_report space_sent;

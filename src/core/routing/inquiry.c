@@ -1,6 +1,8 @@
 #include "routing/inquiry.h"
 
+#include "base/mutant.h"
 #include "coordinator/region_choice.h"
+#include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "links/notifications.h"
 #include "members/flush.h"
@@ -10,7 +12,9 @@
 #include "shared/shard_state.h"
 #include "wire/two_phase_message.h"
 
-enum { RETRY_MS = 20, DEADLINES_MAX = 2, ROUND_TRIPS_MAX = 8 };
+enum { RETRY_MS = 20, ROUND_TRIPS_MAX = 8 };
+/* An inquiry outlasts the seconds until a slow leader is impaired, and leaves its partitions. */
+enum { DEADLINES_MAX = 4 };
 
 /* A token has the inquiry's id, and the index of a respondent. */
 enum { TOKEN_INDEX_BITS = 8 };
@@ -162,6 +166,9 @@ static void on_response(struct shard *shard, uint64_t token, const struct result
                            : result->outcome == OUTCOME_UNCHANGED ? HAS_NONE
                            : result->outcome == OUTCOME_REFUSED   ? CANNOT_TELL
                                                                   : NOT_ASKED;
+    if (respondent->response == HAS_RECEIPT && MUTANT(RECEIPT_IGNORED)) {
+        respondent->response = HAS_NONE;
+    }
     if (respondent->response == HAS_RECEIPT) {
         respondent->found = blob_copy(&shard->blobs, result->object);
     }
@@ -330,8 +337,10 @@ struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job
     struct inquiry *inquiry = pool_take(&shard->inquiries->pool);
     inquiry->job = *job;
     inquiry->alarm.ring = advance;
-    inquiry->until = instant_after_ms(shard_now(shard), (uint64_t)DEADLINES_MAX * shard->options.deadline_ms +
-                                                            (uint64_t)ROUND_TRIPS_MAX * job->distance_ms);
+    inquiry->until.ns =
+        min_u64(instant_after_ms(shard_now(shard), (uint64_t)DEADLINES_MAX * shard->options.deadline_ms).ns,
+                rerouting_limit(shard, job->operation).ns);
+    inquiry->until = instant_after_ms(inquiry->until, (uint64_t)ROUND_TRIPS_MAX * job->distance_ms);
     inquiry->regions = (uint8_t)(shipping_is_on(shard) ? 1U << region_serving(job->ring).value : 0U);
     inquiry->state = is_linearizable(inquiry) ? ENDING_TERM : ASKING;
     if (is_linearizable(inquiry)) {

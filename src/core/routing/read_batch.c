@@ -342,7 +342,7 @@ bool read_batches_take(struct shard *shard, const struct operation *operation, c
     struct read_batches *batches = &shard->coordinator->read_batches;
     bool is_plain_read = operation->kind == OPERATION_READ && operation->flags == 0 && operation->value.size == 0 &&
                          operation->read_quorum == 0 && operation->primary_read_quorum == 0 && operation->client == 0 &&
-                         operation->event == KEY_EVENT_NONE;
+                         operation->event == KEY_EVENT_NONE && operation->first_try.ns == 0;
     if (!is_plain_read || !batches->is_gathering || operation->key.size > READ_BATCH_KEY_BYTES_MAX ||
         (origin->kind != ORIGIN_CLIENT && origin->kind != ORIGIN_MESSAGE &&
          !origin_has(origin, REQUESTER_BATCHES_READS)) ||

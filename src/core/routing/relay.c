@@ -1,13 +1,14 @@
 #include "routing/relay.h"
 
-#include "base/ensure.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/long_reads.h"
 #include "coordinator/region_choice.h"
-#include "failover/receipts.h"
-#include "routing/inquiry.h"
+#include "coordinator/rerouting.h"
+#include "routing/relay_attempts.h"
+#include "routing/relay_leases.h"
+#include "routing/relay_state.h"
 #include "routing/router.h"
 #include "handover/router_choice.h"
 #include "coordinator/write_scope.h"
@@ -21,36 +22,7 @@
 #include "wire/two_phase_message.h"
 #include "coordinator/attached_copy.h"
 
-enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32, RETRIES_MAX = 2 };
-
-struct relay {
-    struct map_node node;
-    struct list_node active;
-    bool counts; /* towards what may be under way: who only waits for a push keeps nobody busy */
-    struct alarm alarm;
-    struct origin origin;
-    uint64_t id;
-    struct instant deadline;
-    uint32_t distance_ms;       /* the round trips between regions that its answer takes */
-    struct operation operation; /* its views lie in `bytes` */
-    struct blob bytes;
-    struct partition partition;
-    struct ring *ring; /* retained: places are those of its lists */
-    bool by_mail;
-    bool hopped;                /* came over a link before the mail */
-    uint32_t to_shard;          /* mail */
-    struct member_index target; /* link */
-    uint32_t tries;
-    /* Tries by place in the preference list, bit i for the i-th: sent at all; sent, and neither answered nor lost. */
-    uint64_t tried;
-    uint64_t open;
-    bool is_uncertain;            /* a try was lost, or ended in doubt: it may have landed */
-    bool met_full_disk;           /* of an owner, that turned it away */
-    bool is_resting;              /* until it looks for the partition's leader again */
-    struct open_attempt *attempt; /* of the latest try, or NULL */
-    struct inquiry *inquiry;      /* about that attempt, or NULL */
-    bool is_without_attempts;     /* its coordinator reaches no witness */
-};
+enum { RELAY_TRIES = 3, LEADER_SEARCH_MS = 20, RELAY_GRACE_MS = 50, MARGIN_DIVISOR = 32 };
 
 static alarm_handler on_alarm;
 
@@ -59,7 +31,6 @@ void router_init(struct shard *shard) {
     map_init(&router->relays, 256);
     list_init(&router->active);
     pool_init(&router->relay_pool, sizeof(struct relay), 128);
-    write_lines_init(shard);
 }
 
 void router_release(struct shard *shard) {
@@ -67,15 +38,14 @@ void router_release(struct shard *shard) {
     while ((node = list_take_first(&shard->router->active)) != NULL) {
         ring_free(CONTAINER_OF(node, struct relay, active)->ring);
     }
-    write_lines_release(shard);
     map_release(&shard->router->relays);
     pool_release(&shard->router->relay_pool);
 }
 
 /* ---- relays ---- */
 
-static struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                               struct partition partition) {
+struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                        struct partition partition) {
     struct router *router = shard->router;
     struct relay *relay = pool_take(&router->relay_pool);
     relay->id = shard->next_request++;
@@ -84,7 +54,8 @@ static struct relay *relay_new(struct shard *shard, const struct operation *oper
     relay->ring = ring_retain(shard->ring);
     relay->alarm.ring = on_alarm;
     relay->counts = !operation_is(operation, TRAIT_SLEEPS);
-    relay->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
+    relay->began = shard_now(shard);
+    relay->deadline = instant_after_ms(relay->began, operation->deadline_ms);
     relay->bytes = operation_keep(shard, operation, &relay->operation);
     if (relay->counts) {
         load_began(shard, relay->bytes.size);
@@ -105,35 +76,12 @@ static bool relay_leaves_region(const struct shard *shard, const struct relay *r
     return ring_home(relay->ring).value != ring_home(shard->ring).value;
 }
 
-/* Tries by place, bit i for the i-th, that are over: answered, lost or given up. */
-static void relay_close(struct shard *shard, struct relay *relay, uint64_t tries) {
+void relay_close(struct shard *shard, struct relay *relay, uint64_t tries) {
     const struct member_index *list = ring_preference(relay->ring, relay->partition);
     for (uint64_t left = relay->open & tries; left != 0; left &= left - 1) {
         shard->peers[list[__builtin_ctzll(left)].value].relays_open--;
     }
     relay->open &= ~tries;
-}
-
-static void relay_close_attempt(struct shard *shard, struct relay *relay) {
-    if (relay->inquiry != NULL) {
-        inquiry_cancel(shard, relay->inquiry);
-        relay->inquiry = NULL;
-    }
-    if (relay->attempt != NULL) {
-        receipts_free_own(shard, relay->attempt->attempt.id);
-        attempt_close(shard, relay->attempt);
-        relay->attempt = NULL;
-    }
-}
-
-static void relay_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent) {
-    ENSURE(relay->attempt == NULL);
-    if (!relay->is_without_attempts && relay->origin.kind != ORIGIN_NOBODY) {
-        relay->attempt = attempt_open(shard, sent, relay->ring, relay->partition, relay->target);
-    }
-    if (relay->attempt != NULL) {
-        sent->attempt = relay->attempt->attempt;
-    }
 }
 
 static void relay_free(struct shard *shard, struct relay *relay) {
@@ -148,21 +96,21 @@ static void relay_free(struct shard *shard, struct relay *relay) {
     }
     ring_free(relay->ring);
     blob_give(&shard->blobs, &relay->bytes);
+    blob_give(&shard->blobs, &relay->lease.success);
     pool_give(&router->relay_pool, relay);
 }
 
-static void relay_try(struct shard *shard, struct relay *relay);
-
-static void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
+void relay_finish(struct shard *shard, struct relay *relay, const struct result *result) {
     struct origin origin = relay->origin;
-    bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result);
+    const bool is_dropped = large_reads_intercept(shard, &relay->operation, &origin, result) ||
+                            rerouting_takes(shard, &relay->operation, &origin, result, relay->began);
     relay_free(shard, relay);
     if (!is_dropped) {
         origin_answer(shard, &origin, result);
     }
 }
 
-static struct relay *relay_find(const struct shard *shard, uint64_t id) {
+struct relay *relay_find(const struct shard *shard, uint64_t id) {
     return ITEM_OF(map_first(&shard->router->relays, id), struct relay, node);
 }
 
@@ -172,7 +120,7 @@ static bool may_hedge(const struct relay *relay) {
            !operation_is_linearizable(&relay->operation);
 }
 
-static uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
+uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay) {
     uint64_t now = shard_now(shard).ns;
     return relay->deadline.ns > now ? (relay->deadline.ns - now) / NS_PER_MS : 0;
 }
@@ -197,7 +145,9 @@ static bool relay_has_tries_left(const struct relay *relay) {
 static void relay_arm(struct shard *shard, struct relay *relay) {
     struct instant due = instant_after_ms(relay->deadline, relay->by_mail ? RELAY_GRACE_MS : 0);
     struct instant next = instant_after_ms(shard_now(shard), RELAY_PATIENCE_MS + relay->distance_ms);
-    if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
+    if (relay->is_leased) {
+        due = relay->lease.end;
+    } else if (may_hedge(relay) && relay_has_tries_left(relay) && next.ns < due.ns) {
         due = next;
     }
     timers_schedule(&shard->timers, &relay->alarm.timer, due);
@@ -227,7 +177,9 @@ static bool relay_send(struct shard *shard, struct relay *relay) {
         .sent = shard_now(shard),
         .operation = operation,
     };
-    if (!relay->by_mail) {
+    if (relay->is_leased) {
+        relay_grant_lease(shard, relay, &message.operation);
+    } else if (!relay->by_mail) {
         attached_copy_add(shard, relay->partition, &message);
         relay_open_attempt(shard, relay, &message.operation);
     }
@@ -242,7 +194,8 @@ static bool is_disowned(const struct relay *relay) {
     return relay->origin.kind == ORIGIN_NOBODY;
 }
 
-struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk) {
+/* The result of a write that no replica has taken. */
+static struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk) {
     if (met_full_disk || !load_fits_disk(shard, operation)) {
         return result_refused(REASON_DISK_FULL, VIEW(DISK_FULL_DETAIL));
     }
@@ -251,8 +204,7 @@ struct result relay_refusal(const struct shard *shard, const struct operation *o
                            .detail = lacks_region ? VIEW(WRITE_SCOPE_REFUSAL) : VIEW("")};
 }
 
-/* The relay's operation cannot be carried further. */
-static void relay_give_up(struct shard *shard, struct relay *relay) {
+void relay_give_up(struct shard *shard, struct relay *relay) {
     struct result result = {.outcome = OUTCOME_INDOUBT};
     if (!operation_is_write(&relay->operation)) {
         result.outcome = OUTCOME_NOQUORUM;
@@ -264,8 +216,11 @@ static void relay_give_up(struct shard *shard, struct relay *relay) {
     relay_finish(shard, relay, &result);
 }
 
-/* The best owner left is this node: of a SET NX whose first owner could not coordinate, say. */
-static void relay_end_here(struct shard *shard, struct relay *relay) {
+void relay_try_here(struct shard *shard, struct relay *relay) {
+    if (relay->is_leased) {
+        relay_make_last_try(shard, relay);
+        return;
+    }
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
     operation.deadline_ms = coordinator_deadline_ms(shard, relay);
@@ -273,13 +228,23 @@ static void relay_end_here(struct shard *shard, struct relay *relay) {
     relay_free(shard, relay);
 }
 
+/* Whether an earlier try rules out that this node serves the operation. */
+static bool may_be_done_twice(const struct relay *relay) {
+    return operation_is_write(&relay->operation) && !relay->is_leased && (relay->open != 0 || relay->is_uncertain);
+}
+
 static bool relay_may_end_as_fallback(const struct shard *shard, const struct relay *relay) {
     return !relay_leaves_region(shard, relay) && router_may_stand_in(shard, &relay->operation, relay->partition);
 }
 
-/* The owners that it knows of were tried, and no try is open: those of a later ring may be others. A replica may be
- * asked again, so the relay takes a new id, which a duplicate of an earlier refusal does not have. */
-static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
+/* A replica may be asked again, so the relay takes a new id, which a duplicate of an earlier refusal does not have. */
+static void relay_take_new_id(struct shard *shard, struct relay *relay) {
+    relay->id = shard->next_request++;
+    map_remove(&shard->router->relays, &relay->node);
+    map_insert(&shard->router->relays, &relay->node, relay->id);
+}
+
+bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     struct ring *latest = region_ring(shard, ring_home(relay->ring));
     if (relay->ring == latest || relay->open != 0 || (relay->operation.flags & OPERATION_DELEGATED) != 0) {
         return false;
@@ -287,9 +252,7 @@ static bool relay_takes_later_ring(struct shard *shard, struct relay *relay) {
     ring_free(relay->ring);
     relay->ring = ring_retain(latest);
     relay->tried = 0;
-    relay->id = shard->next_request++;
-    map_remove(&shard->router->relays, &relay->node);
-    map_insert(&shard->router->relays, &relay->node, relay->id);
+    relay_take_new_id(shard, relay);
     return true;
 }
 
@@ -308,14 +271,11 @@ static bool relay_expects_leader(const struct shard *shard, const struct relay *
     return 2 * reachable > count && relay_left_ms(shard, relay) > relay->distance_ms + 2 * LEADER_SEARCH_MS;
 }
 
-/* Replicas are asked again, so the relay takes a new id, as in relay_takes_later_ring(). */
-static void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
+void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded) {
     relay->is_resting = false;
     relay->tried = excluded;
     relay->tries = 0;
-    relay->id = shard->next_request++;
-    map_remove(&shard->router->relays, &relay->node);
-    map_insert(&shard->router->relays, &relay->node, relay->id);
+    relay_take_new_id(shard, relay);
     if (operation_place(&relay->operation) != PLACE_TARGET) {
         relay_try(shard, relay);
     } else if (!relay_send(shard, relay)) {
@@ -323,8 +283,7 @@ static void relay_start_over(struct shard *shard, struct relay *relay, uint64_t 
     }
 }
 
-/* Sends the relay to the best owner not tried yet. Without one it waits for the tries that are open, or ends. */
-static void relay_try(struct shard *shard, struct relay *relay) {
+void relay_try(struct shard *shard, struct relay *relay) {
     struct operation operation = relay->operation;
     bool is_retry = relay->tries > 0;
     if (relay->tried == 0) {
@@ -340,9 +299,8 @@ static void relay_try(struct shard *shard, struct relay *relay) {
         }
         relay->tried |= UINT64_C(1) << place;
         relay->target = ring_preference(relay->ring, relay->partition)[place];
-        bool is_certain = (relay->open == 0 && !relay->is_uncertain) || !operation_is_write(&operation);
-        if (is_certain && member_index_equal(relay->target, shard->self)) {
-            relay_end_here(shard, relay);
+        if (!may_be_done_twice(relay) && member_index_equal(relay->target, shard->self)) {
+            relay_try_here(shard, relay);
             return;
         }
         if (relay_send(shard, relay)) {
@@ -352,22 +310,20 @@ static void relay_try(struct shard *shard, struct relay *relay) {
             return;
         }
     }
-    bool is_certain = relay->open == 0 && !relay->is_uncertain;
     if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
         timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
     } else if (relay->open == 0 && relay_expects_leader(shard, relay)) {
         relay->is_resting = true;
         timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), LEADER_SEARCH_MS));
-    } else if (relay_left_ms(shard, relay) > 0 && (is_certain || !operation_is_write(&operation)) &&
+    } else if (relay_left_ms(shard, relay) > 0 && !may_be_done_twice(relay) &&
                relay_may_end_as_fallback(shard, relay)) {
-        relay_end_here(shard, relay);
+        relay_try_here(shard, relay);
     } else {
         relay_give_up(shard, relay);
     }
 }
 
-/* The bit of a member's try that is open, or 0. */
-static uint64_t relay_open_try(const struct relay *relay, struct member_index member) {
+uint64_t relay_open_try(const struct relay *relay, struct member_index member) {
     const struct member_index *list = ring_preference(relay->ring, relay->partition);
     for (uint32_t place = 0; place < ring_replica_count(relay->ring); place++) {
         if (member_index_equal(list[place], member)) {
@@ -425,135 +381,10 @@ static void relay_lost(struct shard *shard, struct relay *relay, uint64_t try) {
     }
 }
 
-/* ---- attempts ---- */
-
-/* The attempt will never be stored. A transaction restarts by itself, because its locks have ended with their term.
- * A replica that has let the deadline pass is not asked again. */
-static void relay_retry_void(struct shard *shard, struct relay *relay) {
-    const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
-    relay_close_attempt(shard, relay);
-    relay_close(shard, relay, UINT64_MAX);
-    if (relay->operation.kind == OPERATION_COMMIT_STEP || relay->operation.retries >= RETRIES_MAX) {
-        relay_give_up(shard, relay);
-        return;
-    }
-    relay->operation.retries++;
-    relay->deadline = instant_after_ms(shard_now(shard), progress_pace_ms(relay->bytes.size) +
-                                                             relay->operation.deadline_ms + relay->distance_ms);
-    shard->router->retried++;
-    relay_start_over(shard, relay, excluded);
-}
-
-static void on_inquiry_ended(struct shard *shard, void *owner, enum inquiry_verdict verdict,
-                             const struct result *result) {
-    struct relay *relay = owner;
-    relay->inquiry = NULL;
-    if (verdict == INQUIRY_FOUND) {
-        relay_finish(shard, relay, result);
-    } else if (verdict == INQUIRY_VOID) {
-        relay_retry_void(shard, relay);
-    } else if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
-        relay_close_attempt(shard, relay); /* the coordinator may still answer, or write */
-        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
-    } else {
-        relay->is_uncertain = true;
-        relay_give_up(shard, relay);
-    }
-}
-
-/* The coordinator's own result still ends the relay if it comes first. */
-static void relay_inquire(struct shard *shard, struct relay *relay) {
-    timers_cancel(&shard->timers, &relay->alarm.timer);
-    if (relay->inquiry == NULL) {
-        relay->inquiry = inquiry_begin(shard, &(struct inquiry_job){.attempt = relay->attempt,
-                                                                    .operation = &relay->operation,
-                                                                    .ring = relay->ring,
-                                                                    .waits_until = relay->deadline,
-                                                                    .distance_ms = relay->distance_ms,
-                                                                    .owner = relay,
-                                                                    .ended = on_inquiry_ended});
-    }
-}
-
-/* A linearizable transaction that does not write the partition of its attempt can run here without one. */
-static void relay_take_refusal_of_attempt(struct shard *shard, struct relay *relay, const struct result *result) {
-    const bool names_term = relay->attempt->attempt.term != 0;
-    relay_close_attempt(shard, relay);
-    if (result->term != 0) {
-        attempts_learn_term(shard, relay->ring, relay->partition, result->term);
-    }
-    if (result->reason == REASON_NO_RECEIPT && names_term && relay->operation.kind == OPERATION_PROGRAM) {
-        relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
-        relay->operation.transaction.on_keys = true;
-        relay_end_here(shard, relay);
-        return;
-    }
-    relay->is_without_attempts = result->reason == REASON_NO_RECEIPT || (result->term != 0 && !names_term);
-    relay_start_over(shard, relay, 0);
-}
-
-/* Returns false if the result is to be handled like that of any other try. */
-static bool relay_takes_attempt_result(struct shard *shard, struct relay *relay, const struct result *result) {
-    if (relay->attempt == NULL) {
-        return false;
-    }
-    relay_close(shard, relay, UINT64_MAX);
-    if (result->outcome == OUTCOME_INDOUBT) {
-        relay_inquire(shard, relay);
-    } else if (relay->inquiry != NULL &&
-               (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM)) {
-        relay_retry_void(shard, relay);
-    } else if (result->outcome == OUTCOME_NOREPLICAS && reason_is_of_attempt(result->reason)) {
-        relay_take_refusal_of_attempt(shard, relay, result);
-    } else {
-        relay_close_attempt(shard, relay);
-        return false;
-    }
-    return true;
-}
-
-void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct open_attempt *attempt) {
-    struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
-    relay->attempt = attempt;
-    relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);
-    relay_inquire(shard, relay);
-}
-
-static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
-    struct relay *relay = relay_find(shard, id);
-    if (relay != NULL && !relay_takes_attempt_result(shard, relay, result)) {
-        relay_finish(shard, relay, result);
-    }
-}
-
-void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition) {
-    static const struct requester requester = {.answer = on_own_result};
-    struct open_attempt *attempt = attempt_open(shard, operation, shard->ring, partition, shard->self);
-    if (attempt == NULL) {
-        shard->up.serve(shard, operation, origin);
-        return;
-    }
-    const struct operation outline = {
-        .kind = operation->kind, .key = operation->key, .deadline_ms = operation->deadline_ms};
-    struct relay *relay = relay_new(shard, &outline, origin, partition);
-    const struct origin of_relay = origin_of(&requester, relay->id);
-    struct operation step = *operation;
-    relay->attempt = attempt;
-    relay->target = shard->self;
-    step.attempt = attempt->attempt;
-    shard->up.serve(shard, &step, &of_relay);
-}
-
 /* ---- forwarding ---- */
 
 void relay_to_replica(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, struct ring *ring) {
-    if (operation_is_repeatable_write(operation)) {
-        write_lines_add(shard, operation, origin, partition, ring);
-        return;
-    }
     struct relay *relay = relay_new(shard, operation, origin, partition);
     if (shipping_is_on(shard)) {
         ring_free(relay->ring);
@@ -561,6 +392,9 @@ void relay_to_replica(struct shard *shard, const struct operation *operation, co
         relay_allow_for_distance(shard, relay, region_serving(ring));
     }
     relay->deadline = instant_after_ms(relay->deadline, progress_pace_ms(relay->bytes.size));
+    if (operation_is_repeatable_write(operation)) {
+        relay_use_leases(shard, relay);
+    }
     shard->router->forwarded++;
     relay_try(shard, relay);
 }
@@ -669,10 +503,11 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         message.result.regions = (uint8_t)(1U << ring_region_of(shard->ring, peer->member).value);
     }
     struct relay *relay = relay_find(shard, message.request);
-    if (relay == NULL && peer != NULL) {
-        write_lines_on_result(shard, peer->member, message.request, &message.result);
-    }
     if (relay == NULL || relay->by_mail != (peer == NULL)) {
+        return;
+    }
+    if (relay->is_leased) {
+        relay_take_leased_result(shard, relay, source->lane->peer->member, &message.result);
         return;
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
@@ -711,7 +546,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
     uint64_t id;
     uint32_t extra_ms;
     struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
-    if (relay == NULL || relay->by_mail != (source->lane == NULL)) {
+    if (relay == NULL || relay->is_leased || relay->by_mail != (source->lane == NULL)) {
         return;
     }
     relay_renew(shard, relay, extra_ms);
@@ -753,7 +588,6 @@ static bool may_be_done_yet(const struct shard *shard, const struct relay *relay
 }
 
 void router_peer_lost(struct shard *shard, struct member_index member) {
-    write_lines_peer_lost(shard, member);
     /* An ending relay may start others: by id, from a list made first. */
     struct router *router = shard->router;
     uint64_t *ids = ARENA_ARRAY(&shard->scratch, uint64_t, router->relays.size);
@@ -766,7 +600,9 @@ void router_peer_lost(struct shard *shard, struct member_index member) {
     }
     for (size_t index = 0; index < count; index++) {
         struct relay *relay = relay_find(shard, ids[index]);
-        if (relay != NULL && relay->attempt != NULL) {
+        if (relay != NULL && relay->is_leased) {
+            relay_lose_leased_try(shard, relay, member);
+        } else if (relay != NULL && relay->attempt != NULL) {
             relay_close(shard, relay, may_be_done_yet(shard, relay, member) ? 0 : UINT64_MAX);
             relay_inquire(shard, relay);
         } else if (relay != NULL && !may_be_done_yet(shard, relay, member)) {
@@ -787,6 +623,10 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct operation operation = relay->operation;
     if (relay->is_resting) {
         relay_start_over(shard, relay, 0);
+        return;
+    }
+    if (relay->is_leased) {
+        relay_advance_leased(shard, relay);
         return;
     }
     if (relay->attempt != NULL) {

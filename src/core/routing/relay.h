@@ -13,15 +13,5 @@ void relay_to_member(struct shard *shard, const struct operation *operation, con
 /* `hopped`: another node has forwarded the operation to this one. */
 void relay_to_shard(struct shard *shard, const struct operation *operation, const struct origin *origin,
                     struct partition partition, uint32_t to_shard, bool hopped);
-struct open_attempt;
-/* Inquires about a write that is in doubt at this leader. The relay closes the attempt. */
-void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                             struct open_attempt *attempt);
-/* Serves an OPERATION_COMMIT_STEP of a transaction of this node, and inquires if it ends in doubt. */
-void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
-                       struct partition partition);
-
-/* The result of a write that no replica has taken. */
-struct result relay_refusal(const struct shard *shard, const struct operation *operation, bool met_full_disk);
 
 #endif

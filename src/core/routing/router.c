@@ -8,6 +8,7 @@
 #include "routing/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
+#include "routing/relay_attempts.h"
 #include "handover/router_choice.h"
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
@@ -88,16 +89,6 @@ static void route_by_owner(struct shard *shard, const struct operation *operatio
     int place = router_choose_owner(shard, shard->ring, operation, partition, 0);
     if (operation_is_linearizable(operation) && place < 0) {
         relay_to_replica(shard, operation, origin, partition, shard->ring); /* it may wait for a replica to be fit */
-        return;
-    }
-    /* A later replica that coordinates a SET keeps it in a line, because the first may be back for the next SET.
-     * So does the first replica during a membership change or a handover, which may send the next SET to another node.
-     */
-    const bool may_move =
-        place > 0 ||
-        (place == 0 && (ring_phase(shard->ring) != RING_REST || !handover_admits_all_writes(shard, partition)));
-    if (operation_is_repeatable_write(operation) && (may_move || write_lines_have(shard, operation->key))) {
-        write_lines_add(shard, operation, origin, partition, shard->ring);
         return;
     }
     if (place < 0 && router_may_stand_in(shard, operation, partition)) {
@@ -216,8 +207,7 @@ static void route(struct shard *shard, const struct operation *operation, const 
         return;
     }
     if (!load_admits(shard, operation)) {
-        bool is_full = shard->load.memory_is_short &&
-                       (origin->kind == ORIGIN_CLIENT || (hopped && operation_is_repeatable_write(operation)));
+        bool is_full = shard->load.memory_is_short && (origin->kind == ORIGIN_CLIENT || hopped);
         origin_answer_because(shard, origin, OUTCOME_BUSY, is_full ? REASON_MEMORY_FULL : REASON_NONE,
                               is_full ? MEMORY_FULL_ADVICE : "");
         return;

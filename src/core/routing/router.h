@@ -7,8 +7,8 @@
  * An operation on its way elsewhere is a relay. If its target is slow or becomes unreachable:
  *
  * - A read also goes to another replica.
- * - A plain SET goes to another replica when its lease has ended (write_lines.h).
- * - Any other write is an attempt (failover/attempts.h). An inquiry finds its reply, or allows another attempt.
+ * - A plain SET goes to another replica when its lease has ended (relay_leases.h).
+ * - Any other write is an attempt (relay_attempts.h). An inquiry finds its reply, or allows another attempt.
  * - A write without an attempt, or whose inquiry fails, is in doubt. If its target is only silent, the reply waits for
  *   the deadline, so that the write cannot take effect after the client's next one.
  * - An operation on a linearizable key that no replica has taken is offered to all of them again, until one leads.
@@ -20,14 +20,12 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
-#include "routing/write_lines.h"
 #include "shared/origin.h"
 
 struct router {
     struct map relays; /* by request id */
     struct list active;
     struct pool relay_pool;
-    struct write_lines lines;
     uint64_t forwarded, retried, in_doubt;
 };
 

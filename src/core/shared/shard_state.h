@@ -66,7 +66,7 @@ struct shard_calls {
     void (*peer_lost)(struct shard *shard, struct member_index member);
     /* The answer to a put that this shard made to itself: a hint that became its own data, or a shipment. */
     void (*absorbed)(struct shard *shard, uint64_t request, enum answer_status status);
-    bool (*count_own_copy)(struct shard *shard, const struct waiting_write *stored); /* routing/write_lines.h */
+    bool (*count_own_copy)(struct shard *shard, const struct waiting_write *stored); /* routing/relay_leases.h */
     /* That many replicas of another region have stored the PUT with this request id (regions/shipping.h). */
     void (*shipped)(struct shard *shard, uint64_t request, struct region region, uint32_t copies);
     /* This replica lost some of what it had of the partition. */

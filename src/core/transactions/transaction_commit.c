@@ -1,5 +1,6 @@
 #include "transactions/transaction_commit.h"
 
+#include "coordinator/rerouting.h"
 #include "coordinator/commit.h"
 #include "failover/witnessing.h"
 #include "handover/lock_breaks.h"

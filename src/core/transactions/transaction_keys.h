@@ -10,9 +10,6 @@
 #include "wire/group_message.h"
 #include "wire/script_message.h"
 
-#define LOCK_TIMEOUT_ERROR                                                                                             \
-    "BUSY timed out waiting for keys that other requests have locked; nothing was written. Retry shortly"
-
 enum key_state {
     KEY_FREE,
     KEY_ASKED, /* its lock was requested */
@@ -124,6 +121,7 @@ struct transaction {
     struct list_node *unlocking; /* RESTARTING, ENDING: the first key that may still be locked */
     struct instant attempt_began;
     uint64_t age;
+    struct instant began;
     struct instant until;
     uint64_t flush_words; /* the shard's count of flush messages at the start or the last restart */
     struct alarm alarm;   /* ends a rest, or begins the next round of its transfer */

@@ -6,6 +6,7 @@
 #include "shared/shard_state.h"
 #include "transactions/transaction_group.h"
 #include "transactions/transactions.h"
+#include "wire/attempt_message.h"
 
 enum {
     GROUP_KEYS_MAX = 2048, /* each member's keys count */
@@ -309,11 +310,13 @@ static bool may_join(const struct shard *shard, const struct transaction_group *
                      const struct group_member *member) {
     const struct transaction_class *class = &group_first(group)->class;
     const bool is_throttled = group->is_throttled && member->operation.transaction.is_throttled;
+    const bool has_receipts = group->attempted != NULL || attempt_exists(&member->operation.attempt);
     return may_share(shard, member) && shares_receipts(shard, group->attempted, &member->operation) &&
            class->flags == member->class.flags && class->is_linearizable == member->class.is_linearizable &&
            class->is_internal == member->class.is_internal && class->may_postpone == member->class.may_postpone &&
            group->key_count + member->key_count <= (is_throttled ? THROTTLED_GROUP_KEYS_MAX : GROUP_KEYS_MAX) &&
-           group->bytes + member->operation.value.size <= GROUP_BYTES_MAX;
+           group->bytes + member->operation.value.size <=
+               (has_receipts ? (size_t)SHARED_RECEIPT_BYTES_MAX : (size_t)GROUP_BYTES_MAX);
 }
 
 /* Takes the first transaction that can start, and all that can join it. Returns NULL if there is none. */

@@ -4,6 +4,7 @@
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
 #include "coordinator/region_choice.h"
+#include "coordinator/rerouting.h"
 #include "handover/lock_breaks.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
@@ -271,7 +272,8 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         result = large_reads_postponement(shard, transaction->postponed_bytes + transaction->read_bytes);
     }
     const bool is_postponed =
-        result.outcome == OUTCOME_BUSY && large_reads_intercept(shard, &transaction->operation, &origin, &result);
+        (result.outcome == OUTCOME_BUSY && large_reads_intercept(shard, &transaction->operation, &origin, &result)) ||
+        rerouting_takes(shard, &transaction->operation, &origin, &result, transaction->began);
     list_remove(&transaction->all);
     timers_cancel(&shard->timers, &transaction->alarm.timer);
     arena_release(&transaction->declared.arena);
@@ -831,7 +833,8 @@ static struct transaction *transaction_new(struct shard *shard, const struct ope
     list_init(&transaction->questions);
     list_push_back(&shard->transactions->all, &transaction->all);
     transaction->alarm.ring = on_alarm;
-    transaction->until = instant_after_ms(shard_now(shard), operation->deadline_ms);
+    transaction->began = shard_now(shard);
+    transaction->until = instant_after_ms(transaction->began, operation->deadline_ms);
     transaction->chance.seed = rng_next(&shard->rng);
     /* Of two that began at the same time neither is older, so the time has some chance in its last bits. */
     transaction->age = (shard_time(shard).value << 8 | (rng_next(&shard->rng) & 0xff)) & INT64_MAX;
@@ -845,6 +848,7 @@ static void repeat_without_guesses(struct shard *shard, struct transaction *fail
     struct transaction *transaction = transaction_new(shard, &failed->operation, &failed->origin);
     ENSURE(transaction != NULL);
     transaction->guesses = GUESSES_FORBIDDEN;
+    transaction->began = failed->began;
     transaction->until = failed->until;
     transaction->age = failed->age;
     failed->origin = (struct origin){.kind = ORIGIN_NOBODY};

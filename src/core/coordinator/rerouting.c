@@ -1,0 +1,114 @@
+#include "coordinator/rerouting.h"
+
+#include "coordinator/write_obstacle.h"
+#include "links/impairment.h"
+#include "links/lane.h"
+#include "links/progress.h"
+#include "shared/kept_operation.h"
+#include "shared/shard_state.h"
+
+/* A node announces that it is impaired in its next tick, and then hands its partitions over. */
+enum { PAUSE_MS = 2 * HEARTBEAT_MS };
+enum { RETRIES_MAX = 3, REROUTING_DEADLINES_MAX = 4 };
+
+/* It is at the start of its own memory. */
+struct rerouted {
+    struct blob memory;
+    struct alarm alarm;
+    struct origin origin;
+    struct operation operation; /* its views point into `bytes` */
+    struct blob bytes;
+};
+
+/* A transaction reports these refusals without a reason, because DynamoDB's error types depend on that. */
+static bool is_refusal_of_bad_node(const struct result *result) {
+    return result->reason == REASON_STORE_FAILED || view_equal(result->detail, VIEW(DISK_FULL_DETAIL)) ||
+           view_equal(result->detail, VIEW(MEMORY_SHORT_DETAIL)) ||
+           view_equal(result->detail, VIEW(MEMORY_FULL_ADVICE));
+}
+
+/* NOREPLICAS or NOQUORUM with a text of its own is about a region. */
+static bool may_be_fault_of_peer(const struct shard *shard, const struct result *result) {
+    const bool lacks_replicas =
+        (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM) && result->detail.size == 0;
+    return is_refusal_of_bad_node(result) ||
+           ((lacks_replicas || view_equal(result->detail, VIEW(LOCK_TIMEOUT_ERROR))) &&
+            impairment_suspects_peer(shard));
+}
+
+static bool sees_healthy_quorum(const struct shard *shard, const struct operation *operation) {
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
+    const struct member_index *replicas = ring_preference(shard->ring, partition);
+    const uint32_t count = ring_replica_count(shard->ring);
+    const uint64_t quorum = max_u64(max_u64(keyspace->read_quorum, operation->read_quorum),
+                                    max_u64(keyspace->write_quorum, operation->write_quorum));
+    uint32_t healthy = 0;
+    for (uint32_t place = 0; place < count; place++) {
+        healthy +=
+            peer_is_reachable(shard, replicas[place], lanes_path(shard)) && !peer_is_impaired(shard, replicas[place]);
+    }
+    return quorum < count && healthy >= quorum && 2 * healthy > count;
+}
+
+static bool is_bad_here(const struct shard *shard) {
+    return peer_is_impaired(shard, shard->self) || shard->has_failed_store || shard->load.memory_is_short ||
+           load_disk_is_full(&shard->load);
+}
+
+/* The operation may have been passed on with only the rest of its deadline. */
+static uint32_t whole_deadline_ms(const struct shard *shard, const struct operation *operation) {
+    return (uint32_t)max_u64(operation->deadline_ms, shard->options.deadline_ms);
+}
+
+bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
+                     uint32_t deadlines_max) {
+    const struct instant first_try = operation->first_try.ns != 0 ? operation->first_try : began;
+    const uint32_t deadline_ms = whole_deadline_ms(shard, operation);
+    if (operation->retries >= RETRIES_MAX ||
+        instant_after_ms(shard_now(shard), pause_ms).ns >
+            instant_after_ms(first_try, (uint64_t)deadlines_max * deadline_ms).ns) {
+        return false;
+    }
+    operation->retries++;
+    operation->first_try = first_try;
+    operation->deadline_ms = deadline_ms;
+    return true;
+}
+
+/* The last deadline is left for what cannot be interrupted, such as the merge of a found write. */
+struct instant rerouting_limit(const struct shard *shard, const struct operation *operation) {
+    const uint64_t limit_ms =
+        (DEADLINES_MOST - 1) * (uint64_t)whole_deadline_ms(shard, operation) + progress_pace_ms(operation->value.size);
+    return operation->first_try.ns != 0 ? instant_after_ms(operation->first_try, limit_ms)
+                                        : (struct instant){UINT64_MAX};
+}
+
+static void route_again(struct shard *shard, struct alarm *alarm) {
+    struct rerouted rerouted = *CONTAINER_OF(alarm, struct rerouted, alarm);
+    load_ended(shard, rerouted.bytes.size);
+    shard->up.route(shard, &rerouted.operation, &rerouted.origin);
+    blob_give(&shard->blobs, &rerouted.bytes);
+    blob_give(&shard->blobs, &rerouted.memory);
+}
+
+/* The commands of an impatient transaction run one by one instead, and are rerouted then (front/runs.h). */
+bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             const struct result *result, struct instant began) {
+    if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT || !may_be_fault_of_peer(shard, result) ||
+        operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS) ||
+        operation_transaction(operation).is_impatient || is_bad_here(shard) || !sees_healthy_quorum(shard, operation)) {
+        return false;
+    }
+    struct operation again = *operation;
+    if (!rerouting_renew(shard, &again, began, PAUSE_MS, REROUTING_DEADLINES_MAX)) {
+        return false;
+    }
+    const struct blob memory = blob_take(&shard->blobs, sizeof(struct rerouted));
+    struct rerouted *rerouted = (void *)memory.data;
+    *rerouted = (struct rerouted){.memory = memory, .alarm.ring = route_again, .origin = *origin};
+    rerouted->bytes = operation_keep(shard, &again, &rerouted->operation);
+    load_began(shard, rerouted->bytes.size);
+    timers_schedule(&shard->timers, &rerouted->alarm.timer, instant_after_ms(shard_now(shard), PAUSE_MS));
+    return true;
+}

@@ -1,0 +1,32 @@
+/* A node that goes bad is used until the others know, which takes up to a few seconds (links/impairment.h). Meanwhile
+ * it refuses operations, or lets them time out. Such an operation has done nothing, so the client's shard routes it
+ * again, with a new deadline, and does not report the error.
+ *
+ * The error is reported if the operation has had its retries, if this node is the bad one, or if it sees too few
+ * healthy replicas of the key. No other coordinator would do better then. */
+#ifndef GRAMME_CORE_COORDINATOR_REROUTING_H
+#define GRAMME_CORE_COORDINATOR_REROUTING_H
+
+#include "shared/origin.h"
+
+#define LOCK_TIMEOUT_ERROR                                                                                             \
+    "BUSY timed out waiting for keys that other requests have locked; nothing was written. Retry shortly"
+
+/* Gives an operation that has done nothing another whole deadline, which begins after `pause_ms`. `began` is the start
+ * of the try that has failed. Returns false if it has had its retries, or if the new try would begin more than
+ * `deadlines_max` deadlines after the first. */
+bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
+                     uint32_t deadlines_max);
+/* A retried operation must end by then, like any request (links/progress.h). Any other has no such limit. */
+struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);
+
+bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             const struct result *result, struct instant began);
+
+/* Returns true if the operation will be routed again, and its origin must not get this result. */
+static inline bool rerouting_takes(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                                   const struct result *result, struct instant began) {
+    return result->outcome != OUTCOME_DONE && rerouting_takes_failure(shard, operation, origin, result, began);
+}
+
+#endif

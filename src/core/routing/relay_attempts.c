@@ -1,0 +1,153 @@
+#include "routing/relay_attempts.h"
+
+#include "base/ensure.h"
+#include "coordinator/rerouting.h"
+#include "failover/receipts.h"
+#include "links/progress.h"
+#include "routing/inquiry.h"
+#include "routing/relay_state.h"
+#include "routing/router.h"
+#include "shared/shard_state.h"
+
+void relay_close_attempt(struct shard *shard, struct relay *relay) {
+    if (relay->inquiry != NULL) {
+        inquiry_cancel(shard, relay->inquiry);
+        relay->inquiry = NULL;
+    }
+    if (relay->attempt != NULL) {
+        receipts_free_own(shard, relay->attempt->attempt.id);
+        attempt_close(shard, relay->attempt);
+        relay->attempt = NULL;
+    }
+}
+
+void relay_open_attempt(struct shard *shard, struct relay *relay, struct operation *sent) {
+    ENSURE(relay->attempt == NULL);
+    if (!relay->is_without_attempts && relay->origin.kind != ORIGIN_NOBODY) {
+        relay->attempt = attempt_open(shard, sent, relay->ring, relay->partition, relay->target);
+    }
+    if (relay->attempt != NULL) {
+        sent->attempt = relay->attempt->attempt;
+    }
+}
+
+/* The attempt will never be stored. A transaction restarts by itself, because its locks have ended with their term.
+ * A replica that has let the deadline pass is not asked again. */
+static void relay_retry_void(struct shard *shard, struct relay *relay) {
+    const uint32_t deadlines_max = DEADLINES_MOST - 2 +
+                                   (uint32_t)((progress_pace_ms(relay->bytes.size) + 2 * (uint64_t)relay->distance_ms) /
+                                              shard->options.deadline_ms);
+    const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
+    relay_close_attempt(shard, relay);
+    relay_close(shard, relay, UINT64_MAX);
+    if (relay->operation.kind == OPERATION_COMMIT_STEP ||
+        !rerouting_renew(shard, &relay->operation, relay->began, 0, deadlines_max)) {
+        relay_give_up(shard, relay);
+        return;
+    }
+    relay->deadline = instant_after_ms(shard_now(shard), progress_pace_ms(relay->bytes.size) +
+                                                             relay->operation.deadline_ms + relay->distance_ms);
+    shard->router->retried++;
+    relay_start_over(shard, relay, excluded);
+}
+
+static void on_inquiry_ended(struct shard *shard, void *owner, enum inquiry_verdict verdict,
+                             const struct result *result) {
+    struct relay *relay = owner;
+    relay->inquiry = NULL;
+    if (verdict == INQUIRY_FOUND) {
+        relay_finish(shard, relay, result);
+    } else if (verdict == INQUIRY_VOID) {
+        relay_retry_void(shard, relay);
+    } else if (relay->open != 0 && relay_left_ms(shard, relay) > 0) {
+        relay_close_attempt(shard, relay); /* the coordinator may still answer, or write */
+        timers_schedule(&shard->timers, &relay->alarm.timer, relay->deadline);
+    } else {
+        relay->is_uncertain = true;
+        relay_give_up(shard, relay);
+    }
+}
+
+void relay_inquire(struct shard *shard, struct relay *relay) {
+    timers_cancel(&shard->timers, &relay->alarm.timer);
+    if (relay->inquiry == NULL) {
+        relay->inquiry = inquiry_begin(shard, &(struct inquiry_job){.attempt = relay->attempt,
+                                                                    .operation = &relay->operation,
+                                                                    .ring = relay->ring,
+                                                                    .waits_until = relay->deadline,
+                                                                    .distance_ms = relay->distance_ms,
+                                                                    .owner = relay,
+                                                                    .ended = on_inquiry_ended});
+    }
+}
+
+/* A linearizable transaction that does not write the partition of its attempt can run here without one. */
+static void relay_take_refusal_of_attempt(struct shard *shard, struct relay *relay, const struct result *result) {
+    const bool names_term = relay->attempt->attempt.term != 0;
+    relay_close_attempt(shard, relay);
+    if (result->term != 0) {
+        attempts_learn_term(shard, relay->ring, relay->partition, result->term);
+    }
+    if (result->reason == REASON_NO_RECEIPT && names_term && relay->operation.kind == OPERATION_PROGRAM) {
+        relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
+        relay->operation.transaction.on_keys = true;
+        relay_try_here(shard, relay);
+        return;
+    }
+    relay->is_without_attempts = result->reason == REASON_NO_RECEIPT || (result->term != 0 && !names_term);
+    relay_start_over(shard, relay, 0);
+}
+
+bool relay_takes_attempt_result(struct shard *shard, struct relay *relay, const struct result *result) {
+    if (relay->attempt == NULL) {
+        return false;
+    }
+    relay_close(shard, relay, UINT64_MAX);
+    if (result->outcome == OUTCOME_INDOUBT) {
+        relay_inquire(shard, relay);
+    } else if (relay->inquiry != NULL &&
+               (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM)) {
+        relay_retry_void(shard, relay);
+    } else if (result->outcome == OUTCOME_NOREPLICAS && reason_is_of_attempt(result->reason)) {
+        relay_take_refusal_of_attempt(shard, relay, result);
+    } else {
+        relay_close_attempt(shard, relay);
+        return false;
+    }
+    return true;
+}
+
+void relay_take_over_attempt(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                             struct open_attempt *attempt) {
+    struct relay *relay = relay_new(shard, operation, origin, attempt->partition);
+    relay->attempt = attempt;
+    relay->began = attempt->began;
+    relay->deadline = instant_after_ms(attempt->began, operation->deadline_ms);
+    relay_inquire(shard, relay);
+}
+
+static void on_own_result(struct shard *shard, uint64_t id, const struct result *result) {
+    struct relay *relay = relay_find(shard, id);
+    if (relay != NULL && !relay_takes_attempt_result(shard, relay, result)) {
+        relay_finish(shard, relay, result);
+    }
+}
+
+void relay_commit_here(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                       struct partition partition) {
+    static const struct requester requester = {.answer = on_own_result};
+    struct open_attempt *attempt = attempt_open(shard, operation, shard->ring, partition, shard->self);
+    if (attempt == NULL) {
+        shard->up.serve(shard, operation, origin);
+        return;
+    }
+    const struct operation outline = {
+        .kind = operation->kind, .key = operation->key, .deadline_ms = operation->deadline_ms};
+    struct relay *relay = relay_new(shard, &outline, origin, partition);
+    const struct origin of_relay = origin_of(&requester, relay->id);
+    struct operation step = *operation;
+    relay->attempt = attempt;
+    relay->target = shard->self;
+    step.attempt = attempt->attempt;
+    shard->up.serve(shard, &step, &of_relay);
+}

@@ -1,0 +1,81 @@
+/* The state of a relay, and the steps that its rules for retries share (relay_attempts.h, relay_leases.h).
+ *
+ * A *try* sends the operation to one node. A set of tries has a bit for each place in the preference list. */
+#ifndef GRAMME_CORE_ROUTING_RELAY_STATE_H
+#define GRAMME_CORE_ROUTING_RELAY_STATE_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "ring/ring.h"
+#include "shared/origin.h"
+#include "shared/shard_state.h"
+
+/* Except for `limit` and `success`, the fields describe the latest try of a repeatable write. */
+struct relay_lease {
+    struct instant limit; /* all tries together take no longer than one request may (links/progress.h) */
+    struct blob success;  /* the `struct result` of an earlier try, while the latest one can still write */
+    struct instant sent;
+    struct instant deadline; /* that the coordinator was given */
+    struct instant end;      /* with the margin; 0 once the try has been answered */
+    uint8_t copies;          /* enum known_copies */
+    bool is_renewed;
+    bool is_running_here;
+    bool is_last;
+    bool prefers_self; /* a try has timed out, or has met a node without memory */
+};
+
+struct relay {
+    struct map_node node;
+    struct list_node active;
+    bool counts; /* towards the shard's load; a blocked client does not */
+    struct alarm alarm;
+    struct origin origin;
+    uint64_t id;
+    struct instant began;
+    struct instant deadline;
+    uint32_t distance_ms;       /* the round trips between regions that its answer takes */
+    struct operation operation; /* its views point into `bytes` */
+    struct blob bytes;
+    struct partition partition;
+    struct ring *ring; /* retained; places are indexes into its preference list */
+    bool by_mail;
+    bool hopped;                /* it came from another node before it went by mail */
+    uint32_t to_shard;          /* by mail */
+    struct member_index target; /* of the latest try */
+    uint32_t tries;
+    uint64_t tried;
+    uint64_t open;                /* the tries that are neither answered nor lost */
+    bool is_uncertain;            /* a try was lost or has ended in doubt, so it may have been applied */
+    bool met_full_disk;           /* a replica has refused the write for that reason */
+    bool is_resting;              /* until it looks for the partition's leader again */
+    bool is_without_attempts;     /* its coordinator reaches no witness */
+    bool is_leased;               /* the write is repeatable, so its tries have leases instead of attempts */
+    struct open_attempt *attempt; /* of the latest try, or NULL */
+    struct inquiry *inquiry;      /* about that attempt, or NULL */
+    struct relay_lease lease;
+};
+
+struct relay *relay_new(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                        struct partition partition);
+struct relay *relay_find(const struct shard *shard, uint64_t id);
+uint64_t relay_left_ms(const struct shard *shard, const struct relay *relay);
+/* The bit of the member's open try, or 0. */
+uint64_t relay_open_try(const struct relay *relay, struct member_index member);
+/* Stops waiting for those tries. */
+void relay_close(struct shard *shard, struct relay *relay, uint64_t tries);
+/* Lets the relay ask the replicas of the latest ring. Returns false if it has that ring, or has an open try. */
+bool relay_takes_later_ring(struct shard *shard, struct relay *relay);
+
+/* The following functions can free the relay. */
+
+/* Tries the best replica that has not been tried. Without one, the relay waits for its open tries, or gives up. */
+void relay_try(struct shard *shard, struct relay *relay);
+/* Lets this node coordinate the operation. */
+void relay_try_here(struct shard *shard, struct relay *relay);
+/* Tries all replicas again, except those in `excluded`. */
+void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded);
+void relay_finish(struct shard *shard, struct relay *relay, const struct result *result);
+/* Answers with a refusal, or with INDOUBT if a try may have been applied. */
+void relay_give_up(struct shard *shard, struct relay *relay);
+
+#endif
