@@ -26,6 +26,7 @@ const CUSTOMERS = Number(values.customers ?? (values.quick ? 300 : 300_000));
 const FIELDS = [...goods.map(({id}) => id), 'orders'];
 const ORDERS = FIELDS.length - 1;
 const AT_ONCE = 300; // customers who are being served
+const VICTIM = 2; // the index of the node that is killed
 const KILLED_AT = 0.3; // of the day
 const BACK_AT = 0.5;
 const SESSION_S = 86400;
@@ -100,6 +101,7 @@ class Day {
         this.done = 0;
         this.again = 0;
         this.inDoubt = 0;
+        this.bystanderErrors = 0; // of requests to the nodes that stay up
         this.turn = 0;
     }
 
@@ -120,14 +122,15 @@ class Day {
     async ask(command, ...words) {
         const began = performance.now();
         for (;;) {
+            const client = this.client();
             try {
-                const client = this.client();
                 if (client) {
                     const reply = await client.call(command, ...words);
                     (command === 'GET' ? this.reads : this.writes).add(performance.now() - began);
                     return reply;
                 }
             } catch (error) {
+                this.bystanderErrors += client === this.clients[VICTIM] ? 0 : 1;
                 if (command === 'HINCRBY' && !isRefusal(/** @type {Error} */ (error))) {
                     this.inDoubt++;
                     return undefined;
@@ -202,10 +205,10 @@ async function killOneOnTheWay(cluster, day) {
         }
     };
     await until(KILLED_AT);
-    await cluster.kill(2);
+    await cluster.kill(VICTIM);
     console.log(`node 3 was killed after ${told(day.done)} checkouts`);
     await until(BACK_AT);
-    await cluster.startNode(2);
+    await cluster.startNode(VICTIM);
     console.log(`node 3 was restarted after ${told(day.done)} checkouts`);
 }
 
@@ -247,7 +250,8 @@ async function live(cluster, day) {
     });
     console.log(wrong.length === 0 ? `all ${told(CUSTOMERS)} carts and sessions are correct`
         : `${told(wrong.length)} are wrong:\n${wrong.slice(0, 10).join('\n')}`);
-    return wrong.length === 0;
+    console.log(`the nodes that stayed up gave their shoppers ${told(day.bystanderErrors)} errors`);
+    return wrong.length === 0 && day.bystanderErrors === 0;
 }
 
 const cluster = new Nodes(process.env.GRAMME || 'gramme', 3, Number(values['redis-port']));

@@ -1,16 +1,13 @@
 """Job libraries with their default settings, connected to one node of three.
 
-A run fills a queue and starts the library's workers. It kills the queue's coordinator after a third of the jobs, and
-restarts that node after two thirds. When all jobs have run, it fills the queue again and empties it with the library's
-own call.
+A run fills a queue and starts the library's workers. While they work, it kills and restarts the other two nodes in
+turn, beginning with the queue's coordinator. When all jobs have run, it fills the queue again and empties it with the
+library's own call.
 
 Each application in jobs/ takes one action per argument: `fill COUNT`, `size` or `empty`. REDIS_URL names the server.
 A job appends its number to the file DONE_FILE, so the record of what ran does not depend on the cluster.
 
-A job is lost if it was enqueued and never ran. There is one exception, which a run counts and prints. RQ pops a job and
-then updates the worker's and the job's records with plain commands. If one of those is in doubt, the worker exits or
-marks the job as failed, as it does when a connection to Redis breaks there. The job is still stored, and the run
-enqueues it again.
+Every job must run, and no worker may exit or log an error of the cluster. On linearizable keys, no job may run twice.
 """
 
 import collections
@@ -51,14 +48,12 @@ CELERY = Library([sys.executable, "celery_app.py"], [sys.executable, "-m", "cele
 
 
 class Application:
-    """The processes of one library. A worker that exits is started again, as a process supervisor would do."""
+    """The processes of one library."""
 
     def __init__(self, library, node):
         self.library = library
         self.node = node
         self.logs = {}  # by worker process
-        self.dropped_by_rq = set()  # job ids
-        self.idle_since = time.monotonic()
         self.done_file = Path(node.cluster.folder, "done")
         self.done_file.touch()
         self.done_bytes = 0
@@ -120,35 +115,23 @@ class Application:
                     os.killpg(worker.pid, signal.SIGKILL)
                     worker.wait()
 
-    def requeue_dropped_jobs(self, worker):
-        """An RQ worker's log names each job that the worker received, and then the errors that the job met."""
-        has_exited = worker not in self.workers
-        _, *parts = re.split(r"rq_app\.record\((\d+)\)\S* \(([-0-9a-f]+)\)", self.log_of(worker))
-        for number, job_id, log in zip(parts[::3], parts[1::3], parts[2::3], strict=True):
-            if int(number) in self.runs or job_id in self.dropped_by_rq or "INDOUBT" not in log:
-                continue
-            if f"[Job {job_id}]: exception raised" in log:
-                self.run(f"requeue_failed {job_id}")
-                self.dropped_by_rq.add(job_id)
-            elif has_exited and job_id == parts[-2]:
-                self.run(f"requeue {job_id}")
-                self.dropped_by_rq.add(job_id)
+    @contextlib.contextmanager
+    def frozen(self):
+        for worker in self.workers:
+            os.killpg(worker.pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            for worker in self.workers:
+                os.killpg(worker.pid, signal.SIGCONT)
 
     def count_done(self):
-        exited = [worker for worker in self.workers if worker.poll() is not None]
+        assert all(worker.poll() is None for worker in self.workers), "a worker has exited"
         with self.done_file.open("rb") as file:
             file.seek(self.done_bytes)
             lines = [line for line in file if line.endswith(b"\n")]
         self.done_bytes += sum(map(len, lines))
         self.runs.update(map(int, lines))
-        for worker in exited:
-            assert len(self.logs) < 10 * len(self.workers), "the workers keep exiting"
-            self.workers[self.workers.index(worker)] = self.start_worker()
-        if lines:
-            self.idle_since = time.monotonic()
-        elif self.library is RQ and time.monotonic() > self.idle_since + 1:  # the logs are too long to read each time
-            for worker in self.logs:
-                self.requeue_dropped_jobs(worker)
         return len(self.runs)
 
     def await_done(self, count):
@@ -162,24 +145,32 @@ class Application:
         return dict(collections.Counter(codes))
 
 
-def work_off(application, victim, count):
+def work_off(application, victims, count, kills):
+    """Returns how many jobs ran more than once."""
     application.timed(f"fill {count}")
     began = time.monotonic()
+    steps = 2 * kills + 1
     with application.working():
-        application.await_done(count // 3)
-        victim.kill()
-        print(f"     {count - application.count_done()} jobs were left when the node was killed")
-        application.await_done(2 * count // 3)
-        victim.start()
+        for kill in range(kills):
+            victim = victims[kill % len(victims)]
+            application.await_done((2 * kill + 1) * count // steps)
+            if kill > 0:
+                with application.frozen():  # the faults must not overlap, and the jobs must last for all of them
+                    victim.cluster.wait_ready(60)
+                    victim.cluster.wait_in_sync()
+                application.await_done(min(application.count_done() + 2, count))
+            victim.kill()
+            left = count - application.count_done()
+            application.await_done((2 * kill + 2) * count // steps)
+            victim.start()
+        print(f"     {left} jobs were left at the last kill")
         application.await_done(count)
         harness.eventually(lambda: application.size() == 0, STALL_S, "the queue is empty")
+        assert not application.errors()
     assert set(application.runs) == set(range(count))
-    print(f"     all {count} jobs ran in {time.monotonic() - began:.1f} s; "
-          f"{sum(runs > 1 for runs in application.runs.values())} ran again; "
-          f"{len(application.logs) - len(application.workers)} workers exited; "
-          f"errors in their logs: {application.errors()}", flush=True)
-    if application.dropped_by_rq:
-        print(f"     RQ dropped {len(application.dropped_by_rq)} of the jobs, which ran after they were enqueued again")
+    repeated = sum(runs > 1 for runs in application.runs.values())
+    print(f"     all {count} jobs ran in {time.monotonic() - began:.1f} s; {repeated} ran again", flush=True)
+    return repeated
 
 
 def empty(application, count):
@@ -196,15 +187,16 @@ def obliterate(application, count):
     assert not left, f"{len(left)} keys are left, such as {sorted(left)[:5]}"
 
 
-def run_library(library, jobs, emptied_jobs, settings=None):
+def run_library(library, jobs, emptied_jobs, settings=None, kills=1):
     if library is BULLMQ:
         install_npm_clients()
     with harness.Cluster(3, settings=settings) as cluster:
         harness.wait_until(lambda: all(node.info("cluster")["gramme_uninformed_partitions"] == "0"
                                        for node in cluster.nodes), "the replicas are in sync")
-        (victim, node, _), _ = cluster.replicas_and_others(library.queue_key)
+        (coordinator, node, third), _ = cluster.replicas_and_others(library.queue_key)
         application = Application(library, node)
-        work_off(application, victim, jobs)
+        repeated = work_off(application, [coordinator, third], jobs, kills)
+        assert repeated == 0 or cluster.settings.get("consistency") != "linearizable"
         cluster.wait_ready(60)
         if library is BULLMQ:
             application.run(f"results {jobs}")

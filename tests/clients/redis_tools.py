@@ -118,9 +118,8 @@ class Benchmark(Tool):
                 f"{sizes.count(64)}, and sizes {sorted(set(sizes))}")
 
     def again(self):
-        # Without INCR: one that was forwarded to the node that dies is in doubt, and an error, since it can't be sent twice.
         # With few connections: each test makes its own, and with TLS they cost more than all that is asked.
-        self.benchmark(["ping", "set", "get"], 200, connections=4)
+        self.benchmark(["ping", "set", "get", "incr"], 200, connections=4)
 
 
 class Pipe(Tool):

@@ -56,22 +56,6 @@ def check_features(celery, tasks):
         assert str(error) == "as it is told to"
 
 
-def send(tasks, number):
-    """Again, when it is not sure that the cluster has it: a task may be done twice, and is never lost."""
-    while True:
-        try:
-            return tasks.add.delay(number, 0)
-        except tasks.app.connection().channel_errors:
-            pass
-
-
-def outcome(tasks, number, result):
-    """A worker whose result was on its way to the node that died is told INDOUBT, and reports that: once more then."""
-    told = result.get(timeout=WAIT_S, propagate=False)
-    was_under_way = number < 2 * TASKS // 3 and str(told).startswith("INDOUBT")
-    return send(tasks, number).get(timeout=WAIT_S) if was_under_way else told
-
-
 def test_a_worker_works_and_goes_on_when_a_node_dies():
     # A result unsubscribes when it is collected. That deadlocks in redis-py 6.1 if it interrupts a Pub/Sub command.
     gc.disable()
@@ -93,9 +77,8 @@ def test_a_worker_works_and_goes_on_when_a_node_dies():
                 if number == 2 * TASKS // 3:
                     victim.start()
                     cluster.wait_ready()
-                results.append(send(tasks, number))
-            assert [outcome(tasks, *each) for each in enumerate(results)] == list(range(TASKS))
-            assert sum(result.failed() for result in results) <= 2  # one for each process of the worker
+                results.append(tasks.add.delay(number, 0))
+            assert [result.get(timeout=WAIT_S) for result in results] == list(range(TASKS))
         del results
         gc.collect()  # results say goodbye to their store
 

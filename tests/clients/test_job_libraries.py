@@ -25,5 +25,9 @@ def test_celery():
     run_library(CELERY, 240, 100, SETTINGS)
 
 
+def test_sidekiq_on_linearizable_keys():
+    run_library(SIDEKIQ, 600, 10, harness.LINEARIZABLE)
+
+
 if __name__ == "__main__":
     sys.exit(harness.run_tests(globals()))

@@ -452,26 +452,27 @@ def consumer_group():
 
 def run_job_library(library, default_jobs):
     jobs = number_of("JOBS", default_jobs)
-    job_libraries.run_library(library, jobs, emptied_jobs=jobs)
+    job_libraries.run_library(library, jobs, emptied_jobs=jobs, kills=20)
+    job_libraries.run_library(library, jobs, emptied_jobs=10, settings=harness.LINEARIZABLE, kills=20)
 
 
 def bullmq():
-    """BullMQ runs 30,000 jobs with 5 kB results while a node is killed, then drains and obliterates a full queue."""
+    """BullMQ runs 30,000 jobs with 5 kB results through 20 kills, then drains and obliterates a full queue."""
     run_job_library(job_libraries.BULLMQ, 30_000)
 
 
 def sidekiq():
-    """Sidekiq runs 50,000 jobs while a node is killed, then clears a queue of 50,000."""
+    """Sidekiq runs 50,000 jobs through 20 kills of other nodes, then clears a queue of 50,000."""
     run_job_library(job_libraries.SIDEKIQ, 50_000)
 
 
 def rq():
-    """RQ runs 50,000 jobs while a node is killed, then empties a queue of 50,000."""
+    """RQ runs 50,000 jobs through 20 kills of other nodes, then empties a queue of 50,000."""
     run_job_library(job_libraries.RQ, 50_000)
 
 
 def celery():
-    """Celery runs 50,000 jobs while a node is killed, then purges a queue of 50,000."""
+    """Celery runs 50,000 jobs through 20 kills of other nodes, then purges a queue of 50,000."""
     run_job_library(job_libraries.CELERY, 50_000)
 
 

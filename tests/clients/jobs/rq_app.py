@@ -21,16 +21,7 @@ def fill(queue, count):
                             for number in range(first, min(first + BATCH, count))])
 
 
-def requeue(queue, job_id):
-    queue.enqueue_job(queue.fetch_job(job_id))
-
-
-def requeue_failed(queue, job_id):
-    queue.failed_job_registry.requeue(job_id)
-
-
 if __name__ == "__main__":
-    actions = {"fill": fill, "size": lambda queue: print(queue.count), "empty": rq.Queue.empty, "requeue": requeue,
-               "requeue_failed": requeue_failed}
+    actions = {"fill": fill, "size": lambda queue: print(queue.count), "empty": rq.Queue.empty}
     for action, *arguments in map(str.split, sys.argv[1:]):
         actions[action](rq.Queue(connection=redis.from_url(os.environ["REDIS_URL"])), *arguments)
