@@ -207,11 +207,13 @@ static void announce_from_all_shards(struct shard *shard, enum slowness slowness
 }
 
 /* A congested node's own announcement can wait behind its other messages for many seconds. A link that takes a whole
- * deadline fails requests in any case, so the nodes lose nothing if they disagree about it. */
+ * deadline fails requests in any case, so the nodes lose nothing if they disagree about it. A pause is no congestion.
+ */
 static void mark_congested_peers(struct shard *shard) {
     for (struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (ring_is_local(shard->ring, peer->member) && peer_is_heard(shard, peer) &&
-            ping_is_overdue(link_to(shard, peer), slow_ms(shard, 1) + speed_backlog_ms(shard, peer->member)) &&
+            ping_is_overdue(link_to(shard, peer),
+                            slow_ms(shard, 1) + peer->pause_ns / NS_PER_MS + speed_backlog_ms(shard, peer->member)) &&
             !links_are_slow(shard, 1) && !MUTANT(FAULT_UNANNOUNCED)) {
             mark_impaired(shard, peer, 2 * HEARTBEAT_MS, NULL);
         }

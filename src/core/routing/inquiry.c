@@ -13,8 +13,6 @@
 #include "wire/two_phase_message.h"
 
 enum { RETRY_MS = 20, ROUND_TRIPS_MAX = 8 };
-/* An inquiry outlasts the seconds until a slow leader is impaired, and leaves its partitions. */
-enum { DEADLINES_MAX = 4 };
 
 /* A token has the inquiry's id, and the index of a respondent. */
 enum { TOKEN_INDEX_BITS = 8 };
@@ -332,15 +330,22 @@ static void add_replicas(const struct shard *shard, struct inquiry *inquiry) {
     }
 }
 
+/* Within a region, an inquiry outlasts the seconds until a slow leader is impaired and leaves its partitions. */
+static struct instant end_of_inquiry(const struct shard *shard, const struct inquiry_job *job) {
+    const uint64_t deadline_ms = shard->options.deadline_ms;
+    const uint64_t wanted_ms = 2 * deadline_ms + max_u64(2 * deadline_ms, (uint64_t)ROUND_TRIPS_MAX * job->distance_ms);
+    const uint64_t limit_ns = rerouting_limit(shard, job->operation).ns;
+    const uint64_t distance_ns = job->distance_ms * NS_PER_MS;
+    return (struct instant){min_u64(instant_after_ms(shard_now(shard), wanted_ms).ns - distance_ns, limit_ns) +
+                            distance_ns};
+}
+
 struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job) {
     const struct attempt *attempt = &job->attempt->attempt;
     struct inquiry *inquiry = pool_take(&shard->inquiries->pool);
     inquiry->job = *job;
     inquiry->alarm.ring = advance;
-    inquiry->until.ns =
-        min_u64(instant_after_ms(shard_now(shard), (uint64_t)DEADLINES_MAX * shard->options.deadline_ms).ns,
-                rerouting_limit(shard, job->operation).ns);
-    inquiry->until = instant_after_ms(inquiry->until, (uint64_t)ROUND_TRIPS_MAX * job->distance_ms);
+    inquiry->until = end_of_inquiry(shard, job);
     inquiry->regions = (uint8_t)(shipping_is_on(shard) ? 1U << region_serving(job->ring).value : 0U);
     inquiry->state = is_linearizable(inquiry) ? ENDING_TERM : ASKING;
     if (is_linearizable(inquiry)) {

@@ -34,9 +34,8 @@ void relay_open_attempt(struct shard *shard, struct relay *relay, struct operati
 /* The attempt will never be stored. A transaction restarts by itself, because its locks have ended with their term.
  * A replica that has let the deadline pass is not asked again. */
 static void relay_retry_void(struct shard *shard, struct relay *relay) {
-    const uint32_t deadlines_max = DEADLINES_MOST - 2 +
-                                   (uint32_t)((progress_pace_ms(relay->bytes.size) + 2 * (uint64_t)relay->distance_ms) /
-                                              shard->options.deadline_ms);
+    const uint64_t allowance_ms = progress_pace_ms(relay->bytes.size) + relay->distance_ms;
+    const uint32_t deadlines_max = DEADLINES_MOST - 2 + (uint32_t)(allowance_ms / shard->options.deadline_ms);
     const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
     relay_close_attempt(shard, relay);
     relay_close(shard, relay, UINT64_MAX);
@@ -45,8 +44,7 @@ static void relay_retry_void(struct shard *shard, struct relay *relay) {
         relay_give_up(shard, relay);
         return;
     }
-    relay->deadline = instant_after_ms(shard_now(shard), progress_pace_ms(relay->bytes.size) +
-                                                             relay->operation.deadline_ms + relay->distance_ms);
+    relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + allowance_ms);
     shard->router->retried++;
     relay_start_over(shard, relay, excluded);
 }
