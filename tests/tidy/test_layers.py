@@ -53,7 +53,8 @@ DEPENDS = {
     "admin": ["members", "http"],
     "apply": ["types"],
     "handover": ["consensus", "queues"],
-    "coordinator": ["apply", "regions", "handover"],
+    "failover": ["handover"],
+    "coordinator": ["apply", "regions", "failover"],
     "routing": ["coordinator"],
     "queries": ["routing"],
     "transactions": ["queries"],
@@ -76,7 +77,8 @@ DEPENDS = {
 API = "core/api.h"  # a layer of its own, whose functions the core defines
 # The folders of src/core.
 ROOMS = ["shared", "links", "replica", "members", "admin", "repair", "queues", "regions", "apply", "coordinator",
-         "consensus", "handover", "routing", "queries", "transactions", "eviction", "expiry", "upgrade", "tracking"]
+         "consensus", "handover", "failover", "routing", "queries", "transactions", "eviction", "expiry", "upgrade",
+         "tracking"]
 # The coordinator's other headers expose its requests. Only the folders that extend the write path may include them.
 COORDINATOR_PUBLIC = {f"coordinator/{name}.h" for name in ("coordinator", "bundle", "node_reads",
                                                            "region_choice", "write_scope", "large_reads")}

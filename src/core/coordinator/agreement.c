@@ -3,7 +3,7 @@
 #include "consensus/expiry_time.h"
 #include "coordinator/intents.h"
 #include "coordinator/lifecycle.h"
-#include "coordinator/proposals.h"
+#include "coordinator/proposal_state.h"
 #include "failover/attempts.h"
 #include "links/progress.h"
 #include "queues/waits.h"

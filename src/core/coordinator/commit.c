@@ -8,7 +8,7 @@
 #include "coordinator/lifetimes.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/participants.h"
-#include "coordinator/proposals.h"
+#include "coordinator/proposal_state.h"
 #include "coordinator/read.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
@@ -556,7 +556,7 @@ static void propose(struct shard *shard, struct request *request, const struct c
 /* `attempt` is NULL for an optimistic write without one. */
 static void propose_to_others(struct shard *shard, struct request *request, const struct attempt *attempt) {
     if (attempt != NULL) {
-        proposal_send_to_witness(shard, request, attempt);
+        shard->coordinator->handlers.send_to_witness(shard, request, attempt);
     } else {
         optimistic_propose(shard, request);
     }
@@ -573,7 +573,7 @@ void commit_draft(struct shard *shard, struct request *request, struct copy *cop
     }
     const struct element_write *elements = copy_elements(shard, effect);
     const struct attempt *attempt = proposal_attempt_of(request);
-    if (attempt != NULL && !proposal_admit(shard, request, attempt)) {
+    if (attempt != NULL && !shard->coordinator->handlers.admit_proposal(shard, request, attempt)) {
         return;
     }
     const struct payload payload = choose_payload(shard, request, copy, draft, effect);

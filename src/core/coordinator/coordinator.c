@@ -51,8 +51,14 @@ void coordinator_init(struct shard *shard) {
     list_init(&coordinator->behind_puts);
     list_init(&coordinator->behind_orphans);
     coordinator->next_step.ring = on_next_step;
-    coordinator->handlers =
-        (struct request_handlers){on_deadline, on_hedge, on_loaded, agreement_propose, agreement_awaits_expiries};
+    coordinator->handlers = (struct request_handlers){on_deadline,
+                                                      on_hedge,
+                                                      on_loaded,
+                                                      agreement_propose,
+                                                      agreement_awaits_expiries,
+                                                      proposal_admit,
+                                                      proposal_send_to_witness,
+                                                      proposal_confirm};
     coordinator->hedge_credit = HEDGE_CREDIT_MAX;
     woken_clients_init(shard->woken_clients, on_woken_served);
     leaders_init(shard, &host);

@@ -21,6 +21,7 @@ struct read_batches {
     uint64_t answered;
 };
 
+struct attempt;
 struct object;
 struct request;
 
@@ -32,6 +33,10 @@ struct request_handlers {
     /* agreement_propose() and agreement_awaits_expiries(), which begin other requests. */
     void (*propose)(struct shard *shard, struct request *request, struct view delta, struct hybrid_time latest);
     bool (*awaits_expiries)(struct shard *shard, struct request *request, const struct object *object);
+    /* See proposals.h. */
+    bool (*admit_proposal)(struct shard *shard, struct request *request, const struct attempt *attempt);
+    void (*send_to_witness)(struct shard *shard, struct request *request, const struct attempt *attempt);
+    void (*confirm_proposal)(struct shard *shard, struct request *request);
 };
 
 struct coordinator {

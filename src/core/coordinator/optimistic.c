@@ -3,7 +3,7 @@
 #include "coordinator/commit.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/participants.h"
-#include "coordinator/proposals.h"
+#include "coordinator/proposal_state.h"
 #include "coordinator/read.h"
 #include "replica/collections.h"
 #include "replica/missed_writes.h"
@@ -117,7 +117,7 @@ void optimistic_advance(struct shard *shard, struct request *request) {
     case QUORUM_PENDING:
         break;
     case QUORUM_SUCCEEDED:
-        proposal_confirm(shard, request);
+        shard->coordinator->handlers.confirm_proposal(shard, request);
         break;
     case QUORUM_IN_DOUBT:
         request_fail(shard, request);

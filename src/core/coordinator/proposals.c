@@ -5,6 +5,7 @@
 #include "coordinator/lifecycle.h"
 #include "coordinator/merge_write.h"
 #include "coordinator/participants.h"
+#include "coordinator/proposal_state.h"
 #include "coordinator/read.h"
 #include "coordinator/second_round.h"
 #include "coordinator/versioning.h"
@@ -13,43 +14,7 @@
 #include "replica/unsynced_batches.h"
 #include "version/object_codec.h"
 
-/* ---- receipts ---- */
-
-const struct attempt *proposal_attempt_of(const struct request *request) {
-    if (attempt_exists(&request->operation.attempt)) {
-        return &request->operation.attempt;
-    }
-    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
-        if (attempt_exists(&follower->operation.attempt)) {
-            return &follower->operation.attempt;
-        }
-    }
-    return NULL;
-}
-
-static void add_receipt(struct shard *shard, const struct request *leader, const struct request *request,
-                        bool has_reply) {
-    const struct open_attempt *own = request->agreement.attempt;
-    const struct attempt *attempt = own != NULL ? &own->attempt : &request->operation.attempt;
-    if (attempt_exists(attempt)) {
-        struct receipt_body body = {.result = request_kept_reply(request),
-                                    .events = blob_view(&request->events.records)};
-        body.result.judged_at_ms = leader->agreement.judged_at.ms;
-        receipt_add(&shard->attempts->receipts, &shard->attempts->field, attempt->id, has_reply ? &body : NULL);
-    }
-}
-
-struct view proposal_receipts(struct shard *shard, const struct request *request, bool has_replies) {
-    buffer_clear(&shard->attempts->receipts);
-    add_receipt(shard, request, request, has_replies);
-    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
-        add_receipt(shard, request, follower, has_replies);
-    }
-    return buffer_view(&shard->attempts->receipts);
-}
-
-/* An origin that finishes a write makes no second round. That is enough only if the read has seen all earlier writes.
- */
+/* An origin that finishes a write makes no second round. That is enough only if the read has seen all writes. */
 static bool relies_on_second_round(const struct request *request) {
     const struct placement_quorum *placement = &request->quorum.placements[PLACEMENT_READ];
     return second_round_check(request) != SIBLINGS_IGNORED &&
@@ -69,19 +34,6 @@ bool proposal_admit(struct shard *shard, struct request *request, const struct a
         request_finish(shard, request, &(struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_NO_RECEIPT});
     }
     return false;
-}
-
-void proposal_enter(struct shard *shard, struct request *request, const struct copy *copy) {
-    ENSURE(request->holds_key && request->write.whole.size > 0);
-    request->state = REQUEST_PROPOSED;
-    request->write.round++;
-    request->write.version.after = copy->record.local;
-    request->write.base_fingerprint = copy->object.collection != NULL ? copy->object.collection->fingerprint : 0;
-    if (request->write.mode == WRITE_OPTIMISTIC) {
-        request->read.own_digest = replica_digest(shard, copy->record.object_bytes);
-    }
-    timers_cancel(&shard->timers, &request->hedge.timer);
-    participants_begin_write(shard, request);
 }
 
 /* A witness that is no replica only keeps the delta. */
@@ -106,17 +58,6 @@ static bool send(struct shard *shard, void *owner, struct member_index witness, 
         message_encode_proposal(output, proposal);
     }
     return output != NULL;
-}
-
-void proposal_withdraw(struct shard *shard, struct request *request) {
-    ENSURE(request->state == REQUEST_PROPOSED && request->write.round == 1);
-    request_trace(shard, request, (struct trace_record){.kind = TRACE_UNSTAMPED, .dot = request->write.dot});
-    timers_cancel(&shard->timers, &request->hedge.timer);
-    request->state = REQUEST_APPLYING;
-    request->write.round = 0;
-    request->write.dot = (struct dot){0, 0};
-    request->write.arrivals = 0;
-    blob_give(&shard->blobs, &request->write.whole);
 }
 
 static void on_verdict(struct shard *shard, void *owner, enum witness_verdict verdict) {

@@ -13,19 +13,12 @@
 
 #include "coordinator/request.h"
 
-/* The first attempt in the request's batch, or NULL. */
-const struct attempt *proposal_attempt_of(const struct request *request);
-/* The receipts of the batch's attempts. They are valid until the next call. */
-struct view proposal_receipts(struct shard *shard, const struct request *request, bool has_replies);
+/* The earlier phases of a request reach these three through `struct request_handlers`. */
 
 /* Returns false if the request has ended, because the attempt's witnesses cannot be asked. */
 bool proposal_admit(struct shard *shard, struct request *request, const struct attempt *attempt);
-/* Makes the request PROPOSED with the delta in `write.whole`, which was made from the copy. Nothing is sent yet. */
-void proposal_enter(struct shard *shard, struct request *request, const struct copy *copy);
 void proposal_send_to_witness(struct shard *shard, struct request *request, const struct attempt *attempt);
 /* Stores an accepted proposal at this node. */
 void proposal_confirm(struct shard *shard, struct request *request);
-/* No node has accepted the proposal. The request is then as if it had not been applied. */
-void proposal_withdraw(struct shard *shard, struct request *request);
 
 #endif
