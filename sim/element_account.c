@@ -344,6 +344,8 @@ static bool is_hidden_counter(const struct version_record *version, const struct
            latest != NULL && latest->type == VALUE_STRING && latest->time.value > version->held.version.time.value;
 }
 
+#define CAUSELESS_REMOVAL "a write removed a version that no command under way removes"
+
 static void note_removal(struct element_account *elements, const struct change_of_copy *change,
                          struct version_record *version) {
     struct element_key *key = change->key;
@@ -367,8 +369,10 @@ static void note_removal(struct element_account *elements, const struct change_o
         if (!version->held.is_in_part) {
             increments_note_move(key, version->held.version.dot, total);
         }
+    } else if (removal->causes.count == 0 && change->write->is_only_proposed) {
+        change->write->removed_without_cause = version;
     } else if (removal->causes.count == 0) {
-        element_violate(elements, key, "G1", version, "a write removed a version that no command under way removes");
+        element_violate(elements, key, "G1", version, CAUSELESS_REMOVAL);
     }
 }
 
@@ -463,6 +467,9 @@ static void note_stored_proposals(struct element_account *elements, struct eleme
         }
         *link = write->next_proposed;
         write->is_only_proposed = false;
+        if (write->removed_without_cause != NULL && !write->is_withdrawn) {
+            element_violate(elements, key, "G1", write->removed_without_cause, CAUSELESS_REMOVAL);
+        }
         increments_check_once(elements, key, write);
         for (uint32_t i = 0; i < key->versions.count; i++) {
             if (key->versions.items[i]->write == write) {

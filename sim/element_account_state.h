@@ -23,6 +23,8 @@ struct write_record {
     bool is_withdrawn;     /* a proposal that no replica took; its dots are assigned again */
     bool is_only_proposed; /* no store has had it, and its attempt may be void */
     struct write_record *next_proposed;
+    /* A void attempt can be proposed after its command has ended. That is a violation only if it is stored. */
+    struct version_record *removed_without_cause;
 };
 
 static inline bool write_has_happened(const struct write_record *write) {

@@ -6,6 +6,7 @@
 #include "routing/router.h"
 #include "wire/thread_question.h"
 #include "links/gateway.h"
+#include "links/impairment.h"
 #include "links/lane.h"
 #include "queries/commit_polls.h"
 #include "regions/shipping_report.h"
@@ -566,6 +567,11 @@ static void go_on(struct shard *shard, struct census *census) {
     if (!is_short) {
         put_together(shard, census, &tallies);
         return;
+    }
+    if (!is_first && impairment_suspects_peer(shard)) {
+        /* A bad node may have used up the deadline, and must not fail the listing. Each replica is asked only once. */
+        census->deadline.ns =
+            max_u64(census->deadline.ns, instant_after_ms(shard_now(shard), shard->options.deadline_ms).ns);
     }
     if (!questions.has_any || shard_now(shard).ns >= census->deadline.ns) {
         refuse_short(shard, census);
