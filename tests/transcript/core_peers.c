@@ -20,6 +20,7 @@
 #include "wire/region_report.h"
 #include "wire/partition_message.h"
 #include "wire/moving_message.h"
+#include "wire/unheard_message.h"
 #include "wire/question_message.h"
 #include "wire/recovery_message.h"
 #include "wire/share_message.h"
@@ -182,6 +183,8 @@ static void take_frame(struct rig *rig, struct fake_link *fake, const struct fra
     case MESSAGE_PING:
         rig->pings[index_of(fake->peer)]++;
         rig->last_ping_bytes = frame->body.size + frame->tagged.size;
+        break;
+    case MESSAGE_UNHEARD: /* it follows a ping */
         break;
     case MESSAGE_GOSSIP_SUMMARY:
     case MESSAGE_GOSSIP_DIGEST:

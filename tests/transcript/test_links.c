@@ -561,7 +561,7 @@ static void large_messages_go_by_the_bulk_link(void **state) {
     client(rig, "SET k x*65000");
     says(rig, "disk: write k a1=x*65000", "B: put k a1=x*65000, name what you keep",
          "C: put k a1=x*65000, name what you keep");
-    client(rig, "SET k x*70000");
+    client_of(rig, 1, "SET k x*70000");
     says(rig, "disk: write k a2=x*70000", "B bulk: put k a2=x*70000, name what you keep",
          "C bulk: put k a2=x*70000, name what you keep");
     peer_reads_whole(rig, 'B', "k");

@@ -328,10 +328,9 @@ static void a_home_without_a_quorum_does_not_fail_over(void **state) {
     group_free(group);
 }
 
-static void sets_of_one_key_cross_together_and_in_order(void **state) {
+static void sets_of_one_key_cross_in_order(void **state) {
     (void)state;
     struct group *group = two_regions((struct region_options){.home = "east"});
-    group->holds[MESSAGE_RESULT] = true;
     for (int i = 1; i <= 5; i++) {
         client(group_rig(group, 'D'), "SET k %d", i);
     }
@@ -377,7 +376,7 @@ int main(void) {
         cmocka_unit_test(a_pop_waits_for_all_regions_but_never_loses_its_item),
         cmocka_unit_test(a_home_that_does_not_exist_is_replaced_by_the_first_region),
         cmocka_unit_test(a_home_without_a_quorum_does_not_fail_over),
-        cmocka_unit_test(sets_of_one_key_cross_together_and_in_order),
+        cmocka_unit_test(sets_of_one_key_cross_in_order),
         cmocka_unit_test(a_node_fails_over_only_while_its_region_lacks_a_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

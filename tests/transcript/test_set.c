@@ -302,13 +302,14 @@ static void commands_of_one_client_on_one_key_stay_in_order(void **state) {
     struct rig *rig = rig_new((struct rig_options){0});
     client(rig, "SET k v1");
     client(rig, "SET k v2");
-    says(rig, "disk: write k a1=v1", "B: put k a1=v1, name what you keep", "C: put k a1=v1, name what you keep",
-         "disk: write k a2=v2", "B: put k a2=v2, name what you keep", "C: put k a2=v2, name what you keep");
-    answer_nth(rig, 'B', 1, "stored");
+    says(rig, "disk: write k a1=v1", "B: put k a1=v1, name what you keep", "C: put k a1=v1, name what you keep");
     disk_done(rig);
-    says_nothing(rig); /* the second is done; its answer waits for the first's */
-    answer_nth(rig, 'B', 0, "stored");
-    says(rig, "client: OK", "client: OK");
+    answer(rig, 'B', "stored");
+    assert_true(was_said(rig, "client: OK") && was_said(rig, "disk: write k a2=v2"));
+    rig_forget(rig);
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    says(rig, "client: OK");
     rig_free(rig);
 }
 

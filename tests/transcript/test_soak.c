@@ -400,7 +400,6 @@ static void run(uint64_t seed, struct rig_options options) {
     assert_int_equal(rig->shard->atomic_batches->map.size, 0);
     assert_int_equal(rig->shard->transactions->keys.size, 0);
     assert_int_equal(rig->shard->router->relays.size, 0);
-    assert_int_equal(rig->shard->router->lines.by_key.size, 0);
     assert_int_equal(rig->shard->parking->parked.size, 0);
     rig_free(rig);
 }

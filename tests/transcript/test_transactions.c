@@ -361,7 +361,9 @@ static void a_holder_that_has_fallen_silent_is_told_to_let_go(void **state) {
     pass_ms(rig, 800);
     rig_forget(rig);
     answer(rig, 'C', "held c1=w, next c2");
-    says(rig, "B: operation settle j as it is, hopped", "C: operation settle i c2=wx, hopped");
+    /* The transaction then restarts, because another coordinator may have changed what it has read of j. */
+    says(rig, "B: operation settle j as it is, hopped", "C: operation settle i as it is, hopped", "C: read k",
+         "C: operation hold j, hopped", "C: operation hold i, hopped");
     rig_free(rig);
 }
 

@@ -20,9 +20,10 @@ struct rerouted {
     struct blob bytes;
 };
 
-/* A transaction reports these refusals without a reason, because DynamoDB's error types depend on that. */
+/* These refusals are known by their text. A transaction gives them no reason, which would change DynamoDB's errors. */
 static bool is_refusal_of_bad_node(const struct result *result) {
-    return result->reason == REASON_STORE_FAILED || view_equal(result->detail, VIEW(DISK_FULL_DETAIL)) ||
+    return view_equal(result->detail, VIEW(STORE_FAILED_DETAIL)) ||
+           view_equal(result->detail, VIEW(DISK_FULL_DETAIL)) ||
            view_equal(result->detail, VIEW(MEMORY_SHORT_DETAIL)) ||
            view_equal(result->detail, VIEW(MEMORY_FULL_ADVICE));
 }

@@ -87,11 +87,20 @@ static bool fails_requests(struct shard *shard) {
            disk_stalls(shard, SEVERE_FACTOR) || links_are_slow(shard, SEVERE_FACTOR);
 }
 
+/* After its own start, a shard meets all processes for the first time, however old they are. */
+static bool has_just_started(const struct shard *shard, const struct peer *peer) {
+    return peer->process_since.ns > instant_after_ms(shard->started, RELINK_MS).ns &&
+           !shard_has_elapsed(shard, peer->process_since, RELINK_MS);
+}
+
 bool impairment_suspects_peer(const struct shard *shard) {
+    if (shard->options.is_never_impaired) {
+        return false;
+    }
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (ring_is_local(shard->ring, peer->member) && ring_is_awaited(shard->ring, peer->member) &&
             !member_index_equal(peer->member, shard->self) &&
-            (peer_is_impaired(shard, peer->member) || !shard_has_elapsed(shard, peer->process_since, RELINK_MS) ||
+            (peer_is_impaired(shard, peer->member) || has_just_started(shard, peer) ||
              link_is_slow(shard, peer, speed_backlog_ms(shard, peer->member)))) {
             return true;
         }

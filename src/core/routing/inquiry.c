@@ -5,6 +5,7 @@
 #include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "links/notifications.h"
+#include "links/progress.h"
 #include "members/flush.h"
 #include "regions/shipping.h"
 #include "routing/relay.h"
@@ -12,7 +13,7 @@
 #include "shared/shard_state.h"
 #include "wire/two_phase_message.h"
 
-enum { RETRY_MS = 20, ROUND_TRIPS_MAX = 8 };
+enum { RETRY_MS = 20, DEADLINES_MAX = 4, ROUND_TRIPS_MAX = 8 };
 
 /* A token has the inquiry's id, and the index of a respondent. */
 enum { TOKEN_INDEX_BITS = 8 };
@@ -330,14 +331,15 @@ static void add_replicas(const struct shard *shard, struct inquiry *inquiry) {
     }
 }
 
-/* Within a region, an inquiry outlasts the seconds until a slow leader is impaired and leaves its partitions. */
+/* An inquiry outlasts the seconds until a slow leader is impaired, but keeps the limit of a request. */
 static struct instant end_of_inquiry(const struct shard *shard, const struct inquiry_job *job) {
     const uint64_t deadline_ms = shard->options.deadline_ms;
-    const uint64_t wanted_ms = 2 * deadline_ms + max_u64(2 * deadline_ms, (uint64_t)ROUND_TRIPS_MAX * job->distance_ms);
-    const uint64_t limit_ns = rerouting_limit(shard, job->operation).ns;
+    const uint64_t wanted_ms = DEADLINES_MAX * deadline_ms + (uint64_t)ROUND_TRIPS_MAX * job->distance_ms;
+    const struct instant wanted =
+        instant_after_ms(shard_now(shard), min_u64(wanted_ms, (DEADLINES_MOST - 2) * deadline_ms));
     const uint64_t distance_ns = job->distance_ms * NS_PER_MS;
-    return (struct instant){min_u64(instant_after_ms(shard_now(shard), wanted_ms).ns - distance_ns, limit_ns) +
-                            distance_ns};
+    return (struct instant){
+        min_u64(wanted.ns - min_u64(wanted.ns, distance_ns), rerouting_limit(shard, job->operation).ns) + distance_ns};
 }
 
 struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job) {

@@ -451,10 +451,8 @@ static void test_reads_and_writes_of_a_key(void **state) {
     assert_int_equal(world->held_count, 2);
     world_release(world, 0);
     expect(world, "$-1\r\n$-1\r\n");
-    assert_int_equal(world->held_count, 3); /* plain SETs keep their order by themselves */
-    world_release(world, 1);
     assert_int_equal(world->held_count, 2);
-    for (int i = 0; i < 3; i++) { /* the second SET, GET, DEL, each behind the one before */
+    for (int i = 0; i < 4; i++) { /* both SETs, GET and DEL, each behind the one before */
         world_release(world, 1);
         assert_int_equal(world->held_count, 2);
     }

@@ -186,12 +186,14 @@ static void a_total_that_a_second_round_removed_counts_only_in_a_concurrent_incr
     struct run *run = start(state, (struct key_record){.name = "k", .collection = COLLECTION_HASH});
     struct element_key *key = element_key_of(&run->elements, &run->history.keys[0]);
     const struct dot_set first_increment = {&(struct dot_run){1, 1, 1}, 1};
+    const struct write_record stored = {0};
     const struct write_record round = {.part_dots = {&(struct dot_run){2, 1, 1}, 1}};
     (void)acknowledge(run, OP_FIELD_ADD);
     (void)acknowledge(run, OP_FIELD_ADD);
     const struct causes del = {{acknowledge(run, OP_DELETE)}, 1};
-    struct increment increments[] = {{.id = 1, .field = FIELDS_SET, .dot = {1, 1}, .time = {1}, .is_in_part = true},
-                                     {.id = 2, .field = FIELDS_SET, .dot = {1, 2}, .time = {2}, .is_in_part = true}};
+    struct increment increments[] = {
+        {.write = &stored, .id = 1, .field = FIELDS_SET, .dot = {1, 1}, .time = {1}, .is_in_part = true},
+        {.write = &stored, .id = 2, .field = FIELDS_SET, .dot = {1, 2}, .time = {2}, .is_in_part = true}};
     struct reset_record rounds[] = {
         {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del},
         {.write = &round, .field = ANY_ELEMENT, .increment_count = 1, .causes = del, .part_dots = first_increment}};

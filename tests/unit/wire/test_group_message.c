@@ -151,7 +151,7 @@ static void changes_with_unknown_bits_do_not(void **state) {
     const struct {
         uint8_t kind;
         uint32_t flags;
-    } strange[] = {{2, UINT32_C(1) << 31}, {19, 0}, {0, 0}};
+    } strange[] = {{2, UINT32_C(1) << 31}, {20, 0}, {0, 0}};
     for (size_t i = 0; i < sizeof(strange) / sizeof(strange[0]); i++) {
         struct operation read;
         uint64_t seed;

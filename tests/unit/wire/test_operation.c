@@ -65,6 +65,7 @@ static const struct example {
     {{.kind = OPERATION_UPKEEP, .upkeep = {8}}, {2, BIT(27), 0, 8, 0}},
     {{.kind = OPERATION_COMMIT_STEP}, {.kind = 17}},
     {{.kind = OPERATION_ASK_LEADER, .ask_leader = {9}}, {18, 0, 9, 0, 0}},
+    {{.kind = OPERATION_INQUIRE}, {19, 0, 0, 0, 0}},
     {{.kind = OPERATION_FLUSH}, {.kind = 5}},
     {{.kind = OPERATION_KEYSPACES}, {.kind = 6}},
     {{.kind = OPERATION_MEMBERS}, {.kind = 7}},
@@ -78,7 +79,8 @@ static const struct example {
 enum { EXAMPLE_COUNT = sizeof(examples) / sizeof(examples[0]) };
 
 static void write_sent(struct buffer *bytes, const struct sent *sent) {
-    const bool has_target = sent->kind == 4 || sent->kind == 11 || sent->kind == 13 || sent->kind == 17;
+    const bool has_target =
+        sent->kind == 4 || sent->kind == 11 || sent->kind == 13 || sent->kind == 17 || sent->kind == 19;
     const struct node_id nobody = {0};
     write_u8(bytes, sent->kind);
     write_u8(bytes, (uint8_t)((has_target ? 4 : 0) | (sent->expires_at_ms != 0 ? 8 : 0) | (sent->offset != 0 ? 16 : 0) |
