@@ -21,7 +21,7 @@ static const uint16_t ceilings[EXCUSE_KINDS] = {
     [EXCUSE_LAG_UNKNOWN] = 75,   [EXCUSE_REGION_LOST] = 30,
     [EXCUSE_SILENT_NODE] = 20,   [EXCUSE_EXPIRY_FAILOVER] = 1,
     [EXCUSE_MISSED_RENEWAL] = 1, [EXCUSE_EVICTING_DELETE] = 1,
-    [EXCUSE_CLOCKS_JUMPED] = 8,
+    [EXCUSE_CLOCKS_JUMPED] = 8,  [EXCUSE_RUN_QUEUE] = 1,
 };
 
 static bool has_usual_faults(const struct run_options *options) {

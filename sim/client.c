@@ -1,6 +1,7 @@
 #include "shared/shard_state.h"
 #include "sim/client_parts.h"
 
+#include "base/run_queue.h"
 #include "ring/database.h"
 #include "sim/recent_faults.h"
 #include "wire/resp_writer.h"
@@ -115,6 +116,16 @@ static uint64_t patience_ns(const struct client *client) {
     return (client->role == CLIENT_USUAL ? 1 : 5) * (uint64_t)CLIENT_TIMEOUT_MS * NS_PER_MS;
 }
 
+/* A command's deadlines begin only when its turn has come (docs/internals/scheduling.md). Only runs in which work costs
+ * time have a backlog. Returns the end of the longer wait, or 0. */
+static struct instant end_of_wait_for_turn(const struct client *client) {
+    const struct node *node = client->session.node;
+    if (node == NULL || core_run_queue(node->shards[client->session.shard].shard)->backlogs == 0) {
+        return (struct instant){0};
+    }
+    return instant_after_ms(instant_after_ns(client->progressed, patience_ns(client)), RUN_PATIENCE_MAX_MS);
+}
+
 static void client_time_out(struct world *world, struct world_event *event) {
     struct client *client = CONTAINER_OF(event, struct client, timeout);
     struct op_record *operation = &client->workload->history->operations[client->operation];
@@ -123,6 +134,11 @@ static void client_time_out(struct world *world, struct world_event *event) {
     }
     if (world->now.ns < client->progressed.ns + patience_ns(client)) {
         world_schedule(world, event, CLIENT_TIMEOUT_MS * NS_PER_MS);
+        return;
+    }
+    const struct instant until = end_of_wait_for_turn(client);
+    if (world->now.ns < until.ns && excuse_grant(client->workload->history, EXCUSE_RUN_QUEUE, operation)) {
+        world_schedule(world, event, until.ns - world->now.ns);
         return;
     }
     struct node *node = client->session.node;

@@ -32,6 +32,7 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_MISSED_RENEWAL] = "missed-renewal",
         [EXCUSE_EVICTING_DELETE] = "evicting-delete",
         [EXCUSE_CLOCKS_JUMPED] = "clocks-jumped",
+        [EXCUSE_RUN_QUEUE] = "run-queue",
     };
     return names[excuse];
 }
