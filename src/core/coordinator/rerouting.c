@@ -9,7 +9,7 @@
 
 /* A node announces that it is impaired in its next tick, and then hands its partitions over. */
 enum { PAUSE_MS = 2 * HEARTBEAT_MS };
-enum { RETRIES_MAX = 3, REROUTING_DEADLINES_MAX = 4 };
+enum { RETRIES_MAX = 5 };
 
 /* It is at the start of its own memory. */
 struct rerouted {
@@ -63,12 +63,12 @@ static uint32_t whole_deadline_ms(const struct shard *shard, const struct operat
 }
 
 bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
-                     uint32_t deadlines_max) {
+                     uint64_t allowance_ms) {
     const struct instant first_try = operation->first_try.ns != 0 ? operation->first_try : began;
     const uint32_t deadline_ms = whole_deadline_ms(shard, operation);
     if (operation->retries >= RETRIES_MAX ||
         instant_after_ms(shard_now(shard), pause_ms).ns >
-            instant_after_ms(first_try, (uint64_t)deadlines_max * deadline_ms).ns) {
+            instant_after_ms(first_try, (DEADLINES_MOST - 2) * (uint64_t)deadline_ms + allowance_ms).ns) {
         return false;
     }
     operation->retries++;
@@ -102,7 +102,7 @@ bool rerouting_takes_failure(struct shard *shard, const struct operation *operat
         return false;
     }
     struct operation again = *operation;
-    if (!rerouting_renew(shard, &again, began, PAUSE_MS, REROUTING_DEADLINES_MAX)) {
+    if (!rerouting_renew(shard, &again, began, PAUSE_MS, 0)) {
         return false;
     }
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct rerouted));

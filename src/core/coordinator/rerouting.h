@@ -13,10 +13,10 @@
     "BUSY timed out waiting for keys that other requests have locked; nothing was written. Retry shortly"
 
 /* Gives an operation that has done nothing another whole deadline, which begins after `pause_ms`. `began` is the start
- * of the try that has failed. Returns false if it has had its retries, or if the new try would begin more than
- * `deadlines_max` deadlines after the first. */
+ * of the try that has failed. Returns false if it has had its retries, or if the new deadline would end after
+ * rerouting_limit() and the allowance for its size. */
 bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
-                     uint32_t deadlines_max);
+                     uint64_t allowance_ms);
 /* A retried operation must end by then, like any request (links/progress.h). Any other has no such limit. */
 struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);
 

@@ -93,6 +93,12 @@ static bool has_just_started(const struct shard *shard, const struct peer *peer)
            !shard_has_elapsed(shard, peer->process_since, RELINK_MS);
 }
 
+/* This holds before the peer counts as unreachable, and until its connection is closed. */
+static bool has_fallen_quiet(const struct shard *shard, const struct peer *peer) {
+    const struct link *link = link_to(shard, peer);
+    return link != NULL && shard_has_elapsed(shard, link->last_heard, SILENCE_MS);
+}
+
 bool impairment_suspects_peer(const struct shard *shard) {
     if (shard->options.is_never_impaired) {
         return false;
@@ -100,7 +106,7 @@ bool impairment_suspects_peer(const struct shard *shard) {
     for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
         if (ring_is_local(shard->ring, peer->member) && ring_is_awaited(shard->ring, peer->member) &&
             !member_index_equal(peer->member, shard->self) &&
-            (peer_is_impaired(shard, peer->member) || has_just_started(shard, peer) ||
+            (peer_is_impaired(shard, peer->member) || has_just_started(shard, peer) || has_fallen_quiet(shard, peer) ||
              link_is_slow(shard, peer, speed_backlog_ms(shard, peer->member)))) {
             return true;
         }

@@ -35,12 +35,11 @@ void relay_open_attempt(struct shard *shard, struct relay *relay, struct operati
  * A replica that has let the deadline pass is not asked again. */
 static void relay_retry_void(struct shard *shard, struct relay *relay) {
     const uint64_t allowance_ms = progress_pace_ms(relay->bytes.size) + relay->distance_ms;
-    const uint32_t deadlines_max = DEADLINES_MOST - 2 + (uint32_t)(allowance_ms / shard->options.deadline_ms);
     const uint64_t excluded = relay_left_ms(shard, relay) == 0 ? relay->open : 0;
     relay_close_attempt(shard, relay);
     relay_close(shard, relay, UINT64_MAX);
     if (relay->operation.kind == OPERATION_COMMIT_STEP ||
-        !rerouting_renew(shard, &relay->operation, relay->began, 0, deadlines_max)) {
+        !rerouting_renew(shard, &relay->operation, relay->began, 0, progress_pace_ms(relay->bytes.size))) {
         relay_give_up(shard, relay);
         return;
     }
