@@ -23,6 +23,7 @@
 #include "handover/router_choice.h"
 #include "coordinator/versioning.h"
 #include "coordinator/write_leases.h"
+#include "links/lane.h"
 #include "links/progress.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
@@ -418,6 +419,12 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     return false;
 }
 
+/* Such a request keeps its key busy, and the next coordinator waits for that (handover/claims.h). */
+static bool awaits_bad_disk(const struct shard *shard, const struct request *request) {
+    return request->state == REQUEST_READING && request->wait == WAIT_DISK &&
+           peer_yields(shard, shard->self, request->partition);
+}
+
 static void on_deadline(struct shard *shard, struct alarm *alarm) {
     struct request *request = CONTAINER_OF(alarm, struct request, deadline);
     if (long_locks_outlast_deadline(shard, request)) {
@@ -431,9 +438,9 @@ static void on_deadline(struct shard *shard, struct alarm *alarm) {
         request->origin.requester->resume(shard, request->origin.token, true);
     } else if (request->state == REQUEST_LOCKED || origin_has(&request->origin, REQUESTER_IS_BARRIER)) {
         request_leave(shard, request);
-    } else if (request->state == REQUEST_READING && read_can_settle(request)) {
+    } else if (request->state == REQUEST_READING && read_can_settle(request) && !awaits_bad_disk(shard, request)) {
         read_on_deadline(shard, request, may_outlive_deadline(shard, request));
-    } else if (may_outlive_deadline(shard, request)) {
+    } else if (may_outlive_deadline(shard, request) && !awaits_bad_disk(shard, request)) {
         /* It may still need a version, for its first round or a second one. */
         if ((request->write.round > 0 || request->state == REQUEST_APPLYING) && request_is_local(request)) {
             uint64_t max_ms = 2 * DEADLINES_MOST * (uint64_t)request->operation.deadline_ms;
