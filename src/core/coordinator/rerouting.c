@@ -77,12 +77,19 @@ bool rerouting_renew(const struct shard *shard, struct operation *operation, str
     return true;
 }
 
-/* The last deadline is left for what cannot be interrupted, such as the merge of a found write. */
-struct instant rerouting_limit(const struct shard *shard, const struct operation *operation) {
-    const uint64_t limit_ms =
-        (DEADLINES_MOST - 1) * (uint64_t)whole_deadline_ms(shard, operation) + progress_pace_ms(operation->value.size);
+static struct instant after_first_try(const struct shard *shard, const struct operation *operation,
+                                      uint64_t deadlines) {
+    const uint64_t limit_ms = deadlines * whole_deadline_ms(shard, operation) + progress_pace_ms(operation->value.size);
     return operation->first_try.ns != 0 ? instant_after_ms(operation->first_try, limit_ms)
                                         : (struct instant){UINT64_MAX};
+}
+
+struct instant rerouting_limit(const struct shard *shard, const struct operation *operation) {
+    return after_first_try(shard, operation, DEADLINES_MOST - 1);
+}
+
+struct instant rerouting_end(const struct shard *shard, const struct operation *operation) {
+    return after_first_try(shard, operation, DEADLINES_MOST);
 }
 
 static void route_again(struct shard *shard, struct alarm *alarm) {

@@ -17,8 +17,10 @@
  * rerouting_limit() and the allowance for its size. */
 bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
                      uint64_t allowance_ms);
-/* A retried operation must end by then, like any request (links/progress.h). Any other has no such limit. */
+/* A retried operation must end by rerouting_end(), like any request (links/progress.h). Its tries and inquiries end a
+ * deadline earlier, at rerouting_limit(), which leaves time to merge a found write. Other operations have no limits. */
 struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);
+struct instant rerouting_end(const struct shard *shard, const struct operation *operation);
 
 bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct result *result, struct instant began);

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
+#include "coordinator/rerouting.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
@@ -747,6 +748,7 @@ void redo_finish_found(struct shard *shard, const struct operation *operation, s
                                                          : SCOPE_OF_KEYSPACE;
     redo->waiter = *origin;
     redo->until = instant_after_ms(shard_now(shard), FINISH_DEADLINES * (uint64_t)shard->options.deadline_ms);
+    redo->until.ns = min_u64(redo->until.ns, rerouting_end(shard, operation).ns);
     if (redo->is_unstored) {
         map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
         enter(shard, redo, STATE_MERGING);
