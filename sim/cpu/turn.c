@@ -66,6 +66,7 @@ static void read_links(struct sim_shard *shard) {
         if (list_first(&unread) == first) {
             list_push_back(&turn->readable_links, list_take_first(&unread));
             turn->is_woken = turn->has_unread_input = true;
+            turn->has_backlog |= shard_link_has_requests(handle->link);
         }
     }
 }
@@ -190,7 +191,7 @@ static void flush_sessions(struct sim_shard *shard) {
 static void run_steps(struct sim_shard *shard) {
     struct turn *turn = &shard->turn;
     turn->is_busy = true;
-    turn->is_woken = turn->has_sent = turn->has_unread_input = false;
+    turn->is_woken = turn->has_sent = turn->has_unread_input = turn->has_backlog = false;
     turn->moment = node_moment(shard->node);
     turn->began = turn->unreported_ns == 0 ? world_of(shard)->now : turn->began;
     turn->work_ns = 0;
@@ -228,7 +229,7 @@ static void finish(struct sim_shard *shard) {
     turn->total_ns += turn->work_ns;
     const uint64_t took_ns = cluster->world->now.ns - turn->began.ns;
     if (!turn->has_unread_input || took_ns >= WINDOW_INTERVAL_NS) {
-        shard_report_turn(shard->shard, turn->unreported_ns, took_ns);
+        shard_report_turn(shard->shard, turn->unreported_ns, took_ns, turn->has_backlog);
         turn->unreported_ns = 0;
     }
     invariants_ensure(shard->shard);

@@ -31,6 +31,7 @@ struct turn {
     bool is_woken; /* the next turn must begin at once */
     bool has_sent;
     bool has_unread_input; /* of a link; as in server/turn_meter.h, this turn and the next are reported as one */
+    bool has_backlog;      /* that input has requests */
     struct moment moment;
     struct instant began, busy_until; /* in the world's time */
     struct instant clock;             /* the last reading, in the node's time */

@@ -12,8 +12,12 @@ enum {
     LAST_SECOND = 0x3ff,
     DEPARTURE_TICKS_MIN = 3, /* one client process that ends is no overload */
     PATIENCE_GROWTH_DIVISOR = 128,
-    HALF_DONE_COMMANDS = 8,
+    FAVOURED_PARTS_MAX = 8,
+    QUIET_MS = 100,
+    FAVOURS_PER_PAUSE = 4,
+    FAVOURS_PER_TICK = 16,
     STOPPING_PATIENCE_MS = 500,
+    LATENCY_MAX_MS = 500,
     BACKLOG_FLOWS_MAX = 4,
     BACKLOG_TICKS_MIN = 24,
 };
@@ -108,7 +112,9 @@ static bool may_pass_window(const struct flow *flow) {
         return true;
     }
     if (is_much_cheaper(flow)) {
-        work_window_tighten(&queue->window, *queue->now);
+        if (queue->patience_ns == RUN_PATIENCE_MAX_MS * NS_PER_MS) { /* an overloaded shard needs its full speed */
+            work_window_tighten(&queue->window, *queue->now);
+        }
         return true;
     }
     return is_within_share(flow);
@@ -130,8 +136,24 @@ static uint64_t next_cost_ns(const struct flow *flow) {
 /* A command has waited for its whole cost before it began. If its parts waited as long again, a crowd would have many
  * half-done commands, and their clients would time out. */
 static uint64_t virtual_cost_ns(const struct flow *flow) {
-    return next_cost_ns(flow) *
-           min_u64(parts_of_user(flow), flow->need == FLOW_EXTENDS ? HALF_DONE_COMMANDS : UINT64_MAX);
+    const bool is_favoured = flow->need == FLOW_EXTENDS || flow->is_favoured;
+    return next_cost_ns(flow) * min_u64(parts_of_user(flow), is_favoured ? FAVOURED_PARTS_MAX : UINT64_MAX);
+}
+
+/* A crowd leaves each flow a tiny share. A quiet client has not used its share while it was idle, so its next few
+ * commands need not wait for the whole crowd. A tick has too few such favours to take much from the other users. */
+static bool takes_favour(struct flow *flow) {
+    if (flow->favours == 0 || flow->queue->favours == 0) {
+        return false;
+    }
+    flow->queue->favours--;
+    return true;
+}
+
+static void renew_favours(struct flow *flow) {
+    const bool was_quiet = !flow->is_active && flow->served_at.ns != 0 &&
+                           flow->queue->now->ns >= instant_after_ms(flow->served_at, QUIET_MS).ns;
+    flow->favours = was_quiet ? FAVOURS_PER_PAUSE : flow->favours - (flow->favours > 0 ? 1 : 0);
 }
 
 static void enqueue(struct flow *flow, enum flow_state state) {
@@ -156,6 +178,8 @@ static void refuse(struct flow *flow) {
     ENSURE(flow->need == FLOW_STARTS_OR_FAILS && flow_is_queued(flow));
     list_remove(&flow->arrival);
     flow->is_refused = true;
+    flow->served_at = (struct instant){0};
+    flow->favours = 0;
     flow->last_slice_ns = 0;
     enqueue(flow, FLOW_READY);
 }
@@ -167,13 +191,6 @@ static void refuse_overdue(struct run_queue *queue) {
         }
         refuse(flow);
     }
-}
-
-/* Started commands that queue for a lock or a disk leave the turns short, so the window has let them all in. */
-static void narrow_window(struct run_queue *queue) {
-    struct work_window *window = &queue->window;
-    window->size_ns = min_u64(window->size_ns, max_u64(queue->started_ns / 4, WINDOW_FIRST_NS));
-    window->grows_from = instant_after_ms(*queue->now, RUN_PATIENCE_MAX_MS);
 }
 
 /* A command that starts just before its client's timeout is wasted, and soon all would be. */
@@ -190,9 +207,6 @@ void flow_abandon(struct flow *flow, bool only_reads) {
     queue->departures |= 1;
     if (__builtin_popcount(queue->departures & LAST_SECOND) >= DEPARTURE_TICKS_MIN) {
         queue->patience_ns = max_u64(min_u64(queue->patience_ns, waited_ns / 2), RUN_PATIENCE_MIN_MS * NS_PER_MS);
-        if (!is_waiting) {
-            narrow_window(queue);
-        }
     }
     if (only_reads && is_waiting) {
         refuse(flow);
@@ -246,6 +260,7 @@ static void stop_holding(const struct flow *flow) {
 void flow_note_all_finished(struct flow *flow) {
     ENSURE(flow->started_ns == 0);
     stop_holding(flow);
+    flow->served_at = *flow->queue->now;
     if (flow->state == FLOW_IDLE) {
         set_active(flow, false);
     } else if (flow->state == FLOW_WAITING && is_within_share(flow)) {
@@ -274,6 +289,7 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
         }
         flow_end_slice(flow);
     }
+    renew_favours(flow);
     set_active(flow, true);
     flow->need = need;
     if (need >= FLOW_STARTS) {
@@ -284,6 +300,7 @@ bool flow_ask(struct flow *flow, enum flow_need need) {
     if (passes && queue->ready.flows.size == 0 && run_queue_has_time(queue)) {
         return begin_slice(flow);
     }
+    flow->is_favoured = takes_favour(flow);
     enqueue(flow, passes ? FLOW_READY : FLOW_WAITING);
     if (need == FLOW_STARTS_OR_FAILS) {
         list_push_back(&queue->refusable, &flow->arrival);
@@ -320,6 +337,7 @@ void flow_leave(struct flow *flow) {
     list_remove_if_linked(&flow->arrival);
     ENSURE(queue->started_ns >= flow->started_ns && queue->operations >= flow->operations);
     queue->started_ns -= flow->started_ns;
+    queue->window.finished_ns += flow->started_ns;
     queue->operations -= flow->operations;
     if (flow->operations > 0) {
         stop_holding(flow);
@@ -357,6 +375,7 @@ void run_queue_tick(struct run_queue *queue) {
     const uint64_t patience_max_ns = (queue->is_stopping ? STOPPING_PATIENCE_MS : RUN_PATIENCE_MAX_MS) * NS_PER_MS;
     queue->backlogs = queue->backlogs << 1 | (has_backlog ? 1 : 0);
     queue->departures <<= 1;
+    queue->favours = FAVOURS_PER_TICK;
     queue->patience_ns =
         (queue->backlogs & LAST_SECOND) == 0
             ? patience_max_ns
@@ -410,10 +429,16 @@ static struct flow *choose_next(struct run_queue *queue) {
     return can_admit(queue) ? take_first(&queue->waiting) : NULL;
 }
 
+/* When clients give up, started work must end sooner, even if that leaves room for only one command. */
+static struct window_bound window_bound(const struct run_queue *queue) {
+    return (struct window_bound){.latency_ns = min_u64(queue->patience_ns / 2, LATENCY_MAX_MS * NS_PER_MS),
+                                 .first_ns = WINDOW_FIRST_NS * queue->patience_ns / (RUN_PATIENCE_MAX_MS * NS_PER_MS)};
+}
+
 static void update_window(struct run_queue *queue) {
     queue->window.has_held_back |=
         queue->waiting.flows.size > 0 && queue->ready.flows.size == 0 && queue->started_ns >= queue->window.size_ns;
-    work_window_update(&queue->window, *queue->now);
+    work_window_update(&queue->window, *queue->now, window_bound(queue));
 }
 
 void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns) {

@@ -58,6 +58,7 @@ struct flow {
     enum flow_state state;
     enum flow_need need;
     bool is_active;
+    bool is_favoured;  /* its present command waits as if there were no crowd */
     bool is_refused;   /* it is READY only to be told so */
     uint32_t requests; /* for this slice; every few of them read the clock */
     uint32_t operations;
@@ -72,6 +73,8 @@ struct flow {
     struct timer place;       /* in a fair_line */
     struct list_node arrival; /* while it may be refused */
     struct instant asked_at;
+    struct instant served_at; /* when its last command ended; 0 if there was none, or that was refused */
+    uint32_t favours;         /* for its next commands */
 };
 
 /* Weighted fair queueing: flows are served in the order of their virtual finish times. */
@@ -101,6 +104,7 @@ struct run_queue {
     uint32_t active;       /* groups without a parent */
     struct list refusable; /* oldest first */
     uint64_t patience_ns;
+    uint32_t favours; /* that are left for this tick */
     bool is_stopping;
     uint32_t departures, backlogs; /* a bit for each recent tick in which a client gave up, or commands were waiting */
     uint64_t admitted_late, waited_ns, refused;
@@ -182,6 +186,7 @@ static inline uint32_t flow_start(struct flow *flow, uint64_t expected_ns) {
 static inline void flow_finish(struct flow *flow, uint32_t part_ns) {
     flow->started_ns -= part_ns;
     flow->queue->started_ns -= part_ns;
+    flow->queue->window.finished_ns += part_ns;
     flow->queue->operations--;
     if (--flow->operations == 0) {
         flow_note_all_finished(flow);

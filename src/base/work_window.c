@@ -7,6 +7,7 @@ enum {
     FLOOR_MIN_NS = 50000,
     SEVERE_DELAY_NS = 10000000,
     TIME_MAX_NS = 1000000000, /* for the window, and for one measurement */
+    BACKLOG_MAX_NS = 250000000,
     DELAYS_WITHOUT_GROWTH = 3,
     UNUSED_DIVISOR = 8,
     BUSY_PERCENT = 75,
@@ -27,6 +28,9 @@ void work_window_init(struct work_window *window, struct instant now) {
 }
 
 void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns) {
+    work_ns += window->backlog_ns;
+    window->backlog_ns = window->has_backlog ? min_u64(work_ns, BACKLOG_MAX_NS) : 0;
+    window->has_backlog = false;
     window->busy_ns += took_ns;
     window->turn_products += (min_u64(work_ns, TIME_MAX_NS) / NS_PER_US) * (min_u64(took_ns, TIME_MAX_NS) / NS_PER_US);
 }
@@ -71,7 +75,7 @@ static uint64_t measured_delay_ns(const struct work_window *window, struct windo
                : min_u64(delay_ns, min_u64(limits.delay_ns, WINDOW_REPORTED_DELAY_NS));
 }
 
-void work_window_update(struct work_window *window, struct instant now) {
+void work_window_update(struct work_window *window, struct instant now, struct window_bound bound) {
     const uint64_t elapsed_ns = now.ns - window->began.ns;
     if (elapsed_ns < WINDOW_INTERVAL_NS) {
         return;
@@ -79,8 +83,13 @@ void work_window_update(struct work_window *window, struct instant now) {
     const struct window_limits limits = now.ns < window->tight_until.ns ? tight_limits : usual_limits;
     const uint64_t own_delay_ns = measured_delay_ns(window, limits, elapsed_ns);
     const uint64_t delay_ns = max_u64(own_delay_ns, window->peer_delay_ns);
+    const uint64_t finished_ns = min_u64(window->finished_ns, TIME_MAX_NS);
+    const uint64_t size_max_ns = max_u64(finished_ns, max_u64(bound.first_ns, FLOOR_MIN_NS));
     *window =
-        (struct work_window){.size_ns = next_size_ns(window, limits, delay_ns, now),
+        (struct work_window){.size_ns = min_u64(next_size_ns(window, limits, delay_ns, now), size_max_ns),
+                             .finished_ns = finished_ns * bound.latency_ns / (bound.latency_ns + elapsed_ns),
+                             .backlog_ns = window->backlog_ns,
+                             .has_backlog = window->has_backlog,
                              .delay_ns = own_delay_ns,
                              .tight_until = window->tight_until,
                              .grows_from.ns = max_u64(window->grows_from.ns, now.ns + DELAYS_WITHOUT_GROWTH * delay_ns),

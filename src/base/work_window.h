@@ -2,8 +2,9 @@
  * waits in queues that are not fair and where deadlines run, so the window should be just wide enough to keep the
  * shards busy. docs/internals/scheduling.md explains the rules.
  *
- * The only sign of congestion is a shard's *delay*: the work in the turn that a message meets on average. Waiting for a
- * disk, a lock or another region leaves the turns short, so it widens the window. */
+ * The sign of a congested processor is a shard's *delay*: the work in the turn that a message meets on average. Waiting
+ * for a disk, a lock or another region leaves the turns short, so it widens the window. That stops at the amount of
+ * work which finishes within a given latency, because more would only queue (Little's law). */
 #ifndef GRAMME_BASE_WORK_WINDOW_H
 #define GRAMME_BASE_WORK_WINDOW_H
 
@@ -15,9 +16,19 @@ enum {
     WINDOW_REPORTED_DELAY_NS = 2000000, /* results report only longer delays */
 };
 
+/* The window holds no more work than finishes within `latency_ns`, but can always hold `first_ns`. */
+struct window_bound {
+    uint64_t latency_ns;
+    uint64_t first_ns;
+};
+
 struct work_window {
     uint64_t size_ns;
-    uint64_t delay_ns; /* of this shard */
+    uint64_t delay_ns;    /* of this shard */
+    uint64_t finished_ns; /* the work that has finished within about the last latency; older work fades */
+    /* Requests that a turn leaves unread wait for the next turn too, so its work counts again there. */
+    bool has_backlog;
+    uint64_t backlog_ns;
     struct instant grows_from;
     struct instant tight_until;
     /* The rest describes the present interval. */
@@ -34,6 +45,6 @@ void work_window_hear_delay(struct work_window *window, uint64_t delay_ns);
 /* A cheap command has passed expensive ones. For a moment, its latency counts more than the size of their batches. */
 void work_window_tighten(struct work_window *window, struct instant now);
 /* Resizes the window if the interval is over. */
-void work_window_update(struct work_window *window, struct instant now);
+void work_window_update(struct work_window *window, struct instant now, struct window_bound bound);
 
 #endif

@@ -187,7 +187,12 @@ bool shard_has_ready_work(const struct shard *shard) {
     return run_queue_has_work(&shard->load.queue);
 }
 
-void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns) {
+bool shard_link_has_requests(const struct link *link) {
+    return link->lane != NULL && !link->lane->is_bulk;
+}
+
+void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns, bool has_backlog) {
+    shard->load.queue.window.has_backlog = has_backlog;
     run_queue_count_turn(&shard->load.queue, work_ns, took_ns);
 }
 

@@ -124,6 +124,7 @@ static void pause_if_costly(struct connection *connection, uint64_t began_ns) {
     if (connection->link != NULL && connection->reading && !connection->closing &&
         uv_hrtime() - connection->reads_since_ns > TURN_PART_NS) {
         connection->loop->turn_meter.has_unread_input = true;
+        connection->loop->turn_meter.has_backlog |= shard_link_has_requests(connection->link);
         connection->is_paused = true;
         connection_stop_reading(connection);
         connection_mark_dirty(connection);

@@ -21,7 +21,8 @@ void turn_meter_end(struct turn_meter *meter, struct shard *shard) {
     const uint64_t now_ns = uv_hrtime();
     const uint64_t took_ns = now_ns - meter->began.ns;
     const bool goes_on = meter->has_unread_input && took_ns < WINDOW_INTERVAL_NS;
-    meter->has_unread_input = false;
+    const bool has_backlog = meter->has_backlog;
+    meter->has_unread_input = meter->has_backlog = false;
     if (goes_on) {
         return;
     }
@@ -33,5 +34,5 @@ void turn_meter_end(struct turn_meter *meter, struct shard *shard) {
         meter->sampled_cpu_ns = cpu_ns;
     }
     meter->began.ns = 0;
-    shard_report_turn(shard, work_ns, took_ns);
+    shard_report_turn(shard, work_ns, took_ns, has_backlog);
 }

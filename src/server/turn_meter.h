@@ -11,6 +11,7 @@ enum { TURN_PART_NS = 2000000 };
 struct turn_meter {
     struct instant began;  /* 0 between turns */
     bool has_unread_input; /* a new message would wait for the next turn too, so the two count as one */
+    bool has_backlog;      /* that input has requests */
     struct instant sampled_at;
     uint64_t sampled_cpu_ns;
 };

@@ -9,13 +9,13 @@
 
 enum { CLIENTS_MAX = 2048, TICK_NS = 100000000, LIGHT_NS = 20000, HEAVY_NS = 3000000 };
 
-/* A client has one command at a time. The commands that have started wait in order for another shard, and then for a
- * disk. */
+/* A client has one command at a time. The commands that have started wait in order for another shard, then for a
+ * lock, and then for a disk. */
 struct client {
     struct flow flow;
     struct timer done;
     enum flow_need need;
-    uint64_t cost_ns, timeout_ns, sent_ns, slowest_ns;
+    uint64_t cost_ns, timeout_ns, think_ns, sent_ns, slowest_ns;
     uint32_t window_ns, served, refused;
 };
 
@@ -24,7 +24,7 @@ static struct model {
     struct instant now;
     struct timers events;
     struct work_window peer; /* only measures its delay */
-    uint64_t step_ns, peer_free_ns, peer_delay_max_ns, disk_ns, next_tick_ns;
+    uint64_t step_ns, peer_free_ns, peer_delay_max_ns, disk_ns, lock_ns, lock_free_ns, next_tick_ns;
     size_t count;
     struct client clients[CLIENTS_MAX];
 } model;
@@ -64,7 +64,8 @@ static void run_client(struct flow *flow) {
         model.peer_free_ns = max_u64(model.peer_free_ns, model.now.ns) + client->cost_ns;
         work_window_count_turn(&model.peer, model.peer_free_ns - model.now.ns, client->cost_ns);
         model.peer_delay_max_ns = max_u64(model.peer_delay_max_ns, model.peer_free_ns - model.now.ns);
-        timers_schedule(&model.events, &client->done, (struct instant){model.peer_free_ns + model.disk_ns});
+        model.lock_free_ns = max_u64(model.lock_free_ns, model.peer_free_ns) + model.lock_ns;
+        timers_schedule(&model.events, &client->done, (struct instant){model.lock_free_ns + model.disk_ns});
     }
     flow_end_slice(flow);
 }
@@ -76,12 +77,17 @@ static void send_next(struct client *client) {
         client->slowest_ns = max_u64(client->slowest_ns, took_ns);
         client->flow.used_ns += client->cost_ns;
         flow_finish(&client->flow, client->window_ns);
-        work_window_update(&model.peer, model.now);
+        work_window_update(&model.peer, model.now, (struct window_bound){.first_ns = WINDOW_FIRST_NS});
         work_window_hear_delay(&model.queue.window, model.peer.delay_ns);
     }
+    const bool thinks = client->window_ns > 0 && client->think_ns > 0;
     client->window_ns = 0;
     client->sent_ns = model.now.ns;
-    run_client(&client->flow);
+    if (thinks) {
+        timers_schedule(&model.events, &client->done, instant_after_ns(model.now, client->think_ns));
+    } else {
+        run_client(&client->flow);
+    }
 }
 
 /* The clients begin `gap_ns` apart. */
@@ -220,18 +226,36 @@ static void clients_that_give_up_shorten_the_queue(void **state) {
     assert_int_equal(light->refused, 0);
 }
 
-static void clients_that_give_up_on_started_commands_narrow_the_window(void **state) {
+/* The other shard is a lock that serves 200 commands a second, and its turns stay short. */
+static void the_window_holds_only_what_finishes_soon(void **state) {
     (void)state;
-    model.disk_ns = 3 * NS_PER_S;
-    struct client *clients = add_clients(1000, "app", 100 * NS_PER_US, 200 * NS_PER_US);
-    for (size_t i = 0; i < 1000; i++) {
+    model.lock_ns = 5 * NS_PER_MS;
+    add_clients(1000, "app", 100 * NS_PER_US, 200 * NS_PER_US);
+    pass_ms(3000);
+    assert_in_range(model.queue.operations, 40, 150);
+}
+
+static void clients_that_give_up_narrow_even_the_first_window(void **state) {
+    (void)state;
+    model.lock_ns = 100 * NS_PER_MS;
+    struct client *clients = add_clients(200, "app", 100 * NS_PER_US, 5 * NS_PER_MS);
+    for (size_t i = 0; i < 200; i++) {
         clients[i].timeout_ns = NS_PER_S;
     }
-    pass_ms(900);
-    assert_int_equal(model.queue.operations, 1000);
-    add_clients(500, "app", 100 * NS_PER_US, 2 * NS_PER_MS);
-    pass_ms(1500);
-    assert_in_range(model.queue.refused, 100, 10000);
+    pass_ms(10000);
+    assert_in_range(model.queue.operations, 1, 10);
+}
+
+/* Its command is as expensive as the crowd's, so it does not pass the window. */
+static void a_client_that_was_quiet_does_not_wait_for_the_whole_crowd(void **state) {
+    (void)state;
+    struct client *quiet = add_clients(1, "app", HEAVY_NS, 0);
+    quiet->think_ns = 200 * NS_PER_MS;
+    pass_ms(100);
+    add_clients(400, "app", HEAVY_NS, 0);
+    pass_ms(3000);
+    assert_in_range(quiet->slowest_ns, 1, 100 * NS_PER_MS);
+    assert_true(quiet->served > 10);
 }
 
 static void one_process_that_ends_gets_nobody_else_refused(void **state) {
@@ -287,6 +311,16 @@ static void only_long_turns_narrow_the_window(void **state) {
     }
 }
 
+static void requests_that_stay_unread_narrow_the_window_further(void **state) {
+    (void)state;
+    for (int turn = 0; turn < 100; turn++) {
+        model.queue.window.has_backlog = true;
+        run_queue_count_turn(&model.queue, WINDOW_INTERVAL_NS, WINDOW_INTERVAL_NS);
+        model.now.ns += WINDOW_INTERVAL_NS;
+    }
+    assert_in_range(model.queue.window.size_ns / NS_PER_US, 100, 200);
+}
+
 static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
     (void)state;
     struct flow_group *user = run_queue_group(&model.queue, NULL, VIEW("app"));
@@ -311,11 +345,14 @@ int main(void) {
         TEST(users_get_equal_time_whatever_their_connections_and_commands),
         TEST(waiting_for_a_disk_widens_the_window),
         TEST(clients_that_give_up_shorten_the_queue),
-        TEST(clients_that_give_up_on_started_commands_narrow_the_window),
+        TEST(the_window_holds_only_what_finishes_soon),
+        TEST(clients_that_give_up_narrow_even_the_first_window),
+        TEST(a_client_that_was_quiet_does_not_wait_for_the_whole_crowd),
         TEST(one_process_that_ends_gets_nobody_else_refused),
         TEST(only_single_commands_are_refused),
         TEST(a_turn_ends_when_its_time_is_used),
         TEST(only_long_turns_narrow_the_window),
+        TEST(requests_that_stay_unread_narrow_the_window_further),
         TEST(names_that_clients_make_up_take_no_lasting_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
