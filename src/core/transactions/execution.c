@@ -411,7 +411,11 @@ void execution_depend_on_named_keys(struct execution *execution) {
         key = key->next;
     }
     for (size_t i = 0; key != NULL && i < message->key_count && execution_yield(execution); i++) {
-        key = execution_lock_key(execution, database_stored(message->database, message->keys[i], &execution->memory));
+        const struct view name = database_stored(message->database, message->keys[i], &execution->memory);
+        if (name.size > LIMIT_KEY_BYTES) {
+            continue;
+        }
+        key = execution_lock_key(execution, name);
         if (key != NULL && key->access == 0) {
             key->access = ACCESS_READ;
         }

@@ -106,7 +106,9 @@ size_t transaction_keys_add_declared(struct shard *shard, struct transaction *tr
         struct view name = at < message->key_count
                                ? database_stored(message->database, message->keys[at], &shard->scratch)
                                : message->watched[at - message->key_count].key;
-        (void)transaction_keys_add(shard, transaction, &transaction->keys, name);
+        if (name.size <= LIMIT_KEY_BYTES) { /* a script can pass other data in KEYS */
+            (void)transaction_keys_add(shard, transaction, &transaction->keys, name);
+        }
     }
     return at - first;
 }

@@ -195,16 +195,17 @@ static bool cache_script(struct call *call, struct view text) {
     return true;
 }
 
-/* A script without keys runs where those of the empty key do. */
+/* A script without keys runs where those of the empty key do. An element of KEYS that is too long for a key is data. */
 static void eval(struct call *call, struct view text, bool is_read_only) {
     struct script_message message;
     if (!read_script(call, text, is_read_only, &message) || call_must_wait_alone(call) || !cache_script(call, text)) {
         return;
     }
+    const bool has_first_key = message.key_count > 0 && message.keys[0].size <= LIMIT_KEY_BYTES;
     struct transaction_request request = {
-        .key = message.key_count > 0 ? call->arguments[3]
-                                     : database_stored(message.database, (struct view){0}, call->turn->arena),
-        .uses_other_keys = message.key_count != 1, /* a script without declared keys may compute their names */
+        .key = has_first_key ? message.keys[0] : database_stored(message.database, (struct view){0}, call->turn->arena),
+        /* A script without declared keys may compute their names. */
+        .uses_other_keys = !has_first_key || message.key_count > 1,
         .spans_slots = keys_span_slots(message.keys, message.key_count),
         .allows_oom = declares(call, text, SCRIPT_ALLOW_OOM),
     };

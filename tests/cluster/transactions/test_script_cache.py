@@ -117,5 +117,24 @@ def test_in_its_place_among_others():
         assert told[11] == b"5", told
 
 
+def test_data_in_keys():
+    """A script may pass data in KEYS. An element that is too long for a key is not locked, wherever it stands."""
+    with Cluster(3, settings=SETTINGS) as cluster:
+        for number, node in enumerate(cluster.nodes * 2):
+            key, data = f"n{number}", str(number) + "x" * 69999
+            assert ask(node, "EVAL", "return redis.call('INCRBY', KEYS[1], #KEYS[2])", 2, key, data) == 70000
+            assert ask(node, "EVAL", "return redis.call('INCRBY', KEYS[2], #KEYS[1])", 2, data, key) == 140000
+            assert ask(node, "EVAL", "return #KEYS[1]", 1, data) == 70000
+            assert "the key is longer" in ask(node, "EVAL", "return redis.pcall('GET', KEYS[1]).err", 1, data).decode()
+            with node.connect() as connection:
+                for command in [("MULTI",), ("INCR", key), ("EVAL", "return #KEYS[2]", 2, key, data)]:
+                    connection.command(*command)
+                assert connection.command("EXEC") == [140001, 70000]
+                for command in [("CLIENT", "TRACKING", "ON"), ("SELECT", 1)]:
+                    connection.command(*command)
+                script = "redis.call('GET', KEYS[1]) return #KEYS[2]"
+                assert connection.command("EVAL_RO", script, 2, key, data[:65530]) == 65530
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))
