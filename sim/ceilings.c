@@ -12,7 +12,7 @@ static const double false_alarm_chance = 1e-6;
 /* Grants per 1,000 operations: five to fifteen times the mean of the workload that needs the excuse most. The ceiling
  * of an excuse without a row is 0, so only one run in ten may need it at all. */
 static const uint16_t ceilings[EXCUSE_KINDS] = {
-    [EXCUSE_IN_DOUBT] = 10,      [EXCUSE_SLOPPY_QUORUM] = 15,
+    [EXCUSE_IN_DOUBT] = 5,       [EXCUSE_SLOPPY_QUORUM] = 15,
     [EXCUSE_STALE_REPLICA] = 6,  [EXCUSE_FLUSH] = 25,
     [EXCUSE_UNREAD] = 3,         [EXCUSE_LOST_DATA] = 1,
     [EXCUSE_OTHER_REGION] = 150, [EXCUSE_COORDINATOR_CHANGE] = 1,
