@@ -8,6 +8,7 @@
 #include "failover/witnessing.h"
 #include "handover/handover.h"
 #include "routing/read_batch.h"
+#include "routing/relay_deadlines.h"
 #include "routing/relay_leases.h"
 #include "routing/router.h"
 #include "core/steps.h"

@@ -1,4 +1,4 @@
-/* Renews the lease of a forwarded SET (coordinator/write_leases.h). The coordinator sends RENEW_LEASE, and the
+/* Renews the lease of a forwarded request (coordinator/write_leases.h). The coordinator sends RENEW_LEASE, and the
  * forwarding node agrees by returning the same body as LEASE_RENEWED. LEASE_RETURNED uses only `operation`
  * (coordinator/early_reply.h). */
 #ifndef GRAMME_WIRE_LEASE_MESSAGE_H

@@ -24,8 +24,13 @@ enum reason {
     REASON_UNKNOWN_SCRIPT = 16, /* a SCRIPT_BY_HASH must be sent again with its text */
     REASON_STALE_ATTEMPT = 17,  /* its term is over or its batch was withdrawn, and a new attempt may succeed */
     REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
+    REASON_LOAD = 19,           /* it has waited for other work, which makes progress, and should be sent again */
+    REASON_LONG_QUEUE = 20,     /* a forwarded transaction needs more time for a lock, and returns to its sender */
     REASON_COUNT,
 };
+
+/* Older releases cannot decode a result with REASON_LOAD or REASON_LONG_QUEUE. */
+enum { PROTOCOL_WITH_LOAD_REASONS = 13 };
 
 /* Nothing was written, and the operation should be routed again. */
 static inline bool reason_is_of_attempt(enum reason reason) {

@@ -6,6 +6,7 @@
 #include "coordinator/proposal_state.h"
 #include "failover/attempts.h"
 #include "links/progress.h"
+#include "links/speed.h"
 #include "queues/waits.h"
 
 /* ---- terms ---- */
@@ -167,7 +168,7 @@ void agreement_on_deadline(struct shard *shard, struct request *request) {
     const uint64_t limit_ms =
         request->operation.deadline_ms + 2 * (request->write.task_ms + progress_pace_ms(request->agreement.bytes));
     if (shard_now(shard).ns < instant_after_ms(request->begun, limit_ms).ns ||
-        progress_is_back(shard->progress, shard_now(shard))) {
+        progress_is_back(shard->progress, shard_now(shard)) || speed_excuses_delay(shard, request->begun, limit_ms)) {
         shard->up.still_working(shard, &request->origin);
         request_schedule_progress_check(shard, request);
         return;

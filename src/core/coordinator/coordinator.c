@@ -15,6 +15,7 @@
 #include "coordinator/long_reads.h"
 #include "coordinator/long_writes.h"
 #include "coordinator/merge_write.h"
+#include "coordinator/moving_queues.h"
 #include "coordinator/node_reads.h"
 #include "coordinator/optimistic.h"
 #include "coordinator/proposals.h"
@@ -25,6 +26,7 @@
 #include "coordinator/write_leases.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "links/speed.h"
 #include "queues/waits.h"
 #include "queues/woken_clients.h"
 
@@ -365,6 +367,7 @@ static bool phase_makes_progress(struct shard *shard, const struct request *requ
                        replica_is_frozen(shard, request->operation.key);
     bool makes_progress = since_ms < deadline_ms + progress_pace_ms(shard->load.bytes) ||
                           progress_is_back(shard->progress, shard_now(shard)) ||
+                          speed_excuses_delay(shard, request->begun, deadline_ms) ||
                           (awaits_disk && progress_disk_reads(shard, deadline_ms));
     for (uint32_t i = 0; i < request->quorum.count; i++) {
         makes_progress = makes_progress || participant_makes_progress(shard, request, i);
@@ -477,6 +480,7 @@ static void retry_behind_orphans(struct shard *shard) {
 void coordinator_tick(struct shard *shard) {
     retry_behind_orphans(shard);
     write_leases_tick(shard);
+    moving_queues_tick(shard);
     admission_revoke_locks(shard);
     long_locks_attend_queues(shard);
     intents_tick(shard);

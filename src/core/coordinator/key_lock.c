@@ -117,6 +117,33 @@ struct request *key_lock_next_queued(const struct key_lock *lock, const struct r
                    struct request, waiting);
 }
 
+static bool waits_without_locks(const struct request *request) {
+    return request->operation.kind == OPERATION_LOCK && request->operation.lock.may_wait &&
+           !request_has(request, OPERATION_DELEGATED);
+}
+
+/* The oldest transaction changes places with the first. It must not pass one that holds locks, which would then wait
+ * for an older transaction. */
+struct request *key_lock_take_next(struct key_lock *lock) {
+    struct request *first = key_lock_next_queued(lock, NULL);
+    struct request *oldest = first;
+    if (first == NULL) {
+        return NULL;
+    }
+    for (struct request *queued = waits_without_locks(first) ? first : NULL;
+         queued != NULL && (queued->operation.kind != OPERATION_LOCK || waits_without_locks(queued));
+         queued = key_lock_next_queued(lock, queued)) {
+        const bool is_older = waits_without_locks(queued) && queued->operation.lock.age < oldest->operation.lock.age;
+        oldest = is_older ? queued : oldest;
+    }
+    list_remove(&first->waiting);
+    if (oldest != first) {
+        list_insert_after(&oldest->waiting, &first->waiting);
+        list_remove(&oldest->waiting);
+    }
+    return oldest;
+}
+
 void key_lock_take_passing_reads(struct key_lock *lock, const struct request *holder, bool only_overdue,
                                  struct list *ret_reads) {
     const bool lets_all_pass = key_lock_lets_reads_pass(holder);

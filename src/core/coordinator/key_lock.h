@@ -1,6 +1,6 @@
 /* A request that reads before it writes locks its key at the coordinator. Later requests for the key queue behind it in
- * their order of arrival, except after a transaction with a footprint (wire/operation.h). A lock exists only while it
- * has a holder or a queue.
+ * their order of arrival, except after a transaction with a footprint (wire/operation.h). Of the transactions that hold
+ * no other lock, the oldest goes first. A lock exists only while it has a holder or a queue.
  *
  * This module keeps the locks and decides who must wait. lifecycle.c starts the requests whose turn has come. */
 #ifndef GRAMME_CORE_COORDINATOR_KEY_LOCK_H
@@ -13,6 +13,7 @@ struct key_lock {
     struct blob key;
     uint64_t holder;      /* a request's id; 0 between two holders */
     bool is_handing_over; /* a loop further up the stack is starting the queued requests */
+    struct instant moved; /* when a holder last released it within its time */
     struct list queue;
     struct list remote_reads; /* commit_waits.h */
 };
@@ -31,6 +32,8 @@ bool key_lock_admits_transaction(const struct shard *shard, const struct key_loc
                                  const struct operation *operation);
 /* The queued request after `previous`, or the first one if `previous` is NULL. Returns NULL at the end. */
 struct request *key_lock_next_queued(const struct key_lock *lock, const struct request *previous);
+/* Removes the request whose turn it is from the queue. Returns NULL if that is empty. */
+struct request *key_lock_take_next(struct key_lock *lock);
 /* Whether the holder is a transaction or a long write. */
 bool key_lock_lets_reads_pass(const struct request *holder);
 /* Whether the operation can start under such a holder, if it arrived before it or has waited long enough. */

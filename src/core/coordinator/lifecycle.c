@@ -174,18 +174,19 @@ void request_queue_again(struct shard *shard, struct request *request) {
 
 /* Starts queued requests until one of them holds the lock. The rest stay in the queue, where its batch finds them. A
  * request may end at once and release the lock again; this loop then goes on, so the stack does not grow. */
-static void release_key(struct shard *shard, struct view key) {
+static void release_key(struct shard *shard, struct view key, bool is_in_time) {
     struct key_lock *lock = key_lock_find(shard, key);
-    struct list_node *node;
+    struct request *next;
     ENSURE(lock != NULL);
     lock->holder = 0;
+    lock->moved = is_in_time ? shard_now(shard) : lock->moved;
     commit_waits_end(shard, lock);
     if (lock->is_handing_over) {
         return;
     }
     lock->is_handing_over = true;
-    while (lock->holder == 0 && (node = list_take_first(&lock->queue)) != NULL) {
-        request_enter(shard, CONTAINER_OF(node, struct request, waiting));
+    while (lock->holder == 0 && (next = key_lock_take_next(lock)) != NULL) {
+        request_enter(shard, next);
     }
     lock->is_handing_over = false;
     if (lock->holder == 0) {
@@ -196,12 +197,12 @@ static void release_key(struct shard *shard, struct view key) {
 void request_unlock(struct shard *shard, struct request *request) {
     if (request->holds_key) {
         request->holds_key = false;
-        release_key(shard, arena_copy(&shard->scratch, request->operation.key));
+        release_key(shard, arena_copy(&shard->scratch, request->operation.key), true);
     }
 }
 
 bool request_is_local(const struct request *request) {
-    return request->origin.source.lane == NULL && request->operation.stamp_ms == 0;
+    return !origin_is_remote(&request->origin, &request->operation);
 }
 
 /* The deadline starts again, because the request was waiting behind work that made progress. */
@@ -209,7 +210,7 @@ static void start_postponed(struct shard *shard, struct request *request) {
     struct instant promised_until = request->version_until;
     list_remove(&request->waiting);
     request->state = REQUEST_QUEUED;
-    request->queued_us = waited_us(shard, request);
+    request->queued_us += waited_us(shard, request);
     request_set_deadline(shard, request, request->operation.deadline_ms, 0);
     if (!request_is_local(request)) {
         request->version_until = promised_until;
@@ -219,7 +220,7 @@ static void start_postponed(struct shard *shard, struct request *request) {
     request->holds_key = request->holds_key && !releases_key;
     start(shard, request);
     if (releases_key) {
-        release_key(shard, key);
+        release_key(shard, key, true);
     }
 }
 
@@ -297,6 +298,8 @@ void request_inspect(struct shard *shard, struct request *request) {
 static struct view release(struct shard *shard, struct request *request) {
     struct view key = arena_copy(&shard->scratch, request->operation.key);
     bool holds_key = request->holds_key;
+    const bool is_in_time =
+        timer_is_scheduled(&request->deadline.timer) && request->deadline.timer.due.ns > shard_now(shard).ns;
     if (request->state == REQUEST_LOCKED) {
         locks_end(shard, request);
     }
@@ -315,7 +318,7 @@ static struct view release(struct shard *shard, struct request *request) {
         shard->up.stamp_again(shard);
     }
     if (holds_key) {
-        release_key(shard, key);
+        release_key(shard, key, is_in_time);
     }
     return key;
 }

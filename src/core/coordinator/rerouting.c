@@ -29,12 +29,12 @@ static bool is_refusal_of_bad_node(const struct result *result) {
 }
 
 /* NOREPLICAS or NOQUORUM with a text of its own is about a region. */
-static bool may_be_fault_of_peer(const struct shard *shard, const struct result *result) {
+static bool may_succeed_later(const struct shard *shard, const struct result *result) {
     const bool lacks_replicas =
         (result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM) && result->detail.size == 0;
     return is_refusal_of_bad_node(result) ||
            ((lacks_replicas || view_equal(result->detail, VIEW(LOCK_TIMEOUT_ERROR))) &&
-            impairment_suspects_peer(shard));
+            (impairment_suspects_peer(shard) || result->reason == REASON_LOAD || speed_is_saturated(shard)));
 }
 
 static bool sees_healthy_quorum(const struct shard *shard, const struct operation *operation) {
@@ -77,6 +77,20 @@ bool rerouting_renew(const struct shard *shard, struct operation *operation, str
     return true;
 }
 
+/* A module, or a client's operation with a short deadline, has its own reasons to end in time. */
+bool rerouting_allows_waiting(const struct shard *shard, struct operation *operation, const struct origin *origin,
+                              struct instant began) {
+    const struct instant first_try = operation->first_try.ns != 0 ? operation->first_try : began;
+    const bool has_client =
+        origin->kind == ORIGIN_CLIENT || origin->kind == ORIGIN_MESSAGE || origin_has(origin, REQUESTER_SERVES_CLIENT);
+    if (!has_client || operation->deadline_ms < shard->options.deadline_ms ||
+        shard_has_elapsed(shard, first_try, (DEADLINES_MOST - 3) * (uint64_t)operation->deadline_ms)) {
+        return false;
+    }
+    operation->first_try = first_try;
+    return true;
+}
+
 static struct instant after_first_try(const struct shard *shard, const struct operation *operation,
                                       uint64_t deadlines) {
     const uint64_t limit_ms = deadlines * whole_deadline_ms(shard, operation) + progress_pace_ms(operation->value.size);
@@ -103,7 +117,7 @@ static void route_again(struct shard *shard, struct alarm *alarm) {
 /* The commands of an impatient transaction run one by one instead, and are rerouted then (front/runs.h). */
 bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct result *result, struct instant began) {
-    if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT || !may_be_fault_of_peer(shard, result) ||
+    if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT || !may_succeed_later(shard, result) ||
         operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS) ||
         operation_transaction(operation).is_impatient || is_bad_here(shard) || !sees_healthy_quorum(shard, operation)) {
         return false;

@@ -1,6 +1,7 @@
 /* A node that goes bad is used until the others know, which takes up to a few seconds (links/impairment.h). Meanwhile
  * it refuses operations, or lets them time out. Such an operation has done nothing, so the client's shard routes it
- * again, with a new deadline, and does not report the error.
+ * again, with a new deadline, and does not report the error. It does the same when a saturated shard has let the
+ * deadline pass.
  *
  * The error is reported if the operation has had its retries, if this node is the bad one, or if it sees too few
  * healthy replicas of the key. No other coordinator would do better then. */
@@ -17,6 +18,9 @@
  * rerouting_limit() and the allowance for its size. */
 bool rerouting_renew(const struct shard *shard, struct operation *operation, struct instant began, uint32_t pause_ms,
                      uint64_t allowance_ms);
+/* Whether an operation that has not failed may wait for another deadline. It then has the limits of a retried one. */
+bool rerouting_allows_waiting(const struct shard *shard, struct operation *operation, const struct origin *origin,
+                              struct instant began);
 /* A retried operation must end by rerouting_end(), like any request (links/progress.h). Its tries and inquiries end a
  * deadline earlier, at rerouting_limit(), which leaves time to merge a found write. Other operations have no limits. */
 struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);

@@ -4,6 +4,7 @@
 #include "coordinator/early_reply.h"
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
+#include "coordinator/moving_queues.h"
 #include "handover/router_choice.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -28,18 +29,27 @@ bool write_lease_is_held(const struct shard *shard, const struct request *reques
     return is_renewable(request) && shard_now(shard).ns < request->version_until.ns;
 }
 
-static void ask_to_renew(struct shard *shard, const struct request *request) {
+static void ask_for(struct shard *shard, const struct request *request, uint32_t lease_ms) {
     const struct source *sender = &request->origin.source;
     struct buffer *output = source_is_heard(sender) ? source_output(shard, sender, 0) : NULL;
     if (output == NULL) {
         return;
     }
-    uint32_t round_trip_ms = (uint32_t)(sender->lane->peer->round_trip_ns / NS_PER_MS);
-    const struct message_lease lease = {.operation = request->origin.token,
-                                        .request = request->id,
-                                        .since = shard_now(shard),
-                                        .lease_ms = write_lease_ms(shard, request->bytes.size) + round_trip_ms};
+    const struct message_lease lease = {
+        .operation = request->origin.token, .request = request->id, .since = shard_now(shard), .lease_ms = lease_ms};
     message_encode_lease(output, MESSAGE_RENEW_LEASE, &lease);
+}
+
+static void ask_to_renew(struct shard *shard, const struct request *request) {
+    const uint32_t round_trip_ms = (uint32_t)(request->origin.source.lane->peer->round_trip_ns / NS_PER_MS);
+    ask_for(shard, request, write_lease_ms(shard, request->bytes.size) + round_trip_ms);
+}
+
+/* A SET asks in every tick in any case. */
+void write_leases_ask_for_deadline(struct shard *shard, const struct request *request) {
+    if (request->origin.source.lane != NULL && !is_renewable(request)) {
+        ask_for(shard, request, request->operation.deadline_ms);
+    }
 }
 
 /* If this waited for the next tick, the answer from another region could arrive after the first lease. */
@@ -111,14 +121,16 @@ void write_leases_tick(struct shard *shard) {
 void write_leases_on_renewed(struct shard *shard, const struct source *source, struct view body) {
     struct message_lease lease;
     struct request *request = message_decode_lease(body, &lease) ? request_find(shard, lease.request) : NULL;
-    if (request == NULL || source->lane == NULL || !is_renewable(request) || lease.since.ns > shard_now(shard).ns ||
-        request->origin.source.lane->peer != source->lane->peer || request->origin.token != lease.operation) {
+    if (request == NULL || source->lane == NULL || request->origin.source.lane == NULL ||
+        lease.since.ns > shard_now(shard).ns || request->origin.source.lane->peer != source->lane->peer ||
+        request->origin.token != lease.operation) {
         return;
     }
     struct instant until = instant_after_ms(lease.since, lease.lease_ms);
     if (until.ns > request->version_until.ns) {
         request->version_until = until;
     }
+    moving_queues_on_renewed(shard, request, lease.since);
     if (request->write.early_reply == EARLY_REPLY_ALLOWED) {
         request->write.early_reply = EARLY_REPLY_NONE;
         commit_advance(shard, request);

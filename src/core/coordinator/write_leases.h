@@ -25,6 +25,8 @@ uint32_t write_lease_ms(const struct shard *shard, size_t bytes);
 bool write_lease_is_held(const struct shard *shard, const struct request *request);
 /* The request must wait for its key's lock or for a handover. */
 void write_leases_on_queued(struct shard *shard, const struct request *request);
+/* Asks the sender of any forwarded request for another whole deadline (moving_queues.h). */
+void write_leases_ask_for_deadline(struct shard *shard, const struct request *request);
 void write_leases_tick(struct shard *shard);
 void write_leases_on_renewed(struct shard *shard, const struct source *source, struct view body);
 

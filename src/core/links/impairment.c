@@ -111,7 +111,7 @@ bool impairment_suspects_peer(const struct shard *shard) {
             return true;
         }
     }
-    return false;
+    return speed_suspects_disk_of_peer(shard);
 }
 
 /* ---- announcements ---- */

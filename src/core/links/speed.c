@@ -14,6 +14,7 @@ enum {
     DISK_WAIT_MS_MIN = 10, /* a shorter wait changes no verdict, and is not worth a report */
     SLOW_FSYNC_MS_MIN = 50,
     SLOW_FSYNCS_PER_DEADLINE = 20,
+    BACKLOGS_PER_DEADLINE = 4,
     IDLE_PERCENT = 2,
 };
 
@@ -106,6 +107,10 @@ static bool is_comparable(const struct shard *shard, const struct peer *peer) {
            peer_is_heard(shard, peer);
 }
 
+static uint32_t slow_fsync_ms(const struct shard *shard) {
+    return clamped(max_u64(SLOW_FSYNC_MS_MIN, shard->options.deadline_ms / SLOW_FSYNCS_PER_DEADLINE));
+}
+
 /* The result is valid until the step ends. */
 static struct speed_comparison compare_with_peers(struct shard *shard) {
     const size_t members = ring_member_count(shard->ring);
@@ -117,10 +122,7 @@ static struct speed_comparison compare_with_peers(struct shard *shard) {
         }
     }
     return (struct speed_comparison){
-        .own = speed_of(shard)->own,
-        .fsync_ms_min = clamped(max_u64(SLOW_FSYNC_MS_MIN, shard->options.deadline_ms / SLOW_FSYNCS_PER_DEADLINE)),
-        .peers = reports,
-        .peer_count = count};
+        .own = speed_of(shard)->own, .fsync_ms_min = slow_fsync_ms(shard), .peers = reports, .peer_count = count};
 }
 
 /* An idle disk's last fsync is seconds old. Before a peer yields, this node must find out if its own disk is better. */
@@ -156,6 +158,31 @@ static void end_window(struct shard *shard, struct speed *speed, bool may_become
 
 uint64_t speed_backlog_ms(const struct shard *shard, struct member_index member) {
     return (uint64_t)speed_of(shard)->own.backlog_ms + speed_of(shard)->peers[member.value].backlog_ms;
+}
+
+bool speed_is_saturated(const struct shard *shard) {
+    uint64_t backlog_ms = speed_of(shard)->own.backlog_ms;
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (is_comparable(shard, peer) && !peer_is_impaired(shard, peer->member)) {
+            backlog_ms = max_u64(backlog_ms, speed_of(shard)->peers[peer->member.value].backlog_ms);
+        }
+    }
+    return backlog_ms > shard->options.deadline_ms / BACKLOGS_PER_DEADLINE && !peer_is_impaired(shard, shard->self);
+}
+
+bool speed_excuses_delay(const struct shard *shard, struct instant began, uint64_t deadline_ms) {
+    const uint64_t limit_ms = deadline_ms + (SATURATED_DEADLINES - 1) * (uint64_t)shard->options.deadline_ms;
+    return !shard_has_elapsed(shard, began, limit_ms) && speed_is_saturated(shard);
+}
+
+bool speed_suspects_disk_of_peer(const struct shard *shard) {
+    const uint64_t limit_ms = max_u64(slow_fsync_ms(shard), (uint64_t)speed_of(shard)->own.disk_wait_ms * SPEED_FACTOR);
+    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(shard->ring); peer++) {
+        if (speed_of(shard)->peers[peer->member.value].disk_wait_ms >= limit_ms && is_comparable(shard, peer)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t speed_own_fsync_ms(const struct shard *shard) {

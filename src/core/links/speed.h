@@ -10,6 +10,9 @@
 struct link;
 struct shard;
 
+/* A saturated coordinator may take so many deadlines. */
+enum { SATURATED_DEADLINES = 3 };
+
 /* Apart from `unit_ns`, these are totals that never fall. */
 struct cpu_times {
     uint64_t thread_ns;
@@ -67,6 +70,13 @@ void speed_receive(struct shard *shard, const struct source *source, struct view
 /* How much of a recent round trip to the member may have been spent waiting for either shard, and not in the network.
  */
 uint64_t speed_backlog_ms(const struct shard *shard, struct member_index member);
+/* Whether this shard, or one that it works with, has lately been busy without a break for a quarter of a deadline. An
+ * impaired node has another cause for its delays. */
+bool speed_is_saturated(const struct shard *shard);
+/* Whether work that began then may go on after `deadline_ms`, because a shard is saturated. */
+bool speed_excuses_delay(const struct shard *shard, struct instant began, uint64_t deadline_ms);
+/* Whether another member has lately waited much longer for its disk than this node. */
+bool speed_suspects_disk_of_peer(const struct shard *shard);
 uint64_t speed_own_fsync_ms(const struct shard *shard);
 /* 0 if the member does not report it. */
 uint64_t speed_fsync_ms(const struct shard *shard, struct member_index member);

@@ -3,7 +3,6 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
 #include "coordinator/large_writes.h"
-#include "coordinator/long_reads.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/rerouting.h"
 #include "routing/relay_attempts.h"
@@ -15,6 +14,7 @@
 #include "links/lane.h"
 #include "members/flush.h"
 #include "links/progress.h"
+#include "links/speed.h"
 #include "regions/shipping.h"
 #include "shared/kept_operation.h"
 #include "wire/abandoned_message.h"
@@ -226,6 +226,12 @@ void relay_try_here(struct shard *shard, struct relay *relay) {
     operation.deadline_ms = coordinator_deadline_ms(shard, relay);
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_free(shard, relay);
+}
+
+void relay_run_transaction_here(struct shard *shard, struct relay *relay) {
+    relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
+    relay->operation.transaction.on_keys = true;
+    relay_try_here(shard, relay);
 }
 
 /* Whether an earlier try rules out that this node serves the operation. */
@@ -481,6 +487,18 @@ static void relay_take_result(struct shard *shard, struct relay *relay, uint64_t
     }
 }
 
+/* A forwarded transaction can get more time to wait for its locks only here (transactions/lock_leases.h). */
+static bool takes_back_transaction(struct shard *shard, struct relay *relay, const struct result *result) {
+    if (result->reason != REASON_LONG_QUEUE || result->outcome != OUTCOME_NOREPLICAS ||
+        relay->operation.kind != OPERATION_PROGRAM || relay->inquiry != NULL || relay->is_uncertain) {
+        return false;
+    }
+    relay->deadline = instant_after_ms(shard_now(shard), relay->operation.deadline_ms + relay->distance_ms);
+    relay_close(shard, relay, UINT64_MAX);
+    relay_run_transaction_here(shard, relay);
+    return true;
+}
+
 void router_on_result(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_result message;
     if (!message_decode_result(body, &message)) {
@@ -512,6 +530,9 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
     }
     bool is_single = relay->by_mail || relay_inspects(relay, source->lane->peer->member);
     uint64_t try = is_single ? 0 : relay_open_try(relay, source->lane->peer->member);
+    if (try != 0 && takes_back_transaction(shard, relay, &message.result)) {
+        return;
+    }
     if ((is_single || try != 0) && relay_takes_attempt_result(shard, relay, &message.result)) {
         return;
     }
@@ -519,44 +540,6 @@ void router_on_result(struct shard *shard, const struct source *source, struct v
         relay_finish(shard, relay, &message.result); /* mail, or an inspection: asked once, of one */
     } else if (try != 0) {
         relay_take_result(shard, relay, try, &message.result);
-    }
-}
-
-void router_ask_for_time(struct shard *shard, const struct origin *origin, uint32_t extra_ms) {
-    struct buffer *output = origin->kind == ORIGIN_MESSAGE ? source_output(shard, &origin->source, 0) : NULL;
-    if (output != NULL) {
-        message_encode_still_working(output, origin->token, extra_ms);
-    }
-}
-
-void router_send_still_working(struct shard *shard, const struct origin *origin) {
-    router_ask_for_time(shard, origin, 0);
-}
-
-static void relay_renew(struct shard *shard, struct relay *relay, uint64_t extra_ms) {
-    struct instant renewed =
-        instant_after_ms(shard_now(shard), extra_ms + relay->operation.deadline_ms + relay->distance_ms);
-    if (renewed.ns > relay->deadline.ns) {
-        relay->deadline = renewed;
-        timers_schedule(&shard->timers, &relay->alarm.timer, renewed);
-    }
-}
-
-void router_on_still_working(struct shard *shard, const struct source *source, struct view body) {
-    uint64_t id;
-    uint32_t extra_ms;
-    struct relay *relay = message_decode_still_working(body, &id, &extra_ms) ? relay_find(shard, id) : NULL;
-    if (relay == NULL || relay->is_leased || relay->by_mail != (source->lane == NULL)) {
-        return;
-    }
-    relay_renew(shard, relay, extra_ms);
-    router_ask_for_time(shard, &relay->origin, extra_ms);
-    if (relay->operation.kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin) &&
-        (source->lane == NULL || source->lane->peer->version >= PROTOCOL_WITH_LONG_READS)) {
-        struct buffer *output = source_output(shard, source, 0);
-        if (output != NULL) {
-            message_encode_abandoned(output, id);
-        }
     }
 }
 
@@ -618,6 +601,22 @@ static bool relay_is_being_done(const struct shard *shard, const struct relay *r
     return relay->by_mail && shard_now(shard).ns < instant_after_ms(relay->deadline, most_ms).ns;
 }
 
+/* An inquiry would end a busy leader's term. The relay waits a deadline longer than the coordinator does. */
+static bool outlasts_deadline(struct shard *shard, struct relay *relay) {
+    const uint64_t deadline_ms = shard->options.deadline_ms;
+    struct operation *operation = &relay->operation;
+    if (relay->by_mail || relay->tries == 0 || shard_now(shard).ns < relay->deadline.ns ||
+        shard_has_elapsed(shard, relay->deadline, SATURATED_DEADLINES * deadline_ms) ||
+        instant_after_ms(shard_now(shard), deadline_ms).ns >= rerouting_limit(shard, operation).ns ||
+        operation_is(operation, TRAIT_SLEEPS) || peer_is_impaired(shard, relay->target) ||
+        !peer_is_reachable(shard, relay->target, relay->partition) || !speed_is_saturated(shard)) {
+        return false;
+    }
+    operation->first_try = operation->first_try.ns != 0 ? operation->first_try : relay->began;
+    timers_schedule(&shard->timers, &relay->alarm.timer, instant_after_ms(shard_now(shard), PROGRESS_LOOK_MS));
+    return true;
+}
+
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct relay *relay = CONTAINER_OF(alarm, struct relay, alarm);
     struct operation operation = relay->operation;
@@ -627,6 +626,9 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     }
     if (relay->is_leased) {
         relay_advance_leased(shard, relay);
+        return;
+    }
+    if (outlasts_deadline(shard, relay)) {
         return;
     }
     if (relay->attempt != NULL) {

@@ -86,9 +86,7 @@ static void relay_take_refusal_of_attempt(struct shard *shard, struct relay *rel
         attempts_learn_term(shard, relay->ring, relay->partition, result->term);
     }
     if (result->reason == REASON_NO_RECEIPT && names_term && relay->operation.kind == OPERATION_PROGRAM) {
-        relay->operation.flags &= ~(uint32_t)OPERATION_LINEARIZABLE;
-        relay->operation.transaction.on_keys = true;
-        relay_try_here(shard, relay);
+        relay_run_transaction_here(shard, relay);
         return;
     }
     relay->is_without_attempts = result->reason == REASON_NO_RECEIPT || (result->term != 0 && !names_term);

@@ -256,18 +256,17 @@ bool relay_count_own_copy(struct shard *shard, const struct waiting_write *store
     return true;
 }
 
-void relay_on_lease_renewal(struct shard *shard, const struct source *source, struct view body) {
-    struct message_lease lease;
-    struct relay *relay = message_decode_lease(body, &lease) ? find_try(shard, source, lease.operation) : NULL;
+void relay_renew_lease(struct shard *shard, const struct source *source, const struct message_lease *lease) {
+    struct relay *relay = find_try(shard, source, lease->operation);
     if (relay == NULL) {
         return;
     }
-    const struct instant end = end_of_lease(shard, relay, lease.lease_ms);
+    const struct instant end = end_of_lease(shard, relay, lease->lease_ms);
     struct buffer *output = end.ns <= relay->lease.limit.ns ? source_output(shard, source, 0) : NULL;
     if (output == NULL) {
         return;
     }
-    message_encode_lease(output, MESSAGE_LEASE_RENEWED, &lease);
+    message_encode_lease(output, MESSAGE_LEASE_RENEWED, lease);
     relay->lease.is_renewed = true;
     relay->lease.end.ns = max_u64(relay->lease.end.ns, end.ns);
     const struct instant after_retry = instant_after_ms(relay->lease.end, WRITE_LEASE_MS);

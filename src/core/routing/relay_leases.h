@@ -13,6 +13,7 @@
 
 #include "shared/origin.h"
 
+struct message_lease;
 struct relay;
 struct waiting_write;
 
@@ -29,7 +30,7 @@ void relay_lose_leased_try(struct shard *shard, struct relay *relay, struct memb
 /* Waits, retries or answers, as the state of the tries allows. */
 void relay_advance_leased(struct shard *shard, struct relay *relay);
 
-void relay_on_lease_renewal(struct shard *shard, const struct source *source, struct view body);
+void relay_renew_lease(struct shard *shard, const struct source *source, const struct message_lease *lease);
 /* A write also succeeds after both of these events, in either order (coordinator/early_reply.h). The second returns
  * false if the copy does not count, and otherwise answers the PUT itself. */
 void relay_on_lease_returned(struct shard *shard, const struct source *source, struct view body);

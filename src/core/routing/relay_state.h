@@ -72,6 +72,8 @@ bool relay_takes_later_ring(struct shard *shard, struct relay *relay);
 void relay_try(struct shard *shard, struct relay *relay);
 /* Lets this node coordinate the operation. */
 void relay_try_here(struct shard *shard, struct relay *relay);
+/* Likewise for a program, which then locks its keys at their coordinators. */
+void relay_run_transaction_here(struct shard *shard, struct relay *relay);
 /* Tries all replicas again, except those in `excluded`. */
 void relay_start_over(struct shard *shard, struct relay *relay, uint64_t excluded);
 void relay_finish(struct shard *shard, struct relay *relay, const struct result *result);

@@ -13,9 +13,20 @@
 #include "coordinator/write_obstacle.h"
 #include "links/lane.h"
 #include "links/progress.h"
+#include "links/speed.h"
 #include "members/keyspaces.h"
 #include "shared/shard_state.h"
 #include "coordinator/coordinator_state.h"
+
+/* The client's shard cannot see whether this one is saturated (coordinator/rerouting.h). */
+static enum reason reason_to_send(const struct shard *shard, const struct lane *lane, const struct result *result) {
+    const bool has_timed_out = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM;
+    if (result->reason == REASON_LOAD ||
+        (has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard))) {
+        return lane == NULL || lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS ? REASON_LOAD : REASON_NONE;
+    }
+    return result->reason;
+}
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
     struct buffer *output = source_output(shard, &origin->source, result->object.size);
@@ -25,6 +36,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
         if (result->carries_floors) {
             message.flushed = &shard->floor.of;
         }
+        message.result.reason = reason_to_send(shard, lane, result);
         message.result.delay_us = load_delay_to_report_us(shard, result);
         message_encode_result(output, &message);
         if (lane == NULL) {

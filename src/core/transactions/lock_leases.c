@@ -163,6 +163,26 @@ void transaction_note_work(struct shard *shard, struct transaction *transaction,
     }
 }
 
+bool lock_leases_restart_deadline(struct shard *shard, struct transaction *transaction) {
+    const struct operation *operation = &transaction->operation;
+    const struct instant until = instant_after_ms(shard_now(shard), operation->deadline_ms);
+    ENSURE(transaction->awaited == 0 && transaction->unlocking == NULL);
+    if (transaction_is_shared(operation) ? !group_restart_deadlines(shard, operation->transaction.group)
+                                         : origin_is_remote(&transaction->origin, operation)) {
+        return false;
+    }
+    transaction->until.ns = max_u64(transaction->until.ns, until.ns);
+    router_send_still_working(shard, &transaction->origin);
+    return true;
+}
+
+bool lock_leases_must_return(const struct shard *shard, const struct transaction *transaction) {
+    const struct lane *lane = transaction->origin.source.lane;
+    return lane != NULL && lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS &&
+           transaction->operation.kind == OPERATION_PROGRAM &&
+           transaction_left_ms(shard, transaction) < lock_leases_period_ms(shard, transaction) * 3 / 4;
+}
+
 bool lock_leases_reserve_commit_time(struct shard *shard, struct transaction *transaction) {
     struct lock_leases *leases = &transaction->leases;
     const uint32_t period_ms = lock_leases_period_ms(shard, transaction);

@@ -1,8 +1,9 @@
 /* Gives a transaction more time while it works, and keeps its locks for that long.
  *
  * A transaction starts with one deadline, and so does each of its locks. Whenever it has done a good deal of work and a
- * quarter of that time has passed, it gets a whole deadline again. Waiting for a lock is no work, so a transaction that
- * only waits ends by its deadline. A node that has forwarded the request is told each time to go on waiting.
+ * quarter of that time has passed, it gets a whole deadline again. A node that has forwarded the request is told
+ * each time to go on waiting. A transaction also gets a new deadline when it restarts after waiting in a queue that
+ * moves (coordinator/moving_queues.h).
  *
  * From the first extension on, locks have a lease of several deadlines. New locks get it when they are granted. The
  * others get it in a *round* of renewals, which is repeated before the lease runs out.
@@ -21,6 +22,12 @@ enum { WORK_UNIT_NS = 30 * 1000 };
 
 /* Extends the transaction's time if it has earned that. No lock may have been asked for and not yet answered. */
 void transaction_note_work(struct shard *shard, struct transaction *transaction, uint32_t units);
+
+/* Gives a whole deadline to a transaction that holds no lock and awaits none. Returns false if it was forwarded,
+ * because its sender might not hear of that, and give up before the commit. */
+bool lock_leases_restart_deadline(struct shard *shard, struct transaction *transaction);
+/* Whether such a forwarded transaction is short of time, and should go on waiting at its sender. */
+bool lock_leases_must_return(const struct shard *shard, const struct transaction *transaction);
 
 /* A lock holder merges a key's delta in one step, in which it cannot report progress. The commit of a long run
  * therefore gets its time in advance. Returns true if this call has asked a forwarding node for that time. The commit

@@ -1,5 +1,6 @@
 #include "transactions/transaction_group.h"
 
+#include "routing/router.h"
 #include "shared/shard_state.h"
 #include "transactions/execution.h"
 
@@ -16,6 +17,19 @@ uint32_t group_member_left_ms(const struct shard *shard, const struct group_memb
         return member->operation.deadline_ms;
     }
     return now_ns < member->deadline.ns ? (uint32_t)((member->deadline.ns - now_ns) / NS_PER_MS) : 0;
+}
+
+bool group_restart_deadlines(struct shard *shard, struct transaction_group *group) {
+    for (const struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
+        if (origin_is_remote(&member->origin, &member->operation)) {
+            return false;
+        }
+    }
+    for (struct group_member *member = group_first(group); member != NULL; member = group_next(group, member)) {
+        member->deadline = instant_after_ms(shard_now(shard), member->operation.deadline_ms);
+        router_send_still_working(shard, &member->origin);
+    }
+    return true;
 }
 
 /* ---- the operation ---- */

@@ -129,6 +129,7 @@ struct transaction {
     bool must_rest;       /* RESTARTING: before it locks again */
     bool is_advancing;    /* further up the stack */
     bool waits_alone;     /* for one key, while it holds no lock */
+    bool queue_has_moved; /* in which this attempt has waited for a lock */
     struct transaction_chance chance;
     struct transaction_key *busy; /* another transaction has locked it */
     struct blob reply;

@@ -259,7 +259,8 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
         .sole_holders = key_filter_is_empty(transaction->no_ops) ? 0 : transaction->sole_holders,
         .object = transaction->failure == OUTCOME_DONE ? blob_view(&reply) : (struct view){0},
         .reason = transaction->failure == OUTCOME_REFUSED ||
-                          (transaction->failure == OUTCOME_NOREPLICAS && reason_is_of_attempt(transaction->reason))
+                          (transaction->failure == OUTCOME_NOREPLICAS &&
+                           (reason_is_of_attempt(transaction->reason) || transaction->reason == REASON_LONG_QUEUE))
                       ? transaction->reason
                       : REASON_NONE,
         .detail = blob_view(&detail),
@@ -348,6 +349,7 @@ static void begin_attempt(struct shard *shard, struct transaction *transaction) 
 static void lock_again(struct shard *shard, struct transaction *transaction) {
     struct transaction_key *busy = transaction->busy;
     shard->transactions->begun_anew++;
+    transaction->queue_has_moved = false;
     forget_thread_answers(shard, transaction);
     blob_give(&shard->blobs, &transaction->published);
     transaction->unasked = list_first(&transaction->keys);
@@ -385,6 +387,10 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
     } else if (transaction->must_restart && has_failed_too_often(shard, transaction)) {
         blame_guesses(shard, transaction);
         end_with(shard, transaction, OUTCOME_NOREPLICAS, (struct view){0});
+    } else if (transaction->queue_has_moved && !transaction->must_restart &&
+               !lock_leases_restart_deadline(shard, transaction) && lock_leases_must_return(shard, transaction)) {
+        end_with_result(shard, transaction,
+                        (struct result){.outcome = OUTCOME_NOREPLICAS, .reason = REASON_LONG_QUEUE});
     } else {
         lock_again(shard, transaction);
     }
@@ -692,10 +698,12 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
         key->state = KEY_HELD;
         if (transaction->waits_alone) {
             transaction_queue_note_wait(shard, &transaction->operation);
+            transaction->queue_has_moved = true;
         }
         transaction->waits_alone = false;
         note_holder(shard, key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {
+        transaction->queue_has_moved |= result->reason == REASON_LOAD;
         note_collision(shard, key);
     } else if (result->outcome == OUTCOME_INDOUBT || result->outcome == OUTCOME_DONE) {
         /* The coordinator is gone, or its answer cannot be read. Nothing is written yet, so another may be asked. */

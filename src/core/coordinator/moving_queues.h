@@ -1,0 +1,24 @@
+/* A queue that moves refuses nobody. A deadline is for a request that stands still, so a request that waits for its
+ * key's lock gets a new one whenever a quarter of it has passed, provided that
+ *
+ * - an earlier holder has finished in time since the deadline began, or
+ * - the holder is no transaction, and its size or a saturated shard explains its delay (links/speed.h).
+ *
+ * A forwarded request must not be versioned after its sender has given up, so it renews its lease there first
+ * (write_leases.h). All deadlines of a request together keep the limit of a retried one (rerouting.h).
+ *
+ * A transaction that waits behind another one is sent back instead, because it can take a new deadline only while it
+ * holds no lock (transactions/lock_leases.h). It asks again, and keeps its place because the oldest one goes first. */
+#ifndef GRAMME_CORE_COORDINATOR_MOVING_QUEUES_H
+#define GRAMME_CORE_COORDINATOR_MOVING_QUEUES_H
+
+#include "base/identity.h"
+
+struct request;
+struct shard;
+
+void moving_queues_tick(struct shard *shard);
+/* The sender of the request has agreed to a lease that counts from `since`. */
+void moving_queues_on_renewed(struct shard *shard, struct request *request, struct instant since);
+
+#endif
