@@ -1,5 +1,6 @@
 #include "repair/exchange.h"
 
+#include "repair/recovery.h"
 #include "repair/sync_requests.h"
 #include "replica/informed.h"
 #include "replica/replica.h"
@@ -60,9 +61,10 @@ void exchange_beat(struct shard *shard) {
     }
     notice_news(shard);
     bool is_due = shard_now(shard).ns >= exchange->next_round.ns;
-    /* A node that has joined may be restarted before its next round, and must not distrust its data then. */
+    /* A node that is new or has joined may be restarted before its next round, and must not distrust its data then. */
+    const bool is_new = shard->recovery->origin == ORIGIN_FIRST;
     const bool ends_move = ring_phase(shard->ring) == RING_COMMITTED || ring_phase(shard->ring) == RING_SETTLING;
-    if (((is_due && shard->informed->rounds > 0) || ends_move) && lanes_reach_all(shard)) {
+    if (((is_due && shard->informed->rounds > 0) || is_new || ends_move) && lanes_reach_all(shard)) {
         informed_settle_idle(shard);
     }
     if (is_due) {
