@@ -41,8 +41,7 @@ void impairment_receive(struct shard *shard, const struct source *source, struct
 void impairment_greet(struct shard *shard, struct link *link);
 /* Call it when the peer has restarted. Its new process takes its keys back at once, so this node must agree. */
 void impairment_forget(struct shard *shard, struct peer *peer);
-/* Whether another member of this region is impaired, has a slow disk, has a slow or silent link, or has just started.
- */
+/* Whether another member of this region is impaired, has just started, or has a slow disk or a bad link. */
 bool impairment_suspects_peer(const struct shard *shard);
 /* NONE unless this node is impaired only because it is slower than its peers. */
 enum slowness impairment_slowness(const struct shard *shard);
