@@ -17,7 +17,7 @@ enum {
     FAVOURS_PER_PAUSE = 4,
     FAVOURS_PER_TICK = 16,
     STOPPING_PATIENCE_MS = 500,
-    LATENCY_MAX_MS = 500,
+    DEADLINE_MS_MIN = 1000,
     BACKLOG_FLOWS_MAX = 4,
     BACKLOG_TICKS_MIN = 24,
 };
@@ -429,10 +429,14 @@ static struct flow *choose_next(struct run_queue *queue) {
     return can_admit(queue) ? take_first(&queue->waiting) : NULL;
 }
 
-/* When clients give up, started work must end sooner, even if that leaves room for only one command. */
+/* Started work should end within half of its deadline. When clients give up, it must end sooner, even if that leaves
+ * room for only one command. */
 static struct window_bound window_bound(const struct run_queue *queue) {
-    return (struct window_bound){.latency_ns = min_u64(queue->patience_ns / 2, LATENCY_MAX_MS * NS_PER_MS),
-                                 .first_ns = WINDOW_FIRST_NS * queue->patience_ns / (RUN_PATIENCE_MAX_MS * NS_PER_MS)};
+    const uint64_t deadline_ms = max_u64(queue->deadline_ms, DEADLINE_MS_MIN);
+    const uint64_t first_ns = WINDOW_FIRST_NS * deadline_ms / DEADLINE_MS_MIN;
+    return (struct window_bound){.latency_ns = min_u64(queue->patience_ns, deadline_ms * NS_PER_MS) / 2,
+                                 .first_ns =
+                                     first_ns * (queue->patience_ns / NS_PER_US) / (RUN_PATIENCE_MAX_MS * 1000ULL)};
 }
 
 static void update_window(struct run_queue *queue) {

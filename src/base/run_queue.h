@@ -95,6 +95,7 @@ struct run_queue {
     struct work_window window;
     uint64_t started_ns;
     uint32_t operations, operations_max;
+    uint32_t deadline_ms;      /* of started work; the owner may set it */
     uint32_t holders;          /* flows that have operations */
     uint64_t holders_usual_ns; /* the sum of their usual costs */
     uint64_t garbage_cost_ns;  /* the surcharge for a write that leaves something to purge, while purging lags */

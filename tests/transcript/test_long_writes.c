@@ -81,13 +81,17 @@ static void a_write_waits_for_a_long_write_of_its_key(void **state) {
     group_free(group);
 }
 
+/* It waits for several deadlines first, but this removal takes longer still. */
 static void a_write_from_another_node_is_refused_before_it_is_in_doubt(void **state) {
     (void)state;
     struct group *group = group_with_sorted_set();
     begin(group, 'A', OTHER_CLIENT, REMOVAL);
     group_run(group, 100);
-    assert_memory_equal(group_ask(group, 'B', "ZPOPMIN k"), "-BUSY the key is locked", 23);
-    assert_string_equal(late_reply(group, 'A', OTHER_CLIENT), ":99");
+    begin(group, 'B', 0, "ZPOPMIN k");
+    assert_memory_equal(late_reply(group, 'B', 0), "-BUSY the key is locked", 23);
+    group_run(group, LONG_ENOUGH_MS);
+    assert_string_equal(last_reply(group_rig(group, 'A'), OTHER_CLIENT), ":99");
+    expect(group, 'C', "ZRANGE k 0 -1", "[00]");
     group_free(group);
 }
 

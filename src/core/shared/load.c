@@ -8,6 +8,7 @@ void load_init(struct shard *shard) {
     const struct shard_options *options = &shard->options;
     shard->load.budget = options->budget.step_bytes != 0 ? options->budget : budget_for(0, options->shard_count);
     run_queue_init(&shard->load.queue, &shard->moment.now, options->max_requests / 2 + 1);
+    shard->load.queue.deadline_ms = options->deadline_ms;
     shard->load.queue.clock = MUTANT(NO_RUN_QUEUE) ? NULL : options->driver.clock;
     shard->load.queue.clock_self = options->driver.self;
     shard->load.share = LOAD_SHARE_WHOLE;

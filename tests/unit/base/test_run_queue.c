@@ -235,6 +235,15 @@ static void the_window_holds_only_what_finishes_soon(void **state) {
     assert_in_range(model.queue.operations, 40, 150);
 }
 
+static void a_long_deadline_lets_more_work_start(void **state) {
+    (void)state;
+    model.queue.deadline_ms = 60000;
+    model.lock_ns = NS_PER_S;
+    add_clients(16, "app", HEAVY_NS, 0);
+    pass_ms(500);
+    assert_int_equal(model.queue.operations, 16);
+}
+
 static void clients_that_give_up_narrow_even_the_first_window(void **state) {
     (void)state;
     model.lock_ns = 100 * NS_PER_MS;
@@ -346,6 +355,7 @@ int main(void) {
         TEST(waiting_for_a_disk_widens_the_window),
         TEST(clients_that_give_up_shorten_the_queue),
         TEST(the_window_holds_only_what_finishes_soon),
+        TEST(a_long_deadline_lets_more_work_start),
         TEST(clients_that_give_up_narrow_even_the_first_window),
         TEST(a_client_that_was_quiet_does_not_wait_for_the_whole_crowd),
         TEST(one_process_that_ends_gets_nobody_else_refused),

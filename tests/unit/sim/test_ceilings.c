@@ -45,7 +45,7 @@ static void a_batch_fails_only_if_chance_cannot_explain_it(void **state) {
 }
 
 static void a_ceiling_is_a_rate_under_the_usual_faults(void **state) {
-    struct excuse_counts counts = {.granted[EXCUSE_IN_DOUBT] = 20};
+    struct excuse_counts counts = {.granted[EXCUSE_IN_DOUBT] = 10};
     (void)state;
     assert_int_equal(exceeded(&usual, counts, 20, 20), 0);
     counts.granted[EXCUSE_IN_DOUBT]++;
