@@ -606,6 +606,7 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .may_lack_unsynced = birth->doubts_unsynced,
         .unsynced = &birth->unsynced,
         .damaged = &birth->damaged,
+        .unverified = &birth->unverified,
         .is_refilling = birth->doubts_all,
         .summaries = &birth->summaries,
         .start_sample_bytes = node->run / 2 % 2 * 1024,

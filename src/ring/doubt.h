@@ -3,6 +3,7 @@
  *      doubt = u8 0                                        only writes that were not synced
  *            | u8 1                                        anything
  *            | u8 1, u8 format (2), u8 unsynced, bitmap    anything in these partitions, lowest bit first
+ *            | u8 1, u8 format (3), u8 unsynced, sized bitmap of the damaged partitions, bitmap of the unverified ones
  *
  * Release 0.5.0 reads only the first byte, so it distrusts the whole store where this one distrusts some partitions. */
 #ifndef GRAMME_RING_DOUBT_H
@@ -27,6 +28,8 @@ struct doubt {
     bool is_total;
     bool has_unsynced; /* ring/unsynced_keys.h says of which keys */
     struct partition_set damaged;
+    /* A move has ended, and this process did not see it fill them. They must catch up, but no loss is known. */
+    struct partition_set unverified;
 };
 
 bool doubt_is_empty(const struct doubt *doubt);

@@ -422,6 +422,7 @@ static void set_losses(struct shard_options *options, const struct stage *stage)
     options->unsynced = &birth->unsynced;
     options->is_refilling = birth->doubts_all;
     options->damaged = &birth->damaged;
+    options->unverified = &birth->unverified;
     options->refill_cause = birth->refill_cause;
     options->had_earlier_store = store_marker_check(stage->config, birth->lineage.store);
     options->exclusion = buffer_view(&birth->exclusion);

@@ -265,6 +265,7 @@ static void set_doubt(struct store_birth *birth, const struct doubt *doubt) {
     birth->doubts_all = doubt->is_total;
     birth->doubts_unsynced = doubt->has_unsynced;
     birth->damaged = doubt->damaged;
+    birth->unverified = doubt->unverified;
 }
 
 /* A new store may lack anything, and one that did not stop cleanly may lack what was not synced. The number of shards
@@ -360,8 +361,8 @@ static void put_lineage(struct survey *survey, const struct store_opening *openi
 static void load_summaries(struct leaf_port *port, struct survey *survey, const struct store_opening *opening) {
     struct store_birth *birth = &survey->birth;
     struct buffer log = {0};
-    bool is_trusted =
-        birth->lineage.count > 0 && !birth->doubts_all && birth->damaged.count == 0 && !opening->was_repaired;
+    bool is_trusted = birth->lineage.count > 0 && !birth->doubts_all &&
+                      birth->damaged.count + birth->unverified.count == 0 && !opening->was_repaired;
     uint64_t expected = is_trusted ? birth->lineage.runs[birth->lineage.count - 1].run + survey->note_checksums : 0;
     port->operations->take_summary_log(port, &log);
     birth->summaries = summary_log_replay(buffer_view(&log), expected);

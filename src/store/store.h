@@ -96,6 +96,7 @@ struct store_birth {
     bool doubts_unsynced;              /* so may what was not synced: the last stop was not clean, or an earlier one */
     struct unsynced_keys unsynced;     /* the keys that `doubts_unsynced` applies to */
     struct partition_set damaged;      /* any record of these partitions may be missing */
+    struct partition_set unverified;   /* ring/doubt.h */
     bool is_rolled_back;               /* found so by an earlier process, and not accepted since: refuse */
     bool is_foreign;                   /* belongs to another node or cluster: refuse */
     struct lineage lineage;            /* the processes that ran on it, this one the last */

@@ -11,6 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
     doubt_merge(&again, buffer_view(&record));
     ENSURE(again.is_total == doubt.is_total && again.has_unsynced == doubt.has_unsynced);
     ENSURE(memcmp(again.damaged.bits, doubt.damaged.bits, sizeof(doubt.damaged.bits)) == 0);
+    ENSURE(memcmp(again.unverified.bits, doubt.unverified.bits, sizeof(doubt.unverified.bits)) == 0);
     buffer_release(&record);
     return 0;
 }

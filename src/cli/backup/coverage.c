@@ -82,7 +82,8 @@ static bool was_catching_up(const struct store_birth *metadata) {
     for (size_t i = 0; i < metadata->keyspaces.count; i++) {
         syncs_all = syncs_all && metadata->keyspaces.keyspaces[i].durability == DURABILITY_SYNC;
     }
-    return metadata->doubts_all || metadata->damaged.count > 0 || (metadata->doubts_unsynced && !syncs_all);
+    return metadata->doubts_all || metadata->damaged.count + metadata->unverified.count > 0 ||
+           (metadata->doubts_unsynced && !syncs_all);
 }
 
 static enum member_state state_of(const struct ring *ring, struct member_index member,

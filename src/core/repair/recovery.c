@@ -116,7 +116,8 @@ void recovery_init(struct shard *shard) {
     bool is_new = shard->options.is_refilling && shard->options.refill_cause == REFILL_NEW_STORE;
     for (uint32_t index = 0; index < partitions; index++) {
         struct partition partition = {(uint16_t)index};
-        if (recovery_is_owned(shard, partition) && informed_started_incomplete(shard, partition)) {
+        if (recovery_is_owned(shard, partition) &&
+            (shard->options.is_refilling || partition_set_has(&shard->informed->doubt.damaged, partition))) {
             recovery_set_state(shard, partition, is_new ? REPLICA_UNVERIFIED : REPLICA_LOST);
         }
     }

@@ -11,16 +11,18 @@ static void store_doubt(struct shard *shard) {
 }
 
 /* A partition that the shard does not store needs no doubt, because it is bootstrapped before it is read here. */
-static void adopt_damage(struct shard *shard, const struct partition_set *damaged) {
-    shard->informed->damaged_at_start = *damaged;
-    for (uint32_t index = 0; index < ring_partition_count(shard->ring); index++) {
+static void adopt_doubt(struct shard *shard, const struct partition_set *of_node, struct partition_set *own) {
+    for (uint32_t index = 0; of_node != NULL && index < ring_partition_count(shard->ring); index++) {
         const struct partition partition = {(uint16_t)index};
-        if (partition_set_has(damaged, partition) && replica_family(shard, partition) == STORAGE_OBJECTS) {
+        if (!partition_set_has(of_node, partition)) {
+            continue;
+        }
+        (void)partition_set_add(&shard->informed->doubted_at_start, partition);
+        if (replica_family(shard, partition) == STORAGE_OBJECTS) {
             shard->replica->is_lost[index] = true;
-            (void)partition_set_add(&shard->informed->doubt.damaged, partition);
+            (void)partition_set_add(own, partition);
         }
     }
-    store_doubt(shard);
 }
 
 void informed_init(struct shard *shard) {
@@ -40,18 +42,20 @@ void informed_init(struct shard *shard) {
     shard->options.unsynced = NULL;
     informed->doubt.is_total = shard->options.is_refilling;
     informed->doubt.has_unsynced = shard->options.may_lack_unsynced;
-    if (shard->options.damaged != NULL && shard->options.damaged->count > 0) {
-        adopt_damage(shard, shard->options.damaged);
+    adopt_doubt(shard, shard->options.damaged, &informed->doubt.damaged);
+    adopt_doubt(shard, shard->options.unverified, &informed->doubt.unverified);
+    if (informed->doubted_at_start.count > 0) {
+        store_doubt(shard);
     }
-    shard->options.damaged = NULL;
+    shard->options.damaged = shard->options.unverified = NULL;
 }
 
 bool informed_started_incomplete(const struct shard *shard, struct partition partition) {
-    return shard->options.is_refilling || partition_set_has(&shard->informed->damaged_at_start, partition);
+    return shard->options.is_refilling || partition_set_has(&shard->informed->doubted_at_start, partition);
 }
 
 bool informed_started_with_damage(const struct shard *shard) {
-    return shard->informed->damaged_at_start.count > 0;
+    return shard->informed->doubted_at_start.count > 0;
 }
 
 void informed_check_doubt(struct shard *shard) {
@@ -86,7 +90,8 @@ static void met_all(struct shard *shard, struct partition partition) {
     informed->met[partition.value] = shard_now(shard);
     informed->met_count += is_first ? 1 : 0;
     shard->replica->is_lost[partition.value] = false;
-    if (partition_set_remove(&informed->doubt.damaged, partition) && !informed->doubt.is_total) {
+    const bool was_unverified = partition_set_remove(&informed->doubt.unverified, partition);
+    if ((partition_set_remove(&informed->doubt.damaged, partition) || was_unverified) && !informed->doubt.is_total) {
         store_doubt(shard);
     }
     if (is_first) {
@@ -153,12 +158,13 @@ void informed_adopt(struct shard *shard, struct partition partition, bool is_fil
     }
 }
 
-void informed_forget(struct shard *shard, struct partition partition) {
+void informed_forget(struct shard *shard, struct partition partition, bool is_loss) {
     struct informed *informed = shard->informed;
     informed->met_count -= informed->met[partition.value].ns != 0 ? 1 : 0;
     informed->met[partition.value] = (struct instant){0};
     informed->met_with[partition.value] = 0;
-    if (partition_set_add(&informed->doubt.damaged, partition) && !informed->doubt.is_total) {
+    if (partition_set_add(is_loss ? &informed->doubt.damaged : &informed->doubt.unverified, partition) &&
+        !informed->doubt.is_total) {
         store_doubt(shard);
     }
 }

@@ -26,7 +26,7 @@ struct informed {
     bool *is_withheld;             /* by partition */
     uint32_t withheld_count;
     struct doubt doubt;                    /* as it is stored */
-    struct partition_set damaged_at_start; /* of all shards */
+    struct partition_set doubted_at_start; /* of all shards */
 };
 
 void informed_init(struct shard *shard);
@@ -43,8 +43,8 @@ void informed_settle_idle(struct shard *shard);
 void informed_meet(struct shard *shard, struct partition partition, struct member_index peer);
 /* N is 1: all that this node owns counts as met. */
 void informed_meet_nobody(struct shard *shard);
-/* This replica lost some of the partition: it must meet all others again. */
-void informed_forget(struct shard *shard, struct partition partition);
+/* This replica has lost some of the partition, or cannot verify that it is complete. It must meet all others again. */
+void informed_forget(struct shard *shard, struct partition partition, bool is_loss);
 /* The shard cannot tell which partitions a loss affects. If it restarts before it has caught up, it distrusts all. */
 void informed_doubt_all(struct shard *shard);
 /* Whether any record of the partition may have been missing when the process began. */

@@ -50,6 +50,16 @@ static void set_role(struct shard *shard, struct partition partition, enum repli
     replica->former += *at == ROLE_FORMER ? 1 : 0;
 }
 
+static void distrust_partition(struct shard *shard, struct partition partition, bool is_loss) {
+    incidents_note(shard);
+    shard->replica->losses[partition.value]++;
+    shard->replica->is_lost[partition.value] = true;
+    heads_clear(shard);
+    informed_forget(shard, partition, is_loss);
+    shard->up.partition_lost(shard, partition);
+    due_look_again(shard, partition);
+}
+
 static void adopt_partition(struct shard *shard, struct partition partition, bool was_filled) {
     struct replica *replica = shard->replica;
     bool was_holder = replica->roles[partition.value] == ROLE_HOLDER;
@@ -69,7 +79,8 @@ static void adopt_partition(struct shard *shard, struct partition partition, boo
     bool is_owner = is_new && !replica->is_filling[partition.value];
     informed_adopt(shard, partition, is_owner && was_filling && was_filled);
     if (is_owner && !(was_filling && was_filled)) {
-        replica_lost(shard, partition); /* it learns only now of a move that the others have made without it */
+        /* The move has ended without this process. If the store is intact, an earlier process has filled it. */
+        distrust_partition(shard, partition, !was_filling || shard->options.is_refilling);
     }
 }
 
@@ -270,13 +281,7 @@ enum storage_status replica_load_bytes(struct shard *shard, struct partition par
 }
 
 void replica_lost(struct shard *shard, struct partition partition) {
-    incidents_note(shard);
-    shard->replica->losses[partition.value]++;
-    shard->replica->is_lost[partition.value] = true;
-    heads_clear(shard);
-    informed_forget(shard, partition);
-    shard->up.partition_lost(shard, partition);
-    due_look_again(shard, partition);
+    distrust_partition(shard, partition, true);
 }
 
 void replica_write_again(struct shard *shard, struct partition partition) {

@@ -81,8 +81,9 @@ struct shard_options {
     struct view exclusion;          /* store_birth.exclusion: lent for shard_new() only */
     struct view incidents;          /* store_birth.incidents: lent for shard_new() only */
     struct view data_loss;          /* store_birth.data_loss: lent for shard_new() only */
-    /* store_birth.damaged, lent for shard_new() only. NULL: none. */
+    /* From store_birth, lent for shard_new() only. NULL: none. */
     const struct partition_set *damaged;
+    const struct partition_set *unverified;
     /* store_birth.unsynced, lent for shard_new() only. NULL: the last run had the same `keyspaces`. */
     const struct unsynced_keys *unsynced;
     struct view users; /* the table of the configuration (users/table.h), version 0: lent for shard_new() alone */
