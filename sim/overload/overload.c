@@ -23,6 +23,7 @@ enum {
     QUIET_THINK_MS = 400,
     QUIET_CONNECTIONS = 2,
     CAPACITY_CONNECTIONS_PER_SHARD = 4,
+    TABLE_BUCKETS = 8,
     GOODPUT_PERCENT_MIN = 30,
     NORMAL_LOAD_PERCENT = 40,
     RECOVERY_S = 5,
@@ -184,7 +185,9 @@ static void begin_heavy_load(struct overload *overload) {
     struct feature_run *run = overload->run;
     struct crowd *heavy = &overload->heavy;
     const uint32_t factor = (uint32_t)rng_between(&run->rng, 2, 5);
-    crowd_run_closed_loop(heavy, CAPACITY_CONNECTIONS_PER_SHARD * count_shards(run));
+    /* Only the leaders of its buckets serve a Scan. Connections for further shards would be an overload already. */
+    const uint64_t shards = min_u64(count_shards(run), heavy->form == &table_scan ? TABLE_BUCKETS : UINT32_MAX);
+    crowd_run_closed_loop(heavy, CAPACITY_CONNECTIONS_PER_SHARD * (uint32_t)shards);
     feature_run_pass_s(run, heavy->form == &table_batch ? 2 : 0); /* writes are faster while the trees are shallow */
     const uint64_t served_before = heavy->counts[ATTEMPT_SERVED];
     feature_run_pass_s(run, 1);

@@ -14,6 +14,7 @@ enum {
     PATIENCE_GROWTH_DIVISOR = 128,
     FAVOURED_PARTS_MAX = 8,
     QUIET_MS = 100,
+    STALLED_MS = 40,
     FAVOURS_PER_PAUSE = 4,
     FAVOURS_PER_TICK = 16,
     STOPPING_PATIENCE_MS = 500,
@@ -101,9 +102,12 @@ static bool is_within_share(const struct flow *flow) {
  * by this rule lowers the average, so only a few do. */
 static bool is_much_cheaper(const struct flow *flow) {
     const struct run_queue *queue = flow->queue;
-    return flow->need == FLOW_STARTS_OR_FAILS && queue->operations < queue->operations_max &&
-           2 * max_u64(flow->usual_ns, FIRST_COST_NS) * queue->holders <
-               max_u64(queue->started_ns, queue->holders_usual_ns);
+    return queue->operations < queue->operations_max && 2 * max_u64(flow->usual_ns, FIRST_COST_NS) * queue->holders <
+                                                            max_u64(queue->started_ns, queue->holders_usual_ns);
+}
+
+static bool has_patient_clients(const struct run_queue *queue) {
+    return queue->patience_ns == RUN_PATIENCE_MAX_MS * NS_PER_MS;
 }
 
 static bool may_pass_window(const struct flow *flow) {
@@ -111,8 +115,8 @@ static bool may_pass_window(const struct flow *flow) {
     if (flow->need == FLOW_CONTINUES || (queue->waiting.flows.size == 0 && window_has_room(queue))) {
         return true;
     }
-    if (is_much_cheaper(flow)) {
-        if (queue->patience_ns == RUN_PATIENCE_MAX_MS * NS_PER_MS) { /* an overloaded shard needs its full speed */
+    if (flow->need == FLOW_STARTS_OR_FAILS && is_much_cheaper(flow)) {
+        if (has_patient_clients(queue)) { /* an overloaded shard needs its full speed */
             work_window_tighten(&queue->window, *queue->now);
         }
         return true;
@@ -170,6 +174,14 @@ static struct flow *take_first(struct fair_line *line) {
     struct flow *flow = CONTAINER_OF(place, struct flow, place);
     line->virtual_ns = min_u64(place->due.ns, line->virtual_ns + next_cost_ns(flow));
     return flow;
+}
+
+void flow_revise_cost(struct flow *flow, uint64_t usual_ns) {
+    const bool moves_up = flow->state == FLOW_WAITING && usual_ns < flow->usual_ns;
+    flow->usual_ns = usual_ns;
+    if (moves_up && flow->queue->waiting.virtual_ns + virtual_cost_ns(flow) < flow->place.due.ns) {
+        enqueue(flow, FLOW_WAITING);
+    }
 }
 
 /* ---- refusals ---- */
@@ -395,8 +407,17 @@ bool run_queue_is_overloaded(const struct run_queue *queue) {
     return __builtin_popcount(queue->backlogs) >= BACKLOG_TICKS_MIN;
 }
 
+/* Work that is stuck at another shard can hold a small window for long. Flows then pass one by one: cheap ones, even
+ * pipelines that could turn out expensive, and as many others as a usual window holds at least. */
+static bool may_leave_stalled_line(const struct run_queue *queue) {
+    const struct flow *first = CONTAINER_OF(timers_first(&queue->waiting.flows), struct flow, place);
+    return queue->now->ns >= max_u64(queue->admitted_at.ns, first->asked_at.ns) + STALLED_MS * NS_PER_MS &&
+           first->operations == 0 && queue->operations < queue->operations_max &&
+           (is_much_cheaper(first) || (queue->holders < RUN_COMMANDS_MIN && has_patient_clients(queue)));
+}
+
 static bool can_admit(const struct run_queue *queue) {
-    return queue->waiting.flows.size > 0 && window_has_room(queue);
+    return queue->waiting.flows.size > 0 && (window_has_room(queue) || may_leave_stalled_line(queue));
 }
 
 bool run_queue_has_work(const struct run_queue *queue) {
@@ -426,7 +447,11 @@ static struct flow *choose_next(struct run_queue *queue) {
         }
         enqueue(flow, FLOW_WAITING);
     }
-    return can_admit(queue) ? take_first(&queue->waiting) : NULL;
+    if (!can_admit(queue)) {
+        return NULL;
+    }
+    queue->admitted_at = *queue->now;
+    return take_first(&queue->waiting);
 }
 
 /* Started work should end within half of its deadline. When clients give up, it must end sooner, even if that leaves
@@ -445,9 +470,9 @@ static void update_window(struct run_queue *queue) {
     work_window_update(&queue->window, *queue->now, window_bound(queue));
 }
 
-void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns) {
+void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns, bool has_backlog) {
     update_window(queue); /* first, because the present time is that of the turn's beginning */
-    work_window_count_turn(&queue->window, work_ns, took_ns);
+    work_window_count_turn(&queue->window, work_ns, took_ns, has_backlog);
 }
 
 bool run_queue_run_next(struct run_queue *queue) {

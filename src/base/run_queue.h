@@ -91,7 +91,8 @@ struct run_queue {
     struct instant turn;
     uint64_t turn_used_ns;
     struct fair_line ready, waiting;
-    bool admits_next; /* the two lines take turns */
+    bool admits_next;           /* the two lines take turns */
+    struct instant admitted_at; /* when the waiting line last moved */
     struct work_window window;
     uint64_t started_ns;
     uint32_t operations, operations_max;
@@ -116,7 +117,7 @@ void run_queue_init(struct run_queue *queue, const struct instant *now, uint32_t
 void run_queue_release(struct run_queue *queue);
 /* Call this ten times a second. */
 void run_queue_tick(struct run_queue *queue);
-void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns);
+void run_queue_count_turn(struct run_queue *queue, uint64_t work_ns, uint64_t took_ns, bool has_backlog);
 /* Whether a flow waits only for the shard's time. */
 bool run_queue_has_work(const struct run_queue *queue);
 bool run_queue_has_time(const struct run_queue *queue);
@@ -139,6 +140,8 @@ void flow_join(struct flow *flow, struct run_queue *queue, struct flow_group *gr
 void flow_leave(struct flow *flow);
 /* The flow's client has hung up. If the command only reads, it is not worth starting any more. */
 void flow_abandon(struct flow *flow, bool only_reads);
+/* Replaces a guess of `usual_ns`. A waiting flow would otherwise stay behind later ones that cost just as much. */
+void flow_revise_cost(struct flow *flow, uint64_t usual_ns);
 
 bool flow_ask(struct flow *flow, enum flow_need need);
 bool flow_slice_is_over(const struct flow *flow);

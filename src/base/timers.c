@@ -129,6 +129,10 @@ bool timers_next(const struct timers *timers, struct instant *ret_due) {
     return true;
 }
 
+struct timer *timers_first(const struct timers *timers) {
+    return timers->size > 0 ? timers->heap[0].timer : NULL;
+}
+
 struct timer *timers_expire(struct timers *timers, struct instant now) {
     if (timers->size == 0 || timers->heap[0].due.ns > now.ns) {
         return NULL;

@@ -33,6 +33,8 @@ static inline bool timer_is_scheduled(const struct timer *timer) {
 }
 /* The earliest deadline; false when there is none. */
 bool timers_next(const struct timers *timers, struct instant *ret_due);
+/* The earliest timer, which stays scheduled; or NULL. */
+struct timer *timers_first(const struct timers *timers);
 /* Removes and returns the earliest timer that is due at `now`, or NULL. */
 struct timer *timers_expire(struct timers *timers, struct instant now);
 

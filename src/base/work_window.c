@@ -5,7 +5,6 @@
 enum {
     TIGHT_MS = 100,
     FLOOR_MIN_NS = 50000,
-    SEVERE_DELAY_NS = 10000000,
     TIME_MAX_NS = 1000000000, /* for the window, and for one measurement */
     BACKLOG_MAX_NS = 250000000,
     DELAYS_WITHOUT_GROWTH = 3,
@@ -27,10 +26,9 @@ void work_window_init(struct work_window *window, struct instant now) {
     *window = (struct work_window){.size_ns = WINDOW_FIRST_NS, .began = now};
 }
 
-void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns) {
+void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns, bool has_backlog) {
     work_ns += window->backlog_ns;
-    window->backlog_ns = window->has_backlog ? min_u64(work_ns, BACKLOG_MAX_NS) : 0;
-    window->has_backlog = false;
+    window->backlog_ns = has_backlog ? min_u64(work_ns, BACKLOG_MAX_NS) : 0;
     window->busy_ns += took_ns;
     window->turn_products += (min_u64(work_ns, TIME_MAX_NS) / NS_PER_US) * (min_u64(took_ns, TIME_MAX_NS) / NS_PER_US);
 }
@@ -44,9 +42,12 @@ void work_window_tighten(struct work_window *window, struct instant now) {
 }
 
 /* Background work lengthens turns too, and must not shut the clients out. The floor gives way only to a delay that
- * shows the expected costs to be far too low. */
+ * shows the expected costs to be far too low, or many shards to be sending to one. Their floors add up there, so the
+ * floor falls with the square of the delay. */
 static uint64_t floor_ns(struct window_limits limits, uint64_t delay_ns) {
-    return max_u64(limits.floor_ns * SEVERE_DELAY_NS / max_u64(delay_ns, SEVERE_DELAY_NS), FLOOR_MIN_NS);
+    const uint64_t severe_ns = max_u64(delay_ns, WINDOW_SEVERE_DELAY_NS);
+    return max_u64(limits.floor_ns * WINDOW_SEVERE_DELAY_NS / severe_ns * WINDOW_SEVERE_DELAY_NS / severe_ns,
+                   FLOOR_MIN_NS);
 }
 
 static uint64_t next_size_ns(const struct work_window *window, struct window_limits limits, uint64_t delay_ns,
@@ -70,7 +71,7 @@ static uint64_t next_size_ns(const struct work_window *window, struct window_lim
 static uint64_t measured_delay_ns(const struct work_window *window, struct window_limits limits, uint64_t elapsed_ns) {
     const uint64_t delay_ns = window->turn_products / (elapsed_ns / NS_PER_US) * NS_PER_US;
     const bool is_busy = window->busy_ns >= elapsed_ns / 100 * BUSY_PERCENT;
-    return is_busy || delay_ns > SEVERE_DELAY_NS
+    return is_busy || delay_ns > WINDOW_SEVERE_DELAY_NS
                ? delay_ns
                : min_u64(delay_ns, min_u64(limits.delay_ns, WINDOW_REPORTED_DELAY_NS));
 }
@@ -89,7 +90,6 @@ void work_window_update(struct work_window *window, struct instant now, struct w
         (struct work_window){.size_ns = min_u64(next_size_ns(window, limits, delay_ns, now), size_max_ns),
                              .finished_ns = finished_ns * bound.latency_ns / (bound.latency_ns + elapsed_ns),
                              .backlog_ns = window->backlog_ns,
-                             .has_backlog = window->has_backlog,
                              .delay_ns = own_delay_ns,
                              .tight_until = window->tight_until,
                              .grows_from.ns = max_u64(window->grows_from.ns, now.ns + DELAYS_WITHOUT_GROWTH * delay_ns),

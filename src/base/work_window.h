@@ -14,6 +14,7 @@ enum {
     WINDOW_INTERVAL_NS = 25000000,
     WINDOW_FIRST_NS = 4000000,
     WINDOW_REPORTED_DELAY_NS = 2000000, /* results report only longer delays */
+    WINDOW_SEVERE_DELAY_NS = 10000000,
 };
 
 /* The window holds no more work than finishes within `latency_ns`, but can always hold `first_ns`. */
@@ -26,9 +27,7 @@ struct work_window {
     uint64_t size_ns;
     uint64_t delay_ns;    /* of this shard */
     uint64_t finished_ns; /* the work that has finished within about the last latency; older work fades */
-    /* Requests that a turn leaves unread wait for the next turn too, so its work counts again there. */
-    bool has_backlog;
-    uint64_t backlog_ns;
+    uint64_t backlog_ns;  /* the work of the latest turns that have left requests unread */
     struct instant grows_from;
     struct instant tight_until;
     /* The rest describes the present interval. */
@@ -40,7 +39,8 @@ struct work_window {
 };
 
 void work_window_init(struct work_window *window, struct instant now);
-void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns);
+/* `has_backlog`: the turn has left requests unread. They wait for the next turn too, so its work counts again there. */
+void work_window_count_turn(struct work_window *window, uint64_t work_ns, uint64_t took_ns, bool has_backlog);
 void work_window_hear_delay(struct work_window *window, uint64_t delay_ns);
 /* A cheap command has passed expensive ones. For a moment, its latency counts more than the size of their batches. */
 void work_window_tighten(struct work_window *window, struct instant now);

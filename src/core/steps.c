@@ -192,8 +192,7 @@ bool shard_link_has_requests(const struct link *link) {
 }
 
 void shard_report_turn(struct shard *shard, uint64_t work_ns, uint64_t took_ns, bool has_backlog) {
-    shard->load.queue.window.has_backlog = has_backlog;
-    run_queue_count_turn(&shard->load.queue, work_ns, took_ns);
+    run_queue_count_turn(&shard->load.queue, work_ns, took_ns, has_backlog);
 }
 
 void shard_end_turn(struct shard *shard, struct moment moment) {

@@ -202,10 +202,25 @@ static void report_call(struct api_call *call) {
     }
 }
 
+/* The calls that arrived before the first of their kind had ended are waiting with a high guess. */
+static void learn_cost(struct api_call *call) {
+    struct call_costs *costs = &call->service->costs;
+    const bool is_first = call_costs_predict(costs, NULL, call->cost_kind) == 0;
+    call_costs_learn(costs, call->caller.costs, call->cost_kind, call->task.flow.used_ns);
+    if (!is_first) {
+        return;
+    }
+    LIST_FOR_EACH (struct task, task, link, &call->task.scheduler->waiting) {
+        if (task->run == run_call && CONTAINER_OF(task, struct api_call, task)->cost_kind == call->cost_kind) {
+            flow_revise_cost(&task->flow, call->task.flow.used_ns);
+        }
+    }
+}
+
 static void finish_call(struct task *task) {
     struct api_call *call = CONTAINER_OF(task, struct api_call, task);
     if (call->arena != NULL) { /* it has run */
-        call_costs_learn(&call->service->costs, call->caller.costs, call->cost_kind, task->flow.used_ns);
+        learn_cost(call);
     } else if (task->was_shed) {
         (void)api_fail(call, API_THROTTLED,
                        VIEW("The node is overloaded, and the request has waited too long for its turn; nothing was "

@@ -94,7 +94,8 @@ uint32_t load_delay_to_report_us(struct shard *shard, const struct result *resul
     enum { SAMPLE_PERIOD = 7 };
     struct load *load = &shard->load;
     const bool reports = load->queue.window.delay_ns > WINDOW_REPORTED_DELAY_NS &&
-                         (++load->results_sent % SAMPLE_PERIOD == 0 || result_cost_ns(result) > COST_COMMAND_NS);
+                         (++load->results_sent % SAMPLE_PERIOD == 0 || result_cost_ns(result) > COST_COMMAND_NS ||
+                          load->queue.window.delay_ns > WINDOW_SEVERE_DELAY_NS);
     return (uint32_t)max_u64(result->delay_us, reports ? load->queue.window.delay_ns / NS_PER_US : 0);
 }
 

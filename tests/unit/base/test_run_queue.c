@@ -62,7 +62,7 @@ static void run_client(struct flow *flow) {
     } else if (flow_may_work(flow, client->need)) {
         client->window_ns = flow_start(flow, client->cost_ns);
         model.peer_free_ns = max_u64(model.peer_free_ns, model.now.ns) + client->cost_ns;
-        work_window_count_turn(&model.peer, model.peer_free_ns - model.now.ns, client->cost_ns);
+        work_window_count_turn(&model.peer, model.peer_free_ns - model.now.ns, client->cost_ns, false);
         model.peer_delay_max_ns = max_u64(model.peer_delay_max_ns, model.peer_free_ns - model.now.ns);
         model.lock_free_ns = max_u64(model.lock_free_ns, model.peer_free_ns) + model.lock_ns;
         timers_schedule(&model.events, &client->done, (struct instant){model.lock_free_ns + model.disk_ns});
@@ -309,11 +309,11 @@ static void only_long_turns_narrow_the_window(void **state) {
     const uint64_t cases[][3] = {/* work and duration of each turn, and the window, in microseconds */
                                  {1000, 1000, 4000},
                                  {1000, 50000, 4000},
-                                 {20000, 20000, 2000},
-                                 {100000, 100000, 400}};
+                                 {20000, 20000, 1000},
+                                 {40000, 40000, 250}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         for (int turn = 0; turn < 100; turn++) {
-            run_queue_count_turn(&model.queue, cases[i][0] * NS_PER_US, cases[i][1] * NS_PER_US);
+            run_queue_count_turn(&model.queue, cases[i][0] * NS_PER_US, cases[i][1] * NS_PER_US, false);
             model.now.ns += cases[i][1] * NS_PER_US;
         }
         assert_int_equal(model.queue.window.size_ns / NS_PER_US, cases[i][2]);
@@ -323,11 +323,49 @@ static void only_long_turns_narrow_the_window(void **state) {
 static void requests_that_stay_unread_narrow_the_window_further(void **state) {
     (void)state;
     for (int turn = 0; turn < 100; turn++) {
-        model.queue.window.has_backlog = true;
-        run_queue_count_turn(&model.queue, WINDOW_INTERVAL_NS, WINDOW_INTERVAL_NS);
+        run_queue_count_turn(&model.queue, WINDOW_INTERVAL_NS, WINDOW_INTERVAL_NS, true);
         model.now.ns += WINDOW_INTERVAL_NS;
     }
-    assert_in_range(model.queue.window.size_ns / NS_PER_US, 100, 200);
+    assert_int_equal(model.queue.window.size_ns / NS_PER_US, 50);
+}
+
+/* The holders' commands take two seconds, and all later ones no time. */
+static void fill_window_for_long(size_t holders) {
+    model.disk_ns = 2 * NS_PER_S;
+    (void)add_clients(holders, "app", HEAVY_NS, 0);
+    pass_ms(1);
+    model.disk_ns = 0;
+}
+
+static void a_cheap_pipeline_passes_work_that_is_stuck(void **state) {
+    (void)state;
+    fill_window_for_long(500);
+    struct client *light = add_clients(1, "app", LIGHT_NS, 0);
+    light->need = FLOW_STARTS;
+    pass_ms(1000);
+    assert_in_range(light->served, 10, 25);
+}
+
+static void one_stuck_command_does_not_close_a_narrow_window(void **state) {
+    (void)state;
+    fill_window_for_long(1);
+    work_window_hear_delay(&model.queue.window, NS_PER_S);
+    pass_ms(100);
+    const struct client *heavy = add_clients(1, "app", HEAVY_NS, 0);
+    pass_ms(1000);
+    assert_in_range(heavy->served, 10, 25);
+}
+
+static void a_flow_moves_up_when_its_cost_turns_out_lower(void **state) {
+    (void)state;
+    (void)add_clients(20, "app", HEAVY_NS, 0);
+    pass_ms(100);
+    struct client *guessed = add_clients(2, "app", HEAVY_NS, 0);
+    guessed[0].flow.usual_ns = guessed[1].flow.usual_ns = 100 * HEAVY_NS;
+    pass_ms(10);
+    flow_revise_cost(&guessed[0].flow, HEAVY_NS);
+    pass_ms(300);
+    assert_true(guessed[0].served > 0 && guessed[1].served == 0);
 }
 
 static void names_that_clients_make_up_take_no_lasting_memory(void **state) {
@@ -363,6 +401,9 @@ int main(void) {
         TEST(a_turn_ends_when_its_time_is_used),
         TEST(only_long_turns_narrow_the_window),
         TEST(requests_that_stay_unread_narrow_the_window_further),
+        TEST(a_cheap_pipeline_passes_work_that_is_stuck),
+        TEST(one_stuck_command_does_not_close_a_narrow_window),
+        TEST(a_flow_moves_up_when_its_cost_turns_out_lower),
         TEST(names_that_clients_make_up_take_no_lasting_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
