@@ -51,9 +51,12 @@ static bool keeps_order(const struct call *call) {
            (session->batch == NULL || !session->batch->is_running);
 }
 
-static bool is_key_free(const struct call *call) {
+static bool may_write_key(const struct call *call) {
     const struct view key = database_stored(call->session->database, call->arguments[1], call->turn->arena);
-    return busy_keys_allow(&call->front->busy_keys, call->session->id, hash64(key, 0), KEY_USE_WRITE);
+    const struct busy_keys *busy = &call->front->busy_keys;
+    const uint64_t hash = hash64(key, 0);
+    return busy_keys_allow(busy, call->session->id, hash, KEY_USE_WRITE) ||
+           (call_is_repeatable_set(call) && busy_keys_have_short_line(busy, call->session->id, hash));
 }
 
 static bool may_overlap(const struct call *call, enum overlap overlap) {
@@ -61,7 +64,7 @@ static bool may_overlap(const struct call *call, enum overlap overlap) {
     if (overlap == OVERLAP_NONE || overlap != order->overlap) {
         return false;
     }
-    return overlap != OVERLAP_WRITES || (call->command == order->command && is_key_free(call));
+    return overlap != OVERLAP_WRITES || (call->command == order->command && may_write_key(call));
 }
 
 static bool reads_several_keys(const struct call *call) {

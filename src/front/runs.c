@@ -26,6 +26,7 @@ struct candidates {
     uint32_t series_count;
     enum overlap overlap;        /* of the last series */
     uint32_t written[KEY_SLOTS]; /* tags of the keys that it writes; one may displace another */
+    uint8_t repeats[KEY_SLOTS];  /* of those keys */
     struct view first_key;       /* NULL data: none yet */
     bool has_several_keys;
     unsigned key_mix;
@@ -56,13 +57,20 @@ static bool may_join(struct call *call) {
     return may_run && !call_is_denied(call) && !call_finds_redirect(call);
 }
 
-/* Returns whether the series has written the key already. */
-static bool note_written(struct candidates *candidates, struct view key) {
+/* Returns how often the series has written the key before. */
+static uint32_t note_written(struct candidates *candidates, struct view key) {
     const uint64_t hash = hash64(key, 0);
     const uint32_t tag = (uint32_t)(hash >> 32) + candidates->series_count;
     const bool is_known = candidates->written[hash % KEY_SLOTS] == tag;
     candidates->written[hash % KEY_SLOTS] = tag;
-    return is_known;
+    uint8_t *repeats = &candidates->repeats[hash % KEY_SLOTS];
+    *repeats = is_known ? (uint8_t)(*repeats + 1) : 0;
+    return *repeats;
+}
+
+/* A run on one key is as cheap as a single write. */
+static uint32_t repeats_max(const struct candidates *candidates, const struct call *call) {
+    return candidates->has_several_keys && call_is_repeatable_set(call) ? KEY_LINE_SETS_MAX : 0;
 }
 
 static void note_series(struct candidates *candidates, const struct call *call) {
@@ -70,7 +78,7 @@ static void note_series(struct candidates *candidates, const struct call *call) 
     const bool goes_on =
         candidates->count > 0 && overlap != OVERLAP_NONE && overlap == candidates->overlap &&
         (overlap != OVERLAP_WRITES || (call->command == candidates->calls[candidates->count - 1].command &&
-                                       !note_written(candidates, call->arguments[1])));
+                                       note_written(candidates, call->arguments[1]) <= repeats_max(candidates, call)));
     if (!goes_on) {
         candidates->series_count++;
         candidates->overlap = overlap;

@@ -45,7 +45,9 @@ struct rights;
 /* ---- the order of a session's operations on one key ---- */
 
 /* Reads of a key may be in flight together. A write is alone: if it is retried at another node, the next one must not
- * overtake it. Pipelined writes of one key share a run instead (runs.h). */
+ * overtake it. Pipelined writes of one key share a run instead (runs.h). A few plain SETs wait in its line, because
+ * they need no lock and a run does. */
+enum { KEY_LINE_SETS_MAX = 4 };
 enum key_use { KEY_USE_READ, KEY_USE_WRITE, KEY_USE_COUNT };
 
 /* A key of a session with operations in flight. Those that have to wait for them stand in its line, and the session
@@ -91,6 +93,8 @@ void busy_keys_init(struct busy_keys *keys);
 void busy_keys_release(struct busy_keys *keys);
 /* Whether an operation may start beside those in flight. `hash`: hash64() of the key, seed 0. */
 bool busy_keys_allow(const struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use);
+/* Whether fewer than KEY_LINE_SETS_MAX operations wait for the key. */
+bool busy_keys_have_short_line(const struct busy_keys *keys, uint64_t session_id, uint64_t hash);
 struct busy_key *busy_key_begin(struct busy_keys *keys, uint64_t session_id, uint64_t hash, enum key_use use);
 /* Whose turn that makes it is among the ready. */
 void busy_key_end(struct busy_keys *keys, struct busy_key *key, enum key_use use);
