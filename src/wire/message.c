@@ -358,7 +358,7 @@ static size_t value_bytes_max(enum operation_kind kind) {
 bool message_decode_operation(struct view body, struct message_operation *ret_message) {
     struct reader reader = reader_of(body);
     struct message_operation message = {0};
-    message.request = read_varint(&reader);
+    ret_message->request = message.request = read_varint(&reader);
     uint8_t hopped = read_u8(&reader);
     message.hopped = hopped == 1;
     message.placement_mark = read_varint(&reader);

@@ -205,6 +205,7 @@ bool message_decode_put(struct view body, struct message_put *ret_message);
 bool message_decode_put_answer(struct view body, struct message_put_answer *ret_message);
 bool message_decode_read(struct view body, struct message_read *ret_message);
 bool message_decode_read_answer(struct view body, struct message_read_answer *ret_message);
+/* Sets `request` even if it fails; to 0 if that is unreadable too. */
 bool message_decode_operation(struct view body, struct message_operation *ret_message);
 void message_decode_operation_fields(struct view tagged, struct message_operation *message);
 bool message_decode_result(struct view body, struct message_result *ret_message);

@@ -19,6 +19,19 @@ static void a_read_goes_to_the_fastest_owner(void **state) {
     rig_free(rig);
 }
 
+static void an_unreadable_operation_is_refused(void **state) {
+    (void)state;
+    static const uint8_t long_key[LIMIT_KEY_BYTES + 1];
+    const struct operation lock = {.kind = OPERATION_LOCK, .key = view_of(long_key, sizeof(long_key))};
+    struct rig *rig = outside();
+    struct buffer frames = {0};
+    message_encode_operation(&frames, &(struct message_operation){.request = 7, .hopped = true, .operation = lock});
+    peer_sends(rig, 'B', 0, false, &frames);
+    says(rig, "B: result refused: ERR the key's coordinator cannot read...");
+    buffer_release(&frames);
+    rig_free(rig);
+}
+
 static void a_write_goes_to_the_coordinator(void **state) {
     (void)state;
     struct rig *rig = outside();
@@ -599,6 +612,7 @@ int main(void) {
         cmocka_unit_test(who_was_suspended_is_served_again),
         cmocka_unit_test(a_set_that_two_were_asked_for_is_done_when_both_have_answered),
         cmocka_unit_test(a_read_goes_to_the_fastest_owner),
+        cmocka_unit_test(an_unreadable_operation_is_refused),
         cmocka_unit_test(a_write_goes_to_the_coordinator),
         cmocka_unit_test(conditional_writes_go_to_the_first_owner),
         cmocka_unit_test(a_replica_forwards_writes_to_the_coordinator),

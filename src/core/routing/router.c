@@ -252,10 +252,14 @@ static uint64_t mail_age_ns(const struct shard *shard, struct instant sent) {
 
 void router_on_operation(struct shard *shard, const struct source *source, struct view body, struct view tagged) {
     struct message_operation message;
-    if (!message_decode_operation(body, &message)) {
-        return; /* its sender's deadline answers */
-    }
+    const bool is_valid = message_decode_operation(body, &message);
     struct origin origin = {.source = *source, .token = message.request};
+    if (!is_valid) { /* without an answer, its sender would take this node for dead, and send it to the next one */
+        origin_answer_outcome(shard, &origin, OUTCOME_REFUSED,
+                              "ERR the key's coordinator cannot read this request, which is too large or needs a later "
+                              "release; nothing was done");
+        return;
+    }
     bool is_mail = source->lane == NULL;
     if (message.operation.may_postpone) {
         origin.may_postpone = true;
