@@ -3,6 +3,7 @@
 #include "coordinator/key_lock.h"
 #include "coordinator/lifecycle.h"
 #include "coordinator/locks.h"
+#include "coordinator/moving_queues.h"
 
 /* Several heartbeats, so that the answer also reaches a forwarding node in time. */
 enum { ANSWER_MARGIN_MS = 300 };
@@ -44,7 +45,8 @@ bool long_locks_outlast_deadline(struct shard *shard, struct request *request) {
 
 static bool waits_in_vain(const struct shard *shard, const struct request *request) {
     if (request->state != REQUEST_QUEUED || operation_is(&request->operation, TRAIT_SLEEPS) ||
-        request_left_ms(shard, request, request->operation.deadline_ms) >= ANSWER_MARGIN_MS) {
+        request_left_ms(shard, request, request->operation.deadline_ms) >= ANSWER_MARGIN_MS ||
+        moving_queues_will_send_back(shard, request)) {
         return false;
     }
     const struct request *holder = key_lock_holder(shard, request->operation.key);

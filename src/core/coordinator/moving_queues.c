@@ -35,17 +35,25 @@ static void restart_deadline(struct shard *shard, struct request *request, struc
     timers_schedule(&shard->timers, &request->deadline.timer, until);
 }
 
+static bool sender_asks_again(const struct request *request) {
+    const struct lane *lane = request->origin.source.lane;
+    return request_is_local(request) || (lane != NULL && lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS);
+}
+
+bool moving_queues_will_send_back(const struct shard *shard, const struct request *request) {
+    return request->operation.kind == OPERATION_LOCK && has_waited_long(shard, request) &&
+           is_in_moving_queue(shard, request) && sender_asks_again(request);
+}
+
 /* The first transaction in a queue stays for as long as it can, or the other requests could keep all from its head. */
 static bool may_send_back(const struct shard *shard, const struct request *request) {
     const struct key_lock *lock = key_lock_find(shard, request->operation.key);
-    const struct lane *lane = request->origin.source.lane;
     const struct request *first = lock != NULL ? key_lock_next_queued(lock, NULL) : NULL;
     while (first != NULL && first->operation.kind != OPERATION_LOCK) {
         first = key_lock_next_queued(lock, first);
     }
     const bool must_leave = request_left_ms(shard, request, request->operation.deadline_ms) <= LAST_MOMENT_MS;
-    return (first != request || must_leave) &&
-           (request_is_local(request) || (lane != NULL && lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS));
+    return (first != request || must_leave) && sender_asks_again(request);
 }
 
 static void give_more_time(struct shard *shard, struct request *request) {

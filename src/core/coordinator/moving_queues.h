@@ -8,7 +8,8 @@
  * (write_leases.h). All deadlines of a request together keep the limit of a retried one (rerouting.h).
  *
  * A transaction that waits behind another one is sent back instead, because it can take a new deadline only while it
- * holds no lock (transactions/lock_leases.h). It asks again, and keeps its place because the oldest one goes first. */
+ * holds no lock (transactions/lock_leases.h). It asks again, and keeps its place because the oldest one goes first.
+ * The first transaction in a queue is sent back only in its last 150 ms. */
 #ifndef GRAMME_CORE_COORDINATOR_MOVING_QUEUES_H
 #define GRAMME_CORE_COORDINATOR_MOVING_QUEUES_H
 
@@ -18,6 +19,8 @@ struct request;
 struct shard;
 
 void moving_queues_tick(struct shard *shard);
+/* Whether the request is a transaction's, which will be sent back before its deadline. */
+bool moving_queues_will_send_back(const struct shard *shard, const struct request *request);
 /* The sender of the request has agreed to a lease that counts from `since`. */
 void moving_queues_on_renewed(struct shard *shard, struct request *request, struct instant since);
 

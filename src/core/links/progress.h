@@ -10,6 +10,8 @@
  * took bytes off a link that is not empty yet, or said that its disk moves: it does where answers have waited for that
  * for a while
  *
+ * A queue that moves and a saturated shard count too (coordinator/moving_queues.h, links/speed.h).
+ *
  * Large records show nothing before they are over: so everybody has a millisecond more for each PROGRESS_PACE_BYTES of
  * them that are under way. Writes become durable in the order in which they were made, on each disk: what moves before
  * a request brings it nearer to its end.
