@@ -160,6 +160,8 @@ struct program {
     size_t (*idle_bytes)(const void *state);
     /* Optional. The run is about to wait for a lock, so it should name any other keys that it will need. */
     void (*before_locking)(void *state);
+    /* Optional. If this returns true, the transaction tries to do without locks. It may still write. */
+    bool (*expects_only_reads)(void *self, const struct script_message *message);
 };
 
 /* Every node must register a program under the same numbers. The shard borrows it until shard_stop(). */
@@ -175,6 +177,8 @@ void execution_expect(struct execution *execution, const struct view *keys, size
  * rehearsal on unlocked copies, which only finds its keys. The program is then run again. */
 void execution_allow_rehearsal(struct execution *execution);
 bool execution_is_rehearsal(const struct execution *execution);
+/* How many of the run's operations were more than reads of keys, whether or not they have changed anything. */
+size_t execution_locking_operations(const struct execution *execution);
 /* For statistics, when the program has finished. Returns false if an earlier run in its group has been counted. */
 bool execution_count_once(struct execution *execution);
 /* Locks the watched keys, and returns false if one has changed. */

@@ -175,6 +175,8 @@ void run_submit(struct front *front, struct pending *pending, const struct surve
         .is_read_only = !survey->has_write,
     });
     plan.operation.transaction.is_impatient = true;
+    plan.operation.transaction.failed_snapshots =
+        SNAPSHOT_TRIES_MAX; /* pipelined reads have done without locks already */
     pending_submit(front, pending, 0, &plan.operation);
     buffer_release(&encoded);
 }

@@ -161,6 +161,9 @@ static inline double score_sum(double set, struct fixed added) {
 /* The elements of that kind that are live at `now`. */
 struct collection *collection_of(const struct object *object, enum value_type kind, struct wall_time now,
                                  struct arena *arena);
+/* A source that borrows the items, whose names must all differ. */
+struct element_source *element_source_of_items(enum value_type kind, struct item *items, uint32_t count,
+                                               struct arena *arena);
 /* An empty collection, in which a command can build a result. */
 struct collection *collection_new(enum value_type kind, struct wall_time now, struct arena *arena);
 

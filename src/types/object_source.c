@@ -1,5 +1,6 @@
 /* The element source for a collection that is stored in one object. Opening it decodes every element into an array in
  * dot order, which is its storage order. The array is sorted by name or score at most once, when a command needs it. */
+#include "base/hash.h"
 #include "ring/page.h"
 #include "types/collection.h"
 
@@ -207,6 +208,25 @@ static const struct element_source_functions object_functions = {
     .scan = object_source_scan,
     .check_context = object_source_check_context,
 };
+
+struct element_source *element_source_of_items(enum value_type kind, struct item *items, uint32_t count,
+                                               struct arena *arena) {
+    struct object_source *self = ARENA_ARRAY(arena, struct object_source, 1);
+    uint64_t seed = 0; /* it depends on all names, so that no client can choose names that collide */
+    for (uint32_t i = 0; i < count; i++) {
+        seed = hash64(items[i].name, seed);
+    }
+    *self = (struct object_source){.source = {.functions = &object_functions, .kind = kind, .count = count},
+                                   .items = items,
+                                   .index = name_index_new(count, seed, arena),
+                                   .arena = arena};
+    for (uint32_t i = 0; i < count; i++) {
+        const uint32_t place = name_index_add(&self->index, items[i].name);
+        ENSURE(place == i);
+        pace(arena, PACE_ELEMENT);
+    }
+    return &self->source;
+}
 
 /* ---- collections ---- */
 

@@ -116,12 +116,15 @@ struct transaction_options {
     bool in_steps;      /* it may take many steps (transactions/transfer.h) */
     bool may_fall_back; /* if it exceeds a limit, its sender runs it in parts */
     bool is_impatient;  /* it fails soon if replicas are missing, because its sender can do without it */
+    /* These two belong to transactions/snapshots.h, and are never sent. */
+    bool reads_snapshot;
+    uint8_t failed_snapshots; /* from SNAPSHOT_TRIES_MAX on, it takes locks */
     /* These two belong to transactions/transaction_queue.h, and are never sent. */
     bool is_throttled; /* it waits while its shard has many keys locked, and its deadline begins only when it runs */
     struct transaction_group *group;
 };
 
-enum { WITNESSES_MAX = 2 };
+enum { SNAPSHOT_TRIES_MAX = 2, WITNESSES_MAX = 2 };
 
 struct attempt_id {
     uint64_t process; /* the process_tag() of its origin */

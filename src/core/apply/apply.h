@@ -36,6 +36,7 @@ struct apply_env {
     /* For a collection part; NULL if the operation cannot meet or make one. If a tree node is not in memory, the
      * operation has no result and no effect, and `failed` is set here. */
     struct part_env *trees;
+    struct element_source *elements; /* for a read, in place of those of the collection part; usually NULL */
     /* A command that may change more elements of a collection part only sets `is_long` in its effect; 0: no limit. */
     uint32_t short_changes_max;
     uint32_t short_reads_max;  /* likewise, for the elements that it reads */

@@ -75,6 +75,7 @@ bool collection_open_call(const struct object *object, const struct apply_env *e
     *ret_view = open_with_counters(object, env);
     call->object = values_of(object, env->arena);
     call->stored = is_shown(call->object, *ret_view, env) ? orset_source_of(*ret_view) : NULL;
+    call->stored = env->elements != NULL ? env->elements : call->stored;
     call->read_bytes_max = env->read_bytes_max;
     return part_is_complete(*ret_view, env->trees);
 }

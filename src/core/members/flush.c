@@ -116,6 +116,11 @@ bool flush_was_under_way(const struct shard *shard, uint64_t words) {
     return flush_is_asked(shard) || is_undone(shard) || shard->flush->words != words;
 }
 
+bool flush_may_be_missed(const struct shard *shard, struct view key) {
+    return shard->flush->latest.value != 0 &&
+           floors_of_key(&shard->flush->told, key).value > floor_of_key(&shard->floor, key).value;
+}
+
 void flush_sum_carried(struct shard *shard, struct hybrid_time time) {
     struct flush *flush = shard->flush;
     bool is_of_clock = time.value <= shard_time(shard).value; /* no flush takes what lies far ahead of all clocks */

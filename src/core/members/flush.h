@@ -95,6 +95,8 @@ void flush_clock_extended(struct shard *shard);
 bool flush_is_asked(const struct shard *shard);
 /* Since so many words had come, or still, some shards may have gone by a floor, and others not. */
 bool flush_was_under_way(const struct shard *shard, uint64_t words);
+/* Whether this shard has taken part in a flush of the key's database that others may have finished without it. */
+bool flush_may_be_missed(const struct shard *shard, struct view key);
 /* An addition was stamped whose sum contains those before it. */
 void flush_sum_carried(struct shard *shard, struct hybrid_time time);
 /* Of what was stamped from `first` to `last` a flush that is under way may take a part, and leave the rest. */

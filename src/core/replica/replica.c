@@ -408,7 +408,7 @@ static enum storage_status write_record(struct shard *shard, struct partition pa
     }
     absences_on_store(shard, key, object);
     count_new_cache_key(shard, partition, key, copy);
-    change_times_note(shard->change_times, key, shard_now(shard));
+    change_times_note(shard->change_times, key, shard_clock(shard)); /* the turn may have begun before a read did */
     trees_expect(shard, partition, key);
     encode_record(shard, family, copy, object);
     if (waiting != NULL) {

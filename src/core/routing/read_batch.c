@@ -337,6 +337,13 @@ void read_batches_gather(struct shard *shard) {
     shard->coordinator->read_batches.is_gathering = true;
 }
 
+bool read_batches_try_gather(struct shard *shard) {
+    struct read_batches *batches = &shard->coordinator->read_batches;
+    const bool is_idle = !batches->is_gathering && buffer_size(&batches->gathered) == 0;
+    batches->is_gathering |= is_idle;
+    return is_idle;
+}
+
 bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition, bool is_forwarded) {
     struct read_batches *batches = &shard->coordinator->read_batches;

@@ -28,6 +28,8 @@ void read_batches_release(struct shard *shard);
 /* These two enclose the handling of one piece of input. The second starts the reads that were gathered in between. */
 void read_batches_gather(struct shard *shard);
 void read_batches_start(struct shard *shard);
+/* Like read_batches_gather(), unless a caller further up the stack is gathering or starting reads. */
+bool read_batches_try_gather(struct shard *shard);
 /* Returns true if it has gathered the operation. `is_forwarded`: another node sent it. */
 bool read_batches_take(struct shard *shard, const struct operation *operation, const struct origin *origin,
                        struct partition partition, bool is_forwarded);

@@ -10,6 +10,7 @@
 #include "transactions/protocol_12.h"
 #include "transactions/recipes.h"
 #include "transactions/runners.h"
+#include "transactions/temporaries.h"
 #include "transactions/transaction_group.h"
 #include "wire/limit_errors.h"
 #include "coordinator/large_writes.h"
@@ -47,8 +48,9 @@ struct result execution_refusal(const struct execution *execution) {
 size_t execution_bytes(const struct execution *execution) {
     const struct execution_run *run = &execution->run;
     const bool asks_program = run->program != NULL && run->program->running_bytes != NULL;
-    return run->read_bytes + run->changed_bytes + run->written_bytes + buffer_size(&execution->published) +
-           buffer_size(&execution->events.records) + (asks_program ? run->program->running_bytes(run->state) : 0);
+    return run->read_bytes + run->changed_bytes + run->written_bytes + run->temporary_bytes +
+           buffer_size(&execution->published) + buffer_size(&execution->events.records) +
+           (asks_program ? run->program->running_bytes(run->state) : 0);
 }
 
 size_t execution_free_bytes(const struct execution *execution) {
@@ -111,6 +113,7 @@ void execution_add_key(struct execution *execution, struct execution_key *key) {
     key->changed_bytes = 0;
     key->access = 0;
     key->encoded = (struct view){0};
+    key->temporary = NULL;
     key->next = NULL;
     *(run->last_key != NULL ? &run->last_key->next : &run->first_key) = key;
     run->last_key = key;
@@ -219,6 +222,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
     struct key_events events = {0};
     struct apply_env env = execution_env(execution, key, &rng);
     env.events = execution->events.flags != 0 ? &events : NULL;
+    env.elements = temporary_source(key);
     const bool reads_object = operation->kind == OPERATION_READ && operation->value.size == 0;
     env.encoded = reads_object ? key->encoded : (struct view){0};
     const struct dot dot = key->copy.stamp.dot;
@@ -260,6 +264,10 @@ struct result execution_apply_to_key(struct execution *execution, const struct o
         persist = *operation;
         persist.ttl_conditions |= TTL_IF_SOME;
         operation = &persist;
+    }
+    if (key != NULL && key->temporary != NULL) {
+        temporary_prepare_for(execution, key, operation);
+        key = execution_goes_on(execution) ? key : NULL;
     }
     for (uint32_t attempts = 0; key != NULL; attempts++) {
         struct result result = apply_to_copy(execution, key, operation, seed);
@@ -328,6 +336,11 @@ struct result execution_apply(struct execution *execution, const struct operatio
                                                                : !execution_goes_on(execution)) {
         return execution_abandoned();
     }
+    execution->run.locking_operations += operation_is_read(operation) ? 0 : 1;
+    if (execution->run.locking_operations > 0 && execution->run.job.operation->transaction.reads_snapshot) {
+        (void)execution_interrupt(execution);
+        return execution_abandoned();
+    }
     if (operation->kind == OPERATION_LIST) {
         return ask(execution, operation->value);
     }
@@ -339,6 +352,10 @@ struct result execution_apply(struct execution *execution, const struct operatio
     }
     return operation_is(operation, TRAIT_RECIPE) ? execution_run_recipe(execution, operation)
                                                  : execution_apply_to_key(execution, operation);
+}
+
+size_t execution_locking_operations(const struct execution *execution) {
+    return execution->run.locking_operations;
 }
 
 void execution_expect(struct execution *execution, const struct view *keys, size_t count) {
@@ -467,14 +484,27 @@ static void run_lone_operation(struct execution *execution) {
                                           : execution_refuse(execution, result.reason, result.detail));
 }
 
-void execution_call_program(struct execution *execution, const struct operation *operation,
-                            const struct script_message *message) {
-    const struct runners *runners = execution->shard->runners;
-    struct execution_run *run = &execution->run;
+/* Returns `program_count` if the program is unknown. */
+static uint32_t slot_of_program(const struct runners *runners, const struct script_message *message) {
     uint32_t slot = 0;
     while (slot < runners->program_count && (runners->programs[slot]->numbers >> message->kind & 1) == 0) {
         slot++;
     }
+    return slot;
+}
+
+bool execution_expects_only_reads(const struct shard *shard, const struct script_message *message) {
+    const uint32_t slot = slot_of_program(shard->runners, message);
+    const struct program *program = slot < shard->runners->program_count ? shard->runners->programs[slot] : NULL;
+    return program != NULL && program->expects_only_reads != NULL &&
+           program->expects_only_reads(program->self, message);
+}
+
+void execution_call_program(struct execution *execution, const struct operation *operation,
+                            const struct script_message *message) {
+    const struct runners *runners = execution->shard->runners;
+    struct execution_run *run = &execution->run;
+    const uint32_t slot = slot_of_program(runners, message);
     if (slot == runners->program_count) {
         (void)execution_refuse(
             execution, REASON_NONE,
@@ -496,6 +526,7 @@ void execution_call_program(struct execution *execution, const struct operation 
                                                     .rng = &run->rng,
                                                     .memory = &execution->memory,
                                                     .reply = &execution->reply});
+    temporaries_finish(execution);
 }
 
 enum execution_end execution_run_program(struct execution *execution) {

@@ -33,6 +33,7 @@ struct execution_key {
     size_t changed_bytes; /* of the copy's values, once the run has changed it */
     struct view encoded; /* the copy as a read has returned it, or empty. A command may name a large value many times */
     uint8_t access;      /* of enum key_access_flag */
+    struct temporary *temporary; /* temporaries.h; usually NULL */
     struct execution_key *next;
 };
 
@@ -80,11 +81,13 @@ struct execution_run {
     struct execution_key *first_key;
     struct execution_key *last_key;
     size_t key_count;
-    size_t read_bytes;             /* of what the host has locked and fetched for it; the host keeps this up to date */
-    size_t changed_bytes;          /* of the values of all copies that it has changed */
-    size_t written_bytes;          /* of the operations that changed them, as an estimate of their deltas */
+    size_t read_bytes;    /* of what the host has locked and fetched for it; the host keeps this up to date */
+    size_t changed_bytes; /* of the values of all copies that it has changed */
+    size_t written_bytes; /* of the operations that changed them, as an estimate of their deltas */
+    size_t temporary_bytes;
     size_t postponed_bytes;        /* that execution_reserve() did not get */
     size_t operations;             /* on keys */
+    size_t locking_operations;     /* see execution_locking_operations() */
     bool may_serve_blocked;        /* a key has got elements for them since execution_serve_blocked() */
     const struct program *program; /* NULL until it has started, and for a transaction without one */
     void *state;
@@ -121,7 +124,7 @@ size_t execution_idle_bytes(const struct execution *execution);
 /* Frees the copies. */
 void execution_forget(struct execution *execution);
 
-/* ---- for the parts of a run: recipes.c, watches.c and transaction_group.c ---- */
+/* ---- for the parts of a run: recipes.c, temporaries.c, watches.c and transaction_group.c ---- */
 
 /* Runs the program that the message names. The run's reply must be empty. */
 void execution_call_program(struct execution *execution, const struct operation *operation,
@@ -140,6 +143,9 @@ struct result execution_apply_to_key(struct execution *execution, const struct o
 struct result execution_abandoned(void);
 
 /* ---- for the host ---- */
+
+/* What the message's program predicts. */
+bool execution_expects_only_reads(const struct shard *shard, const struct script_message *message);
 
 /* A question to the cluster is the value of an OPERATION_LIST, or else an operation without a deadline that this
  * decodes. */

@@ -119,7 +119,8 @@ void lock_leases_answered(struct transaction *transaction, const struct result *
 static void renew_if_due(struct shard *shard, struct transaction *transaction) {
     struct lock_leases *leases = &transaction->leases;
     struct instant needed = instant_after_ms(transaction->until, lock_leases_period_ms(shard, transaction));
-    if (leases->until.ns >= needed.ns || lock_leases_are_being_renewed(transaction)) {
+    if (leases->until.ns >= needed.ns || lock_leases_are_being_renewed(transaction) ||
+        transaction_is_snapshot(transaction)) {
         return;
     }
     leases->until = instant_after_ms(shard_now(shard), lease_ms(shard, transaction));

@@ -3,6 +3,7 @@
 #include "apply/apply_collection.h"
 #include "apply/operation_events.h"
 #include "shared/shard_state.h"
+#include "transactions/temporaries.h"
 #include "transactions/transfer.h"
 #include "transactions/transfer_sources.h"
 #include "types/bounded_source.h"
@@ -14,7 +15,8 @@
 
 struct recipe_budget {
     size_t cost_max; /* of listed_element_cost(), for the elements that it reads, and again for those that it writes */
-    size_t written_max; /* elements */
+    size_t written_max;    /* elements */
+    bool may_be_temporary; /* then it can have more */
 };
 
 enum recipe_end {
@@ -24,16 +26,18 @@ enum recipe_end {
     RECIPE_MISSES_NODES, /* `failed` is set in the trees of some sources */
 };
 
-/* Both live in the environment's arena. */
+/* The bytes live in the environment's arena. */
 struct recipe_result {
     struct view reply;
-    enum reason reason;     /* if the reply is an error */
-    struct operation write; /* WRITES: replaces the operation's key */
+    enum reason reason;             /* if the reply is an error */
+    struct operation write;         /* WRITES: replaces the operation's key */
+    struct stored_result temporary; /* unless its count is 0, `write` has only its first element */
 };
 
 struct following {
     const struct recipe *recipe;
-    const struct draft *const *copies;
+    const struct execution *execution;
+    const struct execution_key *const *sources;
     struct orset **views;
     struct read_budget reads;
     struct type_call call;
@@ -48,10 +52,11 @@ static struct recipe_size open_sources(struct following *following, const struct
     uint64_t *counts = ARENA_ARRAY(env->arena, uint64_t, count);
     following->views = ARENA_ARRAY(env->arena, struct orset *, count);
     for (size_t i = 0; i < count; i++) {
-        const struct draft *copy = following->copies[i];
+        const struct draft *copy = &following->sources[i]->copy;
         struct type_call opened = {.object = &copy->object};
         struct apply_env source_env = *env;
         source_env.trees = copy->trees;
+        source_env.elements = temporary_source(following->sources[i]);
         (void)collection_open_call(&copy->object, &source_env, &opened, &following->views[i]);
         objects[i] = *opened.object;
         stored[i] = opened.stored != NULL ? bounded_source_of(opened.stored, &following->reads, env->arena) : NULL;
@@ -66,7 +71,7 @@ static bool has_all_nodes(const struct following *following) {
     bool has_all = true;
     for (size_t i = 0; i < following->recipe->source_count; i++) {
         const struct orset *view = following->views[i];
-        has_all = (view == NULL || part_is_complete(view, following->copies[i]->trees)) && has_all;
+        has_all = (view == NULL || part_is_complete(view, following->sources[i]->copy.trees)) && has_all;
     }
     return has_all;
 }
@@ -89,11 +94,6 @@ static enum value_type make_elements(struct following *following) {
     return kind;
 }
 
-static bool fits(struct view elements, struct recipe_budget budget) {
-    uint64_t count;
-    return element_list_start(elements, budget.cost_max, &count).size == elements.size && count <= budget.written_max;
-}
-
 /* A command that would list too much is still run, on sources that seem to have one element and return none, so that it
  * reports wrong arguments and types. */
 static void hide_elements(struct following *following) {
@@ -110,8 +110,9 @@ static enum recipe_end follow(struct following *following, const struct operatio
                               const struct apply_env *env, struct recipe_budget budget,
                               struct recipe_result *ret_result) {
     struct recipe_size size = open_sources(following, env);
-    bool lists_too_much = size.reads > budget.cost_max / ELEMENT_COST_BYTES ||
-                          (operation->kind == OPERATION_STORE && size.results > budget.written_max);
+    bool lists_too_much =
+        size.reads > budget.cost_max / ELEMENT_COST_BYTES ||
+        (operation->kind == OPERATION_STORE && !budget.may_be_temporary && size.results > budget.written_max);
     if (lists_too_much) {
         hide_elements(following);
     }
@@ -120,8 +121,11 @@ static enum recipe_end follow(struct following *following, const struct operatio
         return RECIPE_MISSES_NODES;
     }
     bool is_invalid = lists_too_much && following->call.has_failed;
-    if ((read_budget_is_exceeded(&following->reads) && !is_invalid) ||
-        !fits(buffer_view(&following->elements), budget)) {
+    struct stored_result stored = {.kind = kind, .elements = buffer_view(&following->elements)};
+    const bool fits = element_list_start(stored.elements, budget.cost_max, &stored.count).size == stored.elements.size;
+    const bool is_temporary = budget.may_be_temporary && temporary_suits(following->execution, &stored);
+    if ((read_budget_is_exceeded(&following->reads) && !is_invalid) || !fits ||
+        (stored.count > budget.written_max && !is_temporary)) {
         return RECIPE_TOO_LARGE;
     }
     ret_result->reply = paced_copy(env->arena, buffer_view(&following->reply));
@@ -129,9 +133,14 @@ static enum recipe_end follow(struct following *following, const struct operatio
     if (operation->kind == OPERATION_COMBINE || following->call.has_failed) {
         return RECIPE_REPLIES;
     }
+    if (is_temporary) {
+        ret_result->temporary = stored;
+        ret_result->temporary.elements = paced_copy(env->arena, stored.elements);
+        stored.elements = element_list_start(stored.elements, 0, &stored.count);
+    }
     struct buffer value = {0};
-    ret_result->write = recipe_write(operation->key, kind, buffer_view(&following->elements),
-                                     following->recipe->expires_at_ms, &value, env->arena);
+    ret_result->write =
+        recipe_write(operation->key, kind, stored.elements, following->recipe->expires_at_ms, &value, env->arena);
     operation_backdate(&ret_result->write, following->recipe->backdated_to);
     ret_result->write.event = operation->event;
     ret_result->write.value = arena_copy(env->arena, ret_result->write.value);
@@ -139,14 +148,15 @@ static enum recipe_end follow(struct following *following, const struct operatio
     return RECIPE_WRITES;
 }
 
-/* `sources` has one copy for each source of the recipe. The environment's own trees are not used. */
+/* `sources` has one key for each source of the recipe. The environment's own trees are not used. */
 static enum recipe_end recipes_follow(struct execution *execution, const struct operation *operation,
-                                      const struct recipe *recipe, const struct draft *const *sources,
+                                      const struct recipe *recipe, const struct execution_key *const *sources,
                                       const struct apply_env *env, struct recipe_budget budget,
                                       struct recipe_result *ret_result) {
     struct following following = {
         .recipe = recipe,
-        .copies = sources,
+        .execution = execution,
+        .sources = sources,
         .reads = {.cost_max = budget.cost_max},
         .call = {.now = env->now, .rng = env->rng, .arena = env->arena, .reply_bytes_max = env->reply_bytes_max},
     };
@@ -203,9 +213,10 @@ static struct result leave_to_transfer(struct execution *execution, const struct
 }
 
 /* NULL if the run has ended. */
-static const struct draft **lock_sources(struct execution *execution, const struct recipe *recipe, bool is_read) {
-    const struct draft **copies =
-        ARENA_ARRAY(workspace_arena(&execution->workspace), const struct draft *, recipe->source_count);
+static const struct execution_key **lock_sources(struct execution *execution, const struct recipe *recipe,
+                                                 bool is_read) {
+    const struct execution_key **sources =
+        ARENA_ARRAY(workspace_arena(&execution->workspace), const struct execution_key *, recipe->source_count);
     if (!execution_find_keys(execution, recipe->sources, recipe->source_count)) {
         (void)execution_wait(execution);
     }
@@ -213,7 +224,7 @@ static const struct draft **lock_sources(struct execution *execution, const stru
         struct execution_key *source = execution_lock_key(execution, recipe->sources[i]);
         if (source != NULL) {
             source->access |= is_read ? ACCESS_READ : 0;
-            copies[i] = &source->copy;
+            sources[i] = source;
         }
         if (source != NULL && (execution->events.flags & NOTIFY_KEY_MISS) != 0 &&
             !object_has_live(&source->copy.object, execution->run.job.wall)) {
@@ -221,7 +232,7 @@ static const struct draft **lock_sources(struct execution *execution, const stru
                            source->key);
         }
     }
-    return execution_goes_on(execution) ? copies : NULL;
+    return execution_goes_on(execution) ? sources : NULL;
 }
 
 static bool fetch_nodes_of_sources(struct execution *execution, const struct recipe *recipe, uint32_t attempts) {
@@ -235,29 +246,44 @@ static bool fetch_nodes_of_sources(struct execution *execution, const struct rec
     return execution_wait(execution);
 }
 
-static struct result write_result_of_recipe(struct execution *execution, const struct recipe_result *result) {
+static struct result write_result_of_recipe(struct execution *execution, struct execution_key *key,
+                                            const struct recipe_result *result) {
+    const bool replaces_temporary = key->temporary != NULL;
+    temporary_drop(execution, key);
     struct result written = execution_apply_to_key(execution, &result->write);
     bool has_failed = written.outcome == OUTCOME_REFUSED ||
                       (operation_is(&result->write, TRAIT_COMMAND) && view_starts_with(written.object, VIEW("-")));
+    if (has_failed && replaces_temporary) {
+        (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_ONE_STEP));
+    } else if (!has_failed && result->temporary.count > 0) {
+        temporary_keep(execution, key, &result->temporary);
+    }
     return has_failed ? written : replied(result->reply);
 }
 
+/* A run that cannot be suspended has only small sources. */
+static bool may_be_temporary(const struct execution *execution, const struct recipe *recipe) {
+    const struct execution_job *job = &execution->run.job;
+    return recipe->kind == RECIPE_COMMAND && job->pacer != NULL && job->message->kind != SCRIPT_COMMAND;
+}
+
+static const char *too_large_error(const struct shard *shard, struct view key) {
+    return keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, key)) ? TOO_LARGE_TO_AGREE_ON
+                                                                                    : LIMIT_ERROR_ONE_STEP;
+}
+
 static struct result refuse_as_too_large(struct execution *execution, struct view key, bool is_alone) {
-    if (keyspace_is_linearizable(keyspace_of_key(execution->shard->options.keyspaces, key))) {
-        (void)execution_refuse(execution, REASON_LIMIT, VIEW(TOO_LARGE_TO_AGREE_ON));
-    } else if (is_alone) {
-        (void)execution_refuse(execution, REASON_NONE, VIEW(TOO_FEW_TO_TRANSFER));
-    } else {
-        (void)execution_refuse(execution, REASON_LIMIT, VIEW(LIMIT_ERROR_ONE_STEP));
-    }
+    (void)(is_alone
+               ? execution_refuse(execution, REASON_NONE, VIEW(TOO_FEW_TO_TRANSFER))
+               : execution_refuse(execution, REASON_LIMIT, view_of_string(too_large_error(execution->shard, key))));
     return execution_abandoned();
 }
 
 struct result execution_run_recipe(struct execution *execution, const struct operation *operation) {
     struct shard *shard = execution->shard;
     const struct recipe recipe = recipe_decode(operation->value, workspace_arena(&execution->workspace));
-    const struct execution_key *key = execution_lock_key(execution, operation->key);
-    const struct draft **sources = lock_sources(execution, &recipe, operation->kind == OPERATION_COMBINE);
+    struct execution_key *key = execution_lock_key(execution, operation->key);
+    const struct execution_key **sources = lock_sources(execution, &recipe, operation->kind == OPERATION_COMBINE);
     if (key == NULL || sources == NULL) {
         return execution_abandoned();
     }
@@ -265,7 +291,7 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
         return replied(VIEW(":0\r\n"));
     }
     if (execution->run.job.pacer == NULL && recipe.source_count > 0 &&
-        core_is_long(shard, part_count(sources[0]->object.collection))) {
+        core_is_long(shard, part_count(sources[0]->copy.object.collection))) {
         (void)execution_interrupt(execution);
         return execution_abandoned();
     }
@@ -274,15 +300,17 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
         return leave_to_transfer(execution, operation, &recipe);
     }
     bool is_readable = recipe.source_count == 0 ||
-                       transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->object.collection));
+                       transfer_sources_seem_readable(shard, &recipe, part_count(sources[0]->copy.object.collection));
     bool may_transfer = is_alone && transfer_is_possible(shard, operation->key);
     for (size_t i = 0; i < recipe.source_count; i++) { /* a transfer reads only the collection part */
-        may_transfer = may_transfer && !object_has_element_counters(&sources[i]->object);
+        may_transfer = may_transfer && !object_has_element_counters(&sources[i]->copy.object);
     }
-    const struct recipe_budget small = {2 * shard->options.tree_step_bytes, RECIPE_ONE_STEP_ELEMENTS_MAX};
-    const struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
+    const struct recipe_budget small = {.cost_max = 2 * shard->options.tree_step_bytes,
+                                        .written_max = RECIPE_ONE_STEP_ELEMENTS_MAX};
+    struct recipe_budget budget = may_transfer && is_readable ? small : one_step_budget(shard);
+    budget.may_be_temporary = !is_alone && may_be_temporary(execution, &recipe);
     const struct apply_env env = execution_env(execution, key, &execution->run.rng);
-    struct recipe_result result;
+    struct recipe_result result = {0};
     enum recipe_end end = recipes_follow(execution, operation, &recipe, sources, &env, budget, &result);
     for (uint32_t attempts = 0; end == RECIPE_MISSES_NODES; attempts++) {
         if (!fetch_nodes_of_sources(execution, &recipe, attempts)) {
@@ -291,8 +319,10 @@ struct result execution_run_recipe(struct execution *execution, const struct ope
         end = recipes_follow(execution, operation, &recipe, sources, &env, budget, &result);
     }
     if (end != RECIPE_TOO_LARGE) {
+        result.temporary.too_large =
+            result.temporary.count > budget.written_max ? too_large_error(shard, key->key) : NULL;
         return end == RECIPE_WRITES
-                   ? write_result_of_recipe(execution, &result)
+                   ? write_result_of_recipe(execution, key, &result)
                    : (struct result){.outcome = OUTCOME_DONE, .reason = result.reason, .object = result.reply};
     }
     if (may_transfer) {

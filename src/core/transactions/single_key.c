@@ -9,6 +9,7 @@
 #include "replica/absences.h"
 #include "transactions/runners.h"
 #include "transactions/transaction_group.h"
+#include "transactions/snapshots.h"
 #include "transactions/transactions.h"
 
 /* A script that has run this many operations waits for the disk as a transaction, which does not start again. */
@@ -61,12 +62,14 @@ static bool has_time(void *self, const char **ret_error) {
     return core_work_clock(host->shard) < host->until_ns;
 }
 
-static void restart_as_transaction(struct shard *shard, struct request *request, const struct lone_host *host) {
+static void restart_as_transaction(struct shard *shard, struct request *request, const struct script_message *message,
+                                   const struct lone_host *host) {
     struct operation operation = request->operation;
     struct origin origin = request->origin;
     operation.key = arena_copy(&shard->scratch, operation.key);
     operation.value = arena_copy(&shard->scratch, operation.value);
     operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
+    operation.transaction.reads_snapshot = snapshot_is_worth_trying(shard, &operation, message);
     request_leave(shard, request);
     transactions_begin_with(shard, &operation, &origin, host->lacked, host->lacked_count);
 }
@@ -131,7 +134,7 @@ bool single_key_apply(struct shard *shard, struct request *request, const struct
     enum execution_end end = run(shard, request, &message, &host);
     bool is_follower = request->state == REQUEST_QUEUED;
     if (end == EXECUTION_INTERRUPTED && !is_follower && draft->trees->failed == NULL) {
-        restart_as_transaction(shard, request, &host);
+        restart_as_transaction(shard, request, &message, &host);
         return false;
     }
     if (end != EXECUTION_DONE) {

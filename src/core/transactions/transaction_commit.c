@@ -147,6 +147,9 @@ static void unlock_unchanged(struct shard *shard, struct transaction *transactio
 
 /* A lock whose change is in a record must linger and give up its dots, so its holder is told that it is decided. */
 void transaction_unlock_all(struct shard *shard, struct transaction *transaction) {
+    if (transaction_is_snapshot(transaction)) {
+        return;
+    }
     if (is_decided(transaction)) {
         unlock_unchanged(shard, transaction);
     }
@@ -525,6 +528,7 @@ static void check_write_scope(struct shard *shard, struct transaction *transacti
 /* The first stage begins in the same step as the checks. The holder of a batch without a record makes its own. */
 void transaction_commit_begin(struct shard *shard, struct transaction *transaction) {
     const struct transaction_commit *commit = &transaction->commit;
+    ENSURE(!transaction_is_snapshot(transaction));
     transaction->phase = PHASE_COMMITTING;
     shard->transactions->commits++;
     if (transaction->is_linearizable || (commit->redo != NULL && (commit->needs_witness || !commit->is_record_spare))) {

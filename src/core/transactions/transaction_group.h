@@ -24,7 +24,8 @@ struct group_member {
     struct list_node link;
     struct blob keys; /* pointers to the queue's entries */
     uint32_t key_count;
-    bool has_finished_run; /* its program has run to its end, and not as a rehearsal */
+    uint32_t snapshot_key_count; /* a snapshot holds nobody back, so these keys only add to its weight */
+    bool has_finished_run;       /* its program has run to its end, and not as a rehearsal */
     /* The rest is set only for a transaction that has had to wait. */
     struct operation operation;
     struct blob bytes; /* of the operation; empty once it has been answered */

@@ -94,6 +94,16 @@ struct lock_leases {
     bool is_long;                 /* this attempt has needed more time */
 };
 
+/* See snapshots.h. */
+enum snapshot_state { SNAPSHOT_NONE, SNAPSHOT_VALID, SNAPSHOT_OUTDATED, SNAPSHOT_NEEDS_LOCKS };
+
+struct snapshot {
+    enum snapshot_state state;
+    struct instant asked; /* when the reads began that have yet to be validated; 0: there are none */
+    uint64_t members;     /* their fingerprint when it began */
+    size_t bytes;
+};
+
 struct transaction {
     struct list_node all;
     struct origin origin;
@@ -117,6 +127,7 @@ struct transaction {
     uint32_t rehearsals;      /* in this attempt */
     bool has_missed_own_node; /* so its runs use only the lock holders' trees */
     struct lock_leases leases;
+    struct snapshot snapshot;
     struct list_node ready;      /* in transactions.ready, while it waits for its next time slice */
     struct list_node *unlocking; /* RESTARTING, ENDING: the first key that may still be locked */
     struct instant attempt_began;
@@ -177,6 +188,10 @@ void transaction_key_keep_read(struct shard *shard, struct transaction_key *key,
 
 static inline bool transaction_keys_share_holder(const struct transaction_key *a, const struct transaction_key *b) {
     return a->first_in_partition == b->first_in_partition && node_id_equal(a->holder, b->holder);
+}
+
+static inline bool transaction_is_snapshot(const struct transaction *transaction) {
+    return transaction->snapshot.state != SNAPSHOT_NONE;
 }
 
 /* Whether the transaction converts the counters of release 0.2.0 (upgrade/conversion.h). */

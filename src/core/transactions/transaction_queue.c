@@ -4,6 +4,7 @@
 #include "routing/router.h"
 #include "shared/kept_operation.h"
 #include "shared/shard_state.h"
+#include "transactions/snapshots.h"
 #include "transactions/transaction_group.h"
 #include "transactions/transactions.h"
 #include "wire/attempt_message.h"
@@ -123,7 +124,7 @@ static struct transaction_group *group_new(struct transaction_queue *queue) {
 static void group_add(struct transaction_group *group, struct group_member *member, const struct operation *operation) {
     list_push_back(&group->members, &member->link);
     group->member_count++;
-    group->key_count += member->key_count;
+    group->key_count += member->key_count + member->snapshot_key_count;
     group->bytes += operation->value.size;
     group->is_throttled = group->is_throttled && operation->transaction.is_throttled;
 }
@@ -387,7 +388,7 @@ static void begin_waiting(struct shard *shard, struct group_member *member, cons
     };
     member->waits_until = instant_after_ms(shard_now(shard), patience_ms);
     member->deadline = instant_after_ms(shard_now(shard), operation->deadline_ms);
-    member->groups_left = FAILED_GROUPS_MAX;
+    member->groups_left = operation->transaction.reads_snapshot ? 0 : FAILED_GROUPS_MAX;
     shard->transaction_queue->waiting_bytes += member->bytes.size;
     list_push_back(&shard->transaction_queue->waiting, &member->link);
     scan_later(shard);
@@ -406,30 +407,44 @@ static uint32_t shard_to_run_in(const struct shard *shard, const struct operatio
                                 const struct script_message *message) {
     enum { MOVED_KEYS_MAX = 64, MOVED_BYTES_MAX = 128 * 1024 };
     const bool may_move = message->kind != SCRIPT_COMMAND && message->key_count <= MOVED_KEYS_MAX &&
-                          operation->value.size <= MOVED_BYTES_MAX && operation->client == 0;
+                          operation->value.size <= MOVED_BYTES_MAX && operation->client == 0 &&
+                          !operation->transaction.reads_snapshot;
     return may_move && transactions_collide_on(shard, operation->key)
                ? shard_of_partition(shard, ring_partition_of_key(shard->ring, operation->key))
                : shard->options.shard_index;
 }
 
-void transaction_queue_submit(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+static void submit(struct shard *shard, const struct operation *operation, const struct origin *origin,
+                   const struct script_message *message) {
     struct transaction_queue *queue = shard->transaction_queue;
-    struct script_message message;
-    if (!script_message_decode(operation->value, &shard->scratch, &message) || passes_queue(operation, &message)) {
+    if (passes_queue(operation, message)) {
         transactions_begin(shard, operation, origin);
         return;
     }
-    const uint32_t to_shard = shard_to_run_in(shard, operation, &message);
+    const uint32_t to_shard = shard_to_run_in(shard, operation, message);
     if (to_shard != shard->options.shard_index && origin->kind == ORIGIN_CLIENT) {
         router_ask_shard(shard, operation, origin, to_shard);
         return;
     }
     struct group_member *member = pool_take(&queue->member_pool);
-    if (add_keys(shard, member, &message) || !has_room_for(queue, operation)) {
+    const bool is_snapshot = operation->transaction.reads_snapshot;
+    member->snapshot_key_count = is_snapshot ? (uint32_t)message->key_count : 0;
+    if ((!is_snapshot && add_keys(shard, member, message)) || !has_room_for(queue, operation)) {
         begin_waiting(shard, member, operation, origin);
         return;
     }
     struct transaction_group *group = group_new(queue);
     group_add(group, member, operation);
     begin_group(shard, group, *operation, *origin);
+}
+
+void transaction_queue_submit(struct shard *shard, const struct operation *operation, const struct origin *origin) {
+    struct operation planned = *operation;
+    struct script_message message;
+    if (!script_message_decode(operation->value, &shard->scratch, &message)) {
+        transactions_begin(shard, operation, origin);
+        return;
+    }
+    planned.transaction.reads_snapshot = snapshot_is_worth_trying(shard, operation, &message);
+    submit(shard, &planned, origin, &message);
 }

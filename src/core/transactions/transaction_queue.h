@@ -14,11 +14,13 @@
  * A group that has waited for another shard's transaction is followed by a short pause. That shard has the keys next,
  * so little time is lost, and the clients that were just answered can join the next group instead of the one after it.
  *
+ * A transaction that reads a snapshot (snapshots.h) waits only for room, runs alone, and holds nobody back.
+ *
  * If one member has made a group fail, that member runs alone, after the others. If the cause is unknown, all do.
  *
  * Invariants:
  * - A transaction gets a result that it could have had alone. Only INDOUBT is shared, among the members that wrote.
- * - No transaction passes an earlier one with a common key, so none starves. After a while it stops waiting for those,
+ * - Only a snapshot passes an earlier transaction with a common key, so none starves. That wait ends after a while,
  *   so a key that stays locked does not make its clients time out one after the other.
  * - Waiting counts against the deadline of a forwarded transaction, so it does not begin after its sender has given up.
  * - Isolation does not depend on this queue. A group that takes too long simply stops holding others back. */

@@ -257,6 +257,7 @@ static bool write_transferred(struct transaction_run *run) {
 
 static bool prepare_commit(struct transaction_run *run) {
     const struct execution *execution = &run->runner->execution;
+    ENSURE(execution->run.temporary_bytes == 0);
     if (execution->run.transfer.kind != OPERATION_NONE && !write_transferred(run)) {
         return false;
     }

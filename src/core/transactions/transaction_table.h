@@ -2,6 +2,7 @@
 #ifndef GRAMME_CORE_TRANSACTIONS_TRANSACTION_TABLE_H
 #define GRAMME_CORE_TRANSACTIONS_TRANSACTION_TABLE_H
 
+#include "base/buffer.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/pool.h"
@@ -29,7 +30,9 @@ struct transactions {
     struct pool key_pool;
     struct instant paused_until; /* commit_pause.h */
     struct contended_key contended[CONTENDED_KEYS];
-    uint64_t commits, begun, begun_anew, transfers, node_requests;
+    struct buffer encoded;
+    size_t snapshot_bytes; /* of the keys that all snapshots have read */
+    uint64_t commits, begun, begun_anew, transfers, node_requests, snapshots, failed_snapshots;
 };
 
 #endif

@@ -6,6 +6,7 @@
 #include "coordinator/region_choice.h"
 #include "coordinator/rerouting.h"
 #include "handover/lock_breaks.h"
+#include "routing/read_batch.h"
 #include "routing/router.h"
 #include "coordinator/write_scope.h"
 #include "links/lane.h"
@@ -20,6 +21,7 @@
 #include "transactions/protocol_12.h"
 #include "transactions/runners.h"
 #include "transactions/single_key.h"
+#include "transactions/snapshots.h"
 #include "transactions/transaction_commit.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/transaction_run.h"
@@ -46,7 +48,7 @@ static void on_key_answer(struct shard *shard, uint64_t token, const struct resu
 static void on_transfer_answer(struct shard *shard, uint64_t token, const struct result *result);
 
 void transactions_init(struct shard *shard) {
-    static const struct requester of_keys = {.answer = on_key_answer};
+    static const struct requester of_keys = {.answer = on_key_answer, .traits = REQUESTER_BATCHES_READS};
     static const struct requester of_transfers = {.answer = on_transfer_answer};
     shard->transactions->of_keys = &of_keys;
     shard->transactions->of_transfers = &of_transfers;
@@ -80,6 +82,7 @@ void transactions_release(struct shard *shard) {
         arena_release(&transaction->declared.arena);
     }
     runners_release(shard);
+    buffer_release(&shard->transactions->encoded);
     map_release(&shard->transactions->keys);
     map_release(&shard->transactions->names);
     map_release(&shard->transactions->partitions);
@@ -97,6 +100,10 @@ static void sleep_for(struct shard *shard, struct transaction *transaction, uint
 /* A transfer moves the transaction's end far on, but no wait for a lock takes longer than one deadline. */
 static void ask(struct shard *shard, struct transaction_key *key, bool may_wait) {
     struct transaction *transaction = key->transaction;
+    if (transaction_is_snapshot(transaction)) {
+        snapshot_read_key(shard, key);
+        return;
+    }
     const uint32_t left = transaction_left_ms(shard, transaction);
     const uint32_t period = lock_leases_period_ms(shard, transaction);
     const struct origin origin = {.kind = ORIGIN_MODULE,
@@ -142,7 +149,8 @@ bool transactions_collide_on(const struct shard *shard, struct view key) {
 /* Transactions with the same first key, such as the workers of a job queue, would each get some of their keys and
  * restart. While they collide, they queue for the first key before they ask for the others. */
 static bool must_queue_first(struct shard *shard, const struct transaction *transaction) {
-    return transaction->key_count > 1 && transactions_collide_on(shard, blob_view(&first_key(transaction)->name));
+    return transaction->key_count > 1 && !transaction_is_snapshot(transaction) &&
+           transactions_collide_on(shard, blob_view(&first_key(transaction)->name));
 }
 
 static void note_collision(struct shard *shard, struct transaction_key *key) {
@@ -169,6 +177,7 @@ static void ask_next_keys(struct shard *shard, struct transaction *transaction) 
         declared->added +=
             transaction_keys_add_declared(shard, transaction, &declared->message, declared->added, LOCK_WINDOW);
     }
+    const bool gathers = transaction_is_snapshot(transaction) && read_batches_try_gather(shard);
     while (transaction->unasked != NULL && asked < LOCK_WINDOW) {
         struct transaction_key *key = CONTAINER_OF(transaction->unasked, struct transaction_key, link);
         transaction->unasked = list_next(&transaction->keys, &key->link);
@@ -176,6 +185,9 @@ static void ask_next_keys(struct shard *shard, struct transaction *transaction) 
             ask(shard, key, transaction->key_count == 1);
             asked++;
         }
+    }
+    if (gathers) {
+        read_batches_start(shard);
     }
 }
 
@@ -199,7 +211,8 @@ static void begin_unlocking(struct shard *shard, struct transaction *transaction
     if (transaction->phase == PHASE_COMMITTING) {
         transaction_unlock_all(shard, transaction);
     }
-    transaction->unlocking = transaction->phase == PHASE_COMMITTING ? NULL : list_first(&transaction->keys);
+    const bool has_locks = transaction->phase != PHASE_COMMITTING && !transaction_is_snapshot(transaction);
+    transaction->unlocking = has_locks ? list_first(&transaction->keys) : NULL;
     transaction->phase = phase;
 }
 
@@ -272,7 +285,9 @@ static void free_and_answer(struct shard *shard, struct transaction *transaction
     if (transaction->failure == OUTCOME_BUSY && transaction->postponed_bytes > 0) {
         result = large_reads_postponement(shard, transaction->postponed_bytes + transaction->read_bytes);
     }
+    transaction->operation.transaction.reads_snapshot = false; /* it may be routed again */
     const bool is_postponed =
+        (transaction_is_snapshot(transaction) && snapshot_end_reading(shard, transaction)) ||
         (result.outcome == OUTCOME_BUSY && large_reads_intercept(shard, &transaction->operation, &origin, &result)) ||
         rerouting_takes(shard, &transaction->operation, &origin, &result, transaction->began);
     list_remove(&transaction->all);
@@ -381,7 +396,11 @@ static void go_on_restarting(struct shard *shard, struct transaction *transactio
     if (!unlock_some(shard, transaction)) {
         return;
     }
-    if (transaction->must_rest || transaction->leases.awaited > 0 || commit_pause_holds_back(shard, transaction)) {
+    if (transaction_is_snapshot(transaction)) {
+        snapshot_fail(transaction, SNAPSHOT_OUTDATED);
+        begin_ending(shard, transaction);
+    } else if (transaction->must_rest || transaction->leases.awaited > 0 ||
+               commit_pause_holds_back(shard, transaction)) {
         transaction->must_rest = false;
         sleep_for(shard, transaction, REST_MS);
     } else if (transaction->must_restart && has_failed_too_often(shard, transaction)) {
@@ -500,15 +519,21 @@ static bool must_await_backup(const struct shard *shard, struct transaction *tra
 
 /* A transaction that finds no free runner gives up its locks, because the runners may be waiting for them. */
 static void run(struct shard *shard, struct transaction *transaction, uint64_t slice_end_ns) {
-    if (flush_was_under_way(shard, transaction->flush_words) ||
-        (transaction->run == NULL && !transaction_run_begin(shard, transaction))) {
-        rest_and_restart(shard, transaction);
+    const bool meets_flush = flush_was_under_way(shard, transaction->flush_words);
+    if (meets_flush || (transaction->run == NULL && !transaction_run_begin(shard, transaction))) {
+        if (!meets_flush && transaction_is_snapshot(transaction)) {
+            sleep_for(shard, transaction, REST_MS);
+        } else {
+            rest_and_restart(shard, transaction);
+        }
         return;
     }
     enum run_state state = transaction_run_resume(shard, transaction, slice_end_ns);
     /* A short run waits for a backup without its locks, so that it holds up no other command. */
     const bool awaits_backup = state == RUN_FINISHED && must_await_backup(shard, transaction);
-    if (state == RUN_MUST_REPEAT) {
+    if (transaction_is_snapshot(transaction) && transaction_run_execution(transaction)->run.locking_operations > 0) {
+        snapshot_fail(transaction, SNAPSHOT_NEEDS_LOCKS);
+    } else if (state == RUN_MUST_REPEAT) {
         transaction_run_end(transaction);
     } else if (state == RUN_REFUSED) {
         if (transaction_run_execution(transaction)->run.reason == REASON_LIMIT &&
@@ -552,6 +577,10 @@ static void go_on_locking(struct shard *shard, struct transaction *transaction, 
     const char *kill_error = transaction_run_kill_error(transaction);
     if (kill_error != NULL) {
         end_refused(shard, transaction, REASON_KILLED, view_of_string(kill_error));
+        return;
+    }
+    if (transaction_is_snapshot(transaction) && !snapshot_is_valid(shard, transaction)) {
+        begin_ending(shard, transaction);
         return;
     }
     if (!check_limits(shard, transaction)) {
@@ -757,7 +786,7 @@ static void on_key_answer(struct shard *shard, uint64_t token, const struct resu
     } else if (key->is_question) {
         take_told(shard, key, result);
     } else if (key->state == KEY_ASKED) {
-        take_held(shard, key, result);
+        (transaction_is_snapshot(transaction) ? snapshot_take_key : take_held)(shard, key, result);
     } else if (key->state == KEY_FETCHING) {
         take_nodes(shard, key, result);
     } else {
@@ -848,6 +877,9 @@ static struct transaction *transaction_new(struct shard *shard, const struct ope
     transaction->age = (shard_time(shard).value << 8 | (rng_next(&shard->rng) & 0xff)) & INT64_MAX;
     transaction->number = shard->transactions->begun++;
     begin_attempt(shard, transaction);
+    if (operation->transaction.reads_snapshot) {
+        snapshot_begin_reading(shard, transaction);
+    }
     add_first_keys(shard, transaction, &message);
     return transaction;
 }
@@ -893,6 +925,8 @@ uint64_t transactions_oldest_label(const struct shard *shard) {
 void transactions_figures(const struct shard *shard, const struct figure_list *list) {
     figure_count(list, VIEW("gramme_transactions"), shard->transactions->begun);
     figure_count(list, VIEW("gramme_transactions_begun_anew"), shard->transactions->begun_anew);
+    figure_count(list, VIEW("gramme_transaction_snapshots"), shard->transactions->snapshots);
+    figure_count(list, VIEW("gramme_transaction_snapshots_failed"), shard->transactions->failed_snapshots);
     figure_count(list, VIEW("gramme_collection_node_requests"), shard->transactions->node_requests);
     figure_count(list, VIEW("gramme_collection_transfers"), shard->transactions->transfers);
     figure_count(list, VIEW("gramme_keys_held"), shard->coordinator->locks_granted);

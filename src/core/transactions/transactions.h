@@ -17,6 +17,8 @@
  * The keys of one partition are written as an atomic batch, and a redo record makes several batches atomic
  * (transaction_commit.h).
  *
+ * A transaction that only reads usually takes no locks (snapshots.h).
+ *
  * A command that runs alone and writes a large collection has a transfer (transfer.h) between its run and its SETTLE.
  *
  * No transaction runs on keys of which some may have been read or stamped before a flush, and others after it

@@ -3,6 +3,7 @@
 #define GRAMME_FRONT_BINDING_BINDING_H
 
 #include "base/pool.h"
+#include "front/binding/read_prediction.h"
 #include "front/front.h"
 
 struct binding {
@@ -11,6 +12,7 @@ struct binding {
     struct core_client client;
     struct program program;
     struct pool program_states;
+    struct script_history script_history;
     struct cache_listener caches;
     bool enforces_table_limits; /* the current value of that setting, for the DynamoDB API */
 };

@@ -263,8 +263,16 @@ static bool is_lua(const struct script_message *message) {
     return message->kind == SCRIPT_IN_LUA || message->kind == SCRIPT_FUNCTION;
 }
 
-static bool run_script(struct running *running, struct buffer *reply) {
-    return running->message->kind == SCRIPT_FUNCTION ? run_function(running, reply) : run_lua(running, NULL, reply);
+/* `sent` is the script as its operation has it, which may be by its hash. */
+static bool run_script(struct running *running, const struct script_message *sent, struct buffer *reply) {
+    const size_t before = execution_locking_operations(running->execution);
+    const bool has_finished =
+        running->message->kind == SCRIPT_FUNCTION ? run_function(running, reply) : run_lua(running, NULL, reply);
+    const bool has_only_read = execution_locking_operations(running->execution) == before;
+    if (!has_only_read || (has_finished && !execution_is_rehearsal(running->execution))) {
+        script_history_note(&running->state->binding->script_history, sent, has_only_read);
+    }
+    return has_finished;
 }
 
 /* ---- batches ---- */
@@ -279,7 +287,8 @@ static bool run_entry(struct running *running, const struct batch_entry *entry, 
             resp_write_error(reply, VIEW("ERR internal error: the script or transaction request is malformed"));
             return true;
         }
-        return run_script(&(struct running){running->state, running->execution, &script, script.database}, reply);
+        return run_script(&(struct running){running->state, running->execution, &script, script.database}, &script,
+                          reply);
     case BATCH_REPLY:
         buffer_append_view(reply, entry->bytes);
         break;
@@ -417,7 +426,7 @@ static void run_program(void *self, const struct program_call *call) {
     if (!execution_goes_on(call->execution) || !execution_watches_hold(call->execution)) {
         buffer_append_view(call->reply, message->protocol == 3 ? VIEW("_\r\n") : VIEW("*-1\r\n"));
     } else if (is_lua(message)) {
-        (void)run_script(&running, call->reply);
+        (void)run_script(&running, call->message, call->reply);
     } else {
         run_batch(&running, call->reply);
     }
@@ -472,6 +481,11 @@ static size_t running_bytes(const void *self) {
     return bytes > state->run.idle_lua_bytes ? bytes - state->run.idle_lua_bytes : 0;
 }
 
+static bool expects_only_reads(void *self, const struct script_message *message) {
+    const struct binding *binding = self;
+    return predict_only_reads(&binding->script_history, binding->front, message, core_scratch(binding->core));
+}
+
 void redis_program_init(struct binding *binding) {
     pool_init(&binding->program_states, sizeof(struct program_state), 4);
     binding->program = (struct program){
@@ -484,6 +498,7 @@ void redis_program_init(struct binding *binding) {
         .running_bytes = running_bytes,
         .idle_bytes = idle_bytes,
         .before_locking = before_locking,
+        .expects_only_reads = expects_only_reads,
     };
     core_add_program(binding->core, &binding->program);
 }

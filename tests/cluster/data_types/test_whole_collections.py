@@ -101,12 +101,15 @@ def test_store_commands_and_restore():
         assert 10 * COUNT < two.command("MEMORY", "USAGE", "thirds") < 100 * COUNT
 
 
-def test_a_transaction_refuses_a_large_rename():
+def test_a_transaction_refuses_only_the_large_results_that_it_keeps():
     with harness.Cluster(1, settings={**SETTINGS, "replicas": 1}) as cluster, cluster.nodes[0].connect() as client:
         fill_set(client, "live", range(LARGE_COUNT))
         for words in (("MULTI",), ("SET", "beside", 1), ("RENAME", "live", "other")):
             client.command(*words)
         assert "too large for this command" in str(reply_to(client, "EXEC"))
+        union = "redis.call('SUNIONSTORE', 'other', 'live') local count = redis.call('SCARD', 'other') "
+        assert client.command("EVAL", union + "redis.call('DEL', 'other') return count", 0) == LARGE_COUNT
+        assert "too large for this command" in str(reply_to(client, "EVAL", union + "return count", 0))
         assert client.command("EXISTS", "other", "beside") == 0 and client.command("SCARD", "live") == LARGE_COUNT
 
 
