@@ -228,11 +228,30 @@ static void type_xadd(struct type_call *call) {
     }
 }
 
+struct deleted_entries {
+    uint32_t count;
+    struct stream_id greatest;
+};
+
+static bool delete_entry(struct stream *stream, struct stream_id id, struct deleted_entries *deleted) {
+    const struct view name = stream_id_name(id, stream->elements->arena);
+    if (collection_remove_names(stream->elements, &name, 1) == 0) {
+        return false;
+    }
+    deleted->count++;
+    deleted->greatest = stream_id_max(deleted->greatest, id);
+    return true;
+}
+
+static void finish_deletion(struct type_call *call, struct stream *stream, struct deleted_entries deleted) {
+    note_removal(stream, deleted.count, deleted.greatest);
+    type_notify_if(call, deleted.count > 0, KEY_EVENT_XDEL);
+}
+
 static void type_xdel(struct type_call *call) {
     struct stream stream;
     struct stream_id id;
-    struct stream_id greatest = STREAM_ID_MIN;
-    uint32_t removed = 0;
+    struct deleted_entries deleted = {0};
     if (!stream_open(call, &stream)) {
         return;
     }
@@ -242,15 +261,154 @@ static void type_xdel(struct type_call *call) {
         if (!stream_read_id(call, i, &id)) {
             return;
         }
-        struct view name = stream_id_name(id, call->arena);
-        if (collection_remove_names(stream.elements, &name, 1) > 0) {
-            removed++;
-            greatest = stream_id_max(greatest, id);
+        (void)delete_entry(&stream, id, &deleted);
+    }
+    finish_deletion(call, &stream, deleted);
+    resp_write_integer(call->reply, deleted.count);
+}
+
+/* ---- XDELEX and XACKDEL ---- */
+
+enum deletion_policy { POLICY_NONE, POLICY_KEEPREF, POLICY_DELREF, POLICY_ACKED };
+
+/* The values are the replies. */
+enum deletion_result { DELETION_NOT_FOUND = -1, DELETION_DONE = 1, DELETION_STILL_NEEDED = 2 };
+
+/* Each id is looked up in each group, so the size of a request does not bound its time and memory. */
+enum { GROUP_LOOKUPS_MAX = 250000 };
+
+struct deletion {
+    struct stream stream;
+    enum deletion_policy policy;
+    size_t first_id; /* its argument */
+    size_t id_count;
+    struct stream_id *ids;
+    uint32_t group_count; /* 0 unless the policy concerns all groups */
+    struct stream_group *groups;
+    struct stream_cursor *cursors; /* of those groups, with POLICY_ACKED */
+    struct deleted_entries deleted;
+};
+
+static enum deletion_policy policy_at(const struct type_call *call, size_t place) {
+    return type_is(call, place, VIEW("keepref"))  ? POLICY_KEEPREF
+           : type_is(call, place, VIEW("delref")) ? POLICY_DELREF
+           : type_is(call, place, VIEW("acked"))  ? POLICY_ACKED
+                                                  : POLICY_NONE;
+}
+
+static void read_id_count(struct type_call *call, size_t place, struct deletion *deletion) {
+    int64_t count;
+    deletion->first_id = place + 1;
+    if (!view_to_int64(call->arguments[place], &count) || count < 1) {
+        type_error(call, VIEW("ERR Number of IDs must be a positive integer"));
+    } else if ((uint64_t)count > call->count - deletion->first_id) {
+        type_error(call, VIEW("ERR The `numids` parameter must match the number of arguments"));
+    } else {
+        deletion->id_count = (size_t)count;
+    }
+}
+
+/* As in Redis, the policy may follow the ids, and only the last IDS counts. */
+static bool read_deletion_options(struct type_call *call, size_t place, struct deletion *deletion) {
+    while (place < call->count && !call->has_failed) {
+        if (deletion->policy == POLICY_NONE && policy_at(call, place) != POLICY_NONE) {
+            deletion->policy = policy_at(call, place++);
+        } else if (place + 1 < call->count && type_is(call, place, VIEW("ids"))) {
+            read_id_count(call, place + 1, deletion);
+            place = deletion->first_id + deletion->id_count;
+        } else {
+            type_syntax_error(call);
         }
     }
-    note_removal(&stream, removed, greatest);
-    type_notify_if(call, removed > 0, KEY_EVENT_XDEL);
-    resp_write_integer(call->reply, removed);
+    return !call->has_failed;
+}
+
+static bool read_deletion_ids(struct type_call *call, struct deletion *deletion) {
+    deletion->ids = ARENA_ARRAY(call->arena, struct stream_id, deletion->id_count);
+    for (size_t i = 0; i < deletion->id_count; i++) {
+        pace(call->arena, PACE_ELEMENT);
+        if (!stream_read_id(call, deletion->first_id + i, &deletion->ids[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Groups are found by rank, so this must come before the first change. */
+static bool load_groups(struct type_call *call, struct deletion *deletion) {
+    if (deletion->policy != POLICY_DELREF && deletion->policy != POLICY_ACKED) {
+        return true;
+    }
+    const struct span ranks = stream_groups(&deletion->stream);
+    deletion->group_count = span_count(ranks);
+    if ((uint64_t)deletion->group_count * deletion->id_count > GROUP_LOOKUPS_MAX) {
+        type_error(call, VIEW("ERR with DELREF or ACKED, the number of IDs times the number of consumer groups cannot "
+                              "exceed 250000; send fewer IDs at a time"));
+        return false;
+    }
+    deletion->groups = ARENA_ARRAY(call->arena, struct stream_group, deletion->group_count);
+    deletion->cursors = ARENA_ARRAY(call->arena, struct stream_cursor, deletion->group_count);
+    for (uint32_t i = 0; i < deletion->group_count; i++) {
+        deletion->groups[i] = group_at(&deletion->stream, ranks.from + i);
+        if (deletion->policy == POLICY_ACKED) {
+            deletion->cursors[i] = group_cursor(&deletion->groups[i]);
+        }
+    }
+    return true;
+}
+
+static bool is_needed_by_a_group(const struct deletion *deletion, struct stream_id id) {
+    struct pending_entry pending;
+    for (uint32_t i = 0; i < deletion->group_count; i++) {
+        if (!stream_cursor_has_passed(&deletion->cursors[i], &deletion->stream, id) ||
+            group_find_pending(&deletion->groups[i], id, &pending)) {
+            return true;
+        }
+    }
+    return stream_may_lack_groups(&deletion->stream);
+}
+
+static enum deletion_result delete_by_policy(struct deletion *deletion, const struct stream_group *acknowledging,
+                                             struct stream_id id) {
+    if (acknowledging != NULL && !group_remove_pending(acknowledging, id)) {
+        return DELETION_NOT_FOUND;
+    }
+    if (deletion->policy == POLICY_ACKED && is_needed_by_a_group(deletion, id)) {
+        return DELETION_STILL_NEEDED;
+    }
+    for (uint32_t i = 0; deletion->policy == POLICY_DELREF && i < deletion->group_count; i++) {
+        (void)group_remove_pending(&deletion->groups[i], id);
+    }
+    const bool existed = delete_entry(&deletion->stream, id, &deletion->deleted);
+    return existed || acknowledging != NULL ? DELETION_DONE : DELETION_NOT_FOUND;
+}
+
+static void run_deletion(struct type_call *call, bool acknowledges) {
+    struct deletion deletion = {0};
+    if (!stream_open(call, &deletion.stream) || !read_deletion_options(call, acknowledges ? 3 : 2, &deletion)) {
+        return;
+    }
+    const struct stream_group group = {deletion.stream.elements, call->arguments[2]};
+    /* Redis checks the ids only if the stream and the group exist. */
+    const bool exists = acknowledges ? group_exists(&group) : deletion.stream.elements->count > 0;
+    if (exists && (!read_deletion_ids(call, &deletion) || !load_groups(call, &deletion))) {
+        return;
+    }
+    resp_write_array(call->reply, deletion.id_count);
+    for (size_t i = 0; i < deletion.id_count; i++) {
+        const enum deletion_result result =
+            exists ? delete_by_policy(&deletion, acknowledges ? &group : NULL, deletion.ids[i]) : DELETION_NOT_FOUND;
+        resp_write_integer(call->reply, result);
+    }
+    finish_deletion(call, &deletion.stream, deletion.deleted);
+}
+
+static void type_xdelex(struct type_call *call) {
+    run_deletion(call, false);
+}
+
+static void type_xackdel(struct type_call *call) {
+    run_deletion(call, true);
 }
 
 /* ---- reading ---- */
@@ -355,6 +513,9 @@ static void type_xsetid(struct type_call *call) {
 
 /* ---- the table ---- */
 
+#define POLICIES                                                                                                       \
+    "`DELREF` and `ACKED` look up each ID in every consumer group, up to 250,000 lookups in one call. `ACKED` cannot " \
+    "protect a group that only the other side of a network partition knows."
 #define TRIMS " `~` trims exactly, as `=` does, and `LIMIT` caps the number of entries removed."
 
 static const struct type_command rows[] = {
@@ -375,6 +536,12 @@ static const struct type_command rows[] = {
     ON_KEY("xdel", type_xdel, TYPE_WRITES, -3, COMMAND_WRITE | COMMAND_FAST, GROUP_STREAM, ONE_KEY(KEY_RW | KEY_DELETE),
            NULL, "5.0.0", "Removes entries and returns how many existed", "O(M log N)",
            "New IDs keep increasing even after the last entry is deleted."),
+    ON_KEY("xdelex", type_xdelex, TYPE_WRITES, -5, COMMAND_WRITE | COMMAND_FAST | COMMAND_AFTER_0_5, GROUP_STREAM,
+           ONE_KEY(KEY_RW | KEY_DELETE), NULL, "8.2.0", "Removes entries, with a policy for consumer groups",
+           "O(M log N)", POLICIES),
+    ON_KEY("xackdel", type_xackdel, TYPE_WRITES, -6, COMMAND_WRITE | COMMAND_FAST | COMMAND_AFTER_0_5, GROUP_STREAM,
+           ONE_KEY(KEY_RW | KEY_UPDATE | KEY_DELETE), NULL, "8.2.0", "Acknowledges pending entries and removes them",
+           "O(M log N)", POLICIES),
     ON_KEY("xsetid", type_xsetid, TYPE_WRITES, -3, ADD_FLAGS, GROUP_STREAM, ONE_KEY(KEY_RW | KEY_UPDATE), NULL, "5.0.0",
            "Sets the last ID", "O(log N)",
            "If this lowers the ID, a consumer group does not skip new entries below the last one it delivered."),

@@ -341,6 +341,33 @@ void stream_cursor_cover(struct stream_cursor *cursor, const struct collection *
     }
 }
 
+/* A dot that the collection has forgotten is in no pass, and counts as covered, as it does in find_late(). */
+static bool pass_covers(const struct cursor_pass *pass, const struct collection *elements, const struct item *entry) {
+    const struct dot_set applied = applied_dots(elements);
+    uint32_t count;
+    const struct item *versions = collection_siblings(elements, entry, &count);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct dot dot = versions[i].dot;
+        if (!dot_set_has(pass->dots, dot) && (dot_set_has(applied, dot) || collection_awaits(elements, dot))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool stream_cursor_has_passed(const struct stream_cursor *cursor, const struct stream *stream, struct stream_id id) {
+    if (stream_id_compare(id, cursor->start) <= 0) {
+        return true;
+    }
+    for (uint32_t i = 0; i < cursor->pass_count; i++) {
+        if (stream_id_compare(id, cursor->passes[i].last) <= 0) {
+            const struct item *entry = stream_find(stream, id);
+            return entry == NULL || pass_covers(&cursor->passes[i], stream->elements, entry);
+        }
+    }
+    return false;
+}
+
 struct stream_id stream_cursor_top(const struct stream_cursor *cursor) {
     return cursor->pass_count == 0 ? cursor->start
                                    : stream_id_max(cursor->start, cursor->passes[cursor->pass_count - 1].last);

@@ -79,6 +79,8 @@ struct undelivered stream_cursor_next(const struct stream_cursor *cursor, const 
 void stream_cursor_cover(struct stream_cursor *cursor, const struct collection *elements,
                          const struct undelivered *delivered);
 
+/* Whether the group has delivered every value of this id, or was told to skip it. The entry need not exist. */
+bool stream_cursor_has_passed(const struct stream_cursor *cursor, const struct stream *stream, struct stream_id id);
 /* The greatest id that the group has delivered or was told to skip. */
 struct stream_id stream_cursor_top(const struct stream_cursor *cursor);
 /* The id up to which the cursor covers every entry. It is below the top while late entries wait. */

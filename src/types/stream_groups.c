@@ -67,6 +67,11 @@ bool group_exists(const struct stream_group *group) {
     return collection_contains(group->elements, cursor_name(group));
 }
 
+bool stream_may_lack_groups(const struct stream *stream) {
+    const struct orset *set = stream->elements->source->set;
+    return set != NULL && set->header.state.partial.count > 0;
+}
+
 void group_destroy(const struct stream_group *group, const struct stream *stream) {
     const struct buffer prefix = group_prefix(group, 0);
     const struct span records = stream_records(group->elements, buffer_view(&prefix));

@@ -33,6 +33,8 @@ struct stream_group {
 struct span stream_groups(const struct stream *stream);
 struct stream_group group_at(const struct stream *stream, uint32_t rank);
 bool group_exists(const struct stream_group *group);
+/* Whether the replica knows that it has missed writes. Any of them may have created a group. */
+bool stream_may_lack_groups(const struct stream *stream);
 /* This must be the command's first change. */
 void group_destroy(const struct stream_group *group, const struct stream *stream);
 

@@ -73,6 +73,26 @@ def last_entries(draw):
             "XDEL": lambda: [of.key(), f"{draw.random.randint(7, 9)}-{draw.random.randint(0, 2)}"]}
 
 
+def deletion_policies(draw):
+    if not draw.reference.has(redis=(8, 2)):
+        return {}
+    of = Draws(draw, "stream")
+
+    def group():
+        return of.any("ggh")
+
+    def deleting():
+        ids = ["x" if of.chance(0.01) else f"1-{draw.random.randint(0, 12)}" for _ in range(draw.random.randint(1, 4))]
+        block = [of.word("IDS"), of.index() if of.chance(0.05) else str(len(ids)), *ids]
+        policy = [of.word("KEEPREF", "DELREF", "ACKED", "ACKED") for _ in range(of.any([0, 1, 1, 1, 1, 1, 2]))]
+        return of.any([policy + block, block + policy])
+
+    return {"XADD": lambda: ["jobs", "1-*", "f", "v"], "XGROUP": lambda: ["CREATE", "jobs", group(), of.any("00$")],
+            "XREADGROUP": lambda: ["GROUP", group(), "c", *of.options(["NOACK"]), "STREAMS", "jobs", ">"],
+            "XPENDING": lambda: ["jobs", group()], "XDELEX": lambda: [of.any(["jobs", of.key()]), *deleting()],
+            "XACKDEL": lambda: ["jobs", group(), *deleting()]}
+
+
 def sort_patterns(draw):
     """Redis leaves the order open for equal weights with ALPHA, and for a set that it does not sort."""
     of = Draws(draw, "list")
@@ -125,4 +145,5 @@ RECENT = [
     field_ttls,
     ranks,
     last_entries,
+    deletion_policies,
 ]

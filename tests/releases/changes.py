@@ -19,6 +19,7 @@ OF_COMMANDS = [
 ]
 
 OF_EXAMPLES = [
+    Change(FROM_BOTH, "XDELEX and XACKDEL are new", "^X(DELEX|ACKDEL) ", "unknown command"),
     Change(FROM_0_4, "SUBSCRIBE works in MULTI", "^EXEC ", "ERR", "subscribe"),
     Change(FROM_0_4, "math.random() gives Redis' numbers after math.randomseed()", "^EVAL .*randomseed", new="^42$"),
 ]

@@ -154,6 +154,32 @@ def test_the_last_entry_of_a_stream(cluster):
         assert alone(writer, "XINFO", "CONSUMERS", "x", "g")[0][::2] == ["name", "pending", "idle", "inactive"]
 
 
+def test_deleting_entries_by_policy(cluster):
+    entries = [[f"{n}-0", ["f", "v"]] for n in range(1, 7)]
+    expect_everywhere(cluster, [
+        ("xdelex q ids 2 1 x", [-1, -1]), *[(f"xadd q {name} f v", name) for name, _ in entries],
+        ("xackdel q g ids 1 1", [-1]), ("xdelex q acked ids 2 6 6", [1, -1]),
+        ("xgroup create q g 0", "OK"), ("xgroup create q h 0", "OK"), ("xackdel q g ids 1 1", [-1]),
+        ("xreadgroup group g c streams q >", [["q", entries[:5]]]),
+        ("xreadgroup group h c count 4 streams q >", [["q", entries[:4]]]),
+        ("xackdel q g ids 2 1 x", "-ERR Invalid stream ID"), ("xdelex q ids 0 1", "-ERR Number of IDs"),
+        ("xdelex q ids 2 1", "-ERR The `numids`"), ("xdelex q acked delref ids 1 1", "-ERR syntax"),
+        ("xackdel q g acked ids 3 1 1 5", [2, -1, 2]), ("xackdel q h ids 1 1 acked", [1]),
+        ("xackdel q g ids 1 2", [1]), ("xackdel q h keepref ids 1 2", [1]),
+        ("xackdel q g delref ids 1 3", [1]), ("xack q h 3", 0),
+        ("xdelex q ids 1 4", [1]), ("xack q g 4", 1), ("xdelex q delref ids 1 4", [-1]), ("xack q h 4", 0),
+        ("xdelex q acked ids 2 5 99", [2, 2]), ("xrange q - +", [entries[4]]), ("xadd q 6-* f v", "6-1"),
+        ("set text v", "OK"), ("xdelex text ids 1 1", "-WRONGTYPE")])
+
+
+def test_deleting_by_policy_limits_its_lookups(cluster):
+    with cluster.nodes[0].connect() as connection:
+        for group in range(50):
+            connection.command("XGROUP", "CREATE", "wide", group, 0, "MKSTREAM")
+        assert alone(connection, "XDELEX", "wide", "DELREF", "IDS", 5000, *range(5000)) == [-1] * 5000
+        assert "send fewer IDs" in alone(connection, "XDELEX", "wide", "DELREF", "IDS", 5001, *range(5001))
+
+
 def test_the_keys_of_a_slot(cluster):
     keys = sorted(f"{{tag}}{n:01000}" for n in range(600))  # more than one answer of a replica holds
     with cluster.nodes[1].connect() as connection:

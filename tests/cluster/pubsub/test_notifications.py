@@ -131,6 +131,19 @@ def test_fields_expire(cluster, prefix):
 
 
 @with_prefix
+def test_deleting_by_policy_raises_xdel_only_for_a_removal(cluster, prefix):
+    key, = names(prefix, 1)
+    set_events(cluster.nodes[0], "EA")
+    with Subscriber(cluster.nodes[1].port) as subscriber:
+        run(cluster.nodes[0], ["XADD", key, 1, "f", "v"], ["XADD", key, 2, "f", "v"], ["XGROUP", "CREATE", key, "g", 0],
+            ["XREADGROUP", "GROUP", "g", "c", "STREAMS", key, ">"], ["XDELEX", key, "ACKED", "IDS", 1, 1],
+            ["XDELEX", key, "IDS", 1, 1], ["XACKDEL", key, "g", "IDS", 1, 1], ["XACKDEL", key, "g", "IDS", 1, 2],
+            ["DEL", key])
+        subscriber.await_keys("del", [key])
+        assert [event for event, name in subscriber.events() if name == key][4:] == ["xdel", "xdel", "del"]
+
+
+@with_prefix
 def test_a_field_that_is_replaced_just_after_its_expiry(cluster, prefix):
     """Most of the writes come before the announcer's next tick. A field that is replaced in time raises nothing."""
     node = cluster.nodes[0]

@@ -57,6 +57,7 @@ xread STREAMS OWN KEY 0 0; xread COUNT 1 BLOCK 10 STREAMS KEY 0
 xgroup create KEY h 0; xgroup setid KEY g 0; xgroup createconsumer KEY g c; xreadgroup GROUP g c STREAMS KEY >
 xreadgroup GROUP streams streams STREAMS OWN KEY > >; xpending KEY g; xclaim KEY g c 0 1-1; xautoclaim KEY g c 0 0
 xack KEY g 1-1; xinfo stream KEY; xinfo groups KEY; xinfo consumers KEY g; xsetid KEY 9-9
+xackdel KEY g ACKED IDS 1 1-1; xdelex KEY DELREF IDS 1 1-1
 xgroup delconsumer KEY g c; xgroup destroy KEY g
 geoadd KEY 1 1 m; geopos KEY m; geodist KEY m n; geohash KEY m; geosearch KEY FROMMEMBER m BYRADIUS 9 km WITHCOORD
 geosearchstore NEW KEY FROMMEMBER m BYRADIUS 9 km; georadius KEY 0 0 9000 km WITHCOORD; georadius_ro KEY 0 0 9000 km

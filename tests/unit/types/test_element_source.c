@@ -337,6 +337,8 @@ static const struct example examples[] = {
     {STREAM, 3, "gramme.undelivered k g > 0"},
     {STREAM, 3, "gramme.deliver k g > 0 c 5 0"},
     {STREAM, 1, "xack k g 7"},
+    {STREAM, 3, "xackdel k g ids 1 7"},
+    {STREAM, 10, "xdelex k acked ids 3 7 40 1000000000"},
     {STREAM, 3, "xpending k g"},
     {STREAM, 3, "xclaim k g c 0 7"},
     {STREAM, 3, "xautoclaim k g c 0 0"},

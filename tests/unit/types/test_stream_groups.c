@@ -261,6 +261,35 @@ static void one_xack_ends_two_concurrent_claims(void **state) {
     assert_null(strstr(run(a, "xinfo|consumers k consumers g"), "pending 1"));
 }
 
+static void acked_keeps_late_entries_and_values(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    struct replica *b = replica_copy(a, 2);
+    add(a, 2, 3, 1);
+    add(b, 1, 1, 1);
+    (void)run(b, "xadd k 2 f late");
+    assert_string_equal(read_new(a, 9), "2-0 3-0");
+    heal(a, b);
+    assert_string_equal(run(a, "xackdel k g acked ids 3 1 2 3"), "-1 2 1");
+    assert_string_equal(run(a, "xdelex k acked ids 3 1 2 3"), "2 2 -1");
+    assert_string_equal(read_new(a, 9), "1-0 2-0 late");
+    assert_string_equal(run(a, "xackdel k g acked ids 2 1 2"), "1 1");
+}
+
+static void acked_keeps_entries_while_a_group_may_be_missing(void **state) {
+    (void)state;
+    struct replica *a = with_group();
+    struct replica *b = replica_copy(a, 2);
+    (void)run(a, "xgroup|create k create h 0");
+    add(a, 1, 1, 1);
+    replica_receive(b, a);
+    assert_string_equal(read_new(b, 9), "1-0");
+    assert_string_equal(run(b, "xackdel k g acked ids 1 1"), "2");
+    heal(a, b);
+    assert_string_equal(run(b, "gramme.deliver k h > 0 c 9 0"), "1-0");
+    assert_string_equal(run(b, "xackdel k h acked ids 1 1"), "1");
+}
+
 static void a_copy_keeps_late_entries_undelivered(void **state) {
     (void)state;
     struct replica *a = with_group();
@@ -302,6 +331,8 @@ static void commands_load_few_nodes_and_survive_missing_ones(void **state) {
         "gramme.deliver k g 70 0 c 2 0",
         "gramme.undelivered k g > 1",
         "xack k g 5 3000",
+        "xackdel k g acked ids 2 5 3000",
+        "xdelex k delref ids 2 5 3000",
         "xpending k g",
         "xclaim k g d 0 5 3000",
         "xautoclaim k g d 0 3000 count 2",
@@ -367,6 +398,12 @@ static void acknowledge_reply(struct replica *replica, bool *is_handled) {
     }
 }
 
+static void delete_if_acknowledged(struct replica *replica, int id, const bool *is_handled) {
+    if (strcmp(run(replica, "xdelex k acked ids 1 %d", id), "1") == 0) {
+        assert_true(is_handled[id]);
+    }
+}
+
 /* Any delta can be lost, any reply can be lost, and in the end one replica is lost for good. */
 static void run_history(uint64_t seed) {
     struct replica *replicas[REPLICAS] = {with_group()};
@@ -392,6 +429,9 @@ static void run_history(uint64_t seed) {
         }
         if (choice >= 8 && choice < 15) {
             acknowledge_reply(replica, is_handled);
+        }
+        if (seed % 2 == 0) {
+            delete_if_acknowledged(replica, 1 + (int)rng_below(&rng, (uint64_t)step), is_handled);
         }
     }
     heal(replicas[0], replicas[1]);
@@ -426,6 +466,8 @@ int main(void) {
         cmocka_unit_test_teardown(a_lost_delivery_is_repeated, rig_teardown),
         cmocka_unit_test_teardown(a_pending_entry_that_has_not_arrived_is_not_taken_for_deleted, rig_teardown),
         cmocka_unit_test_teardown(one_xack_ends_two_concurrent_claims, rig_teardown),
+        cmocka_unit_test_teardown(acked_keeps_late_entries_and_values, rig_teardown),
+        cmocka_unit_test_teardown(acked_keeps_entries_while_a_group_may_be_missing, rig_teardown),
         cmocka_unit_test_teardown(a_copy_keeps_late_entries_undelivered, rig_teardown),
         cmocka_unit_test_teardown(commands_load_few_nodes_and_survive_missing_ones, rig_teardown),
         cmocka_unit_test_teardown(a_long_search_pauses_and_is_not_repeated, rig_teardown),
