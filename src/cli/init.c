@@ -93,6 +93,19 @@ static void tell_clients(const struct new_nodes *nodes) {
            nodes->folder);
 }
 
+/* Scripts read standard output, so the advice goes to standard error. */
+static void print_mode_advice(const struct new_nodes *nodes) {
+    if (nodes->redis_mode == NULL) {
+        (void)fflush(stdout);
+        (void)fputs(
+            "\n"
+            "The cluster has 'redis-mode standalone', which suits most Redis clients. Applications that detect\n"
+            "a cluster by themselves, such as Nchan and JuiceFS, need 'redis-mode single' in every node's\n"
+            "gramme.conf. Choose before they store data; --redis-mode sets the mode of a new cluster.\n",
+            stderr);
+    }
+}
+
 static void tell_next(const struct new_nodes *nodes) {
     const struct new_node *first = &nodes->nodes[0];
     const char *quote = quote_of(nodes->member != NULL ? nodes->member : first->folder);
@@ -118,6 +131,7 @@ static void tell_next(const struct new_nodes *nodes) {
     tell_page(nodes);
     tell_clients(nodes);
     print_dynamodb_endpoint(nodes);
+    print_mode_advice(nodes);
 }
 
 /* --- The command ------------------------------------------------------------------------------------------------- */
@@ -286,7 +300,8 @@ const struct command command_init = {
             "                   counters safe but needs a majority of a key's replicas. The\n"
             "                   first address's region is then the home region of all keys.\n"
             "  --redis-mode M   standalone (default), cluster, or single for clients such\n"
-            "                   as Redis Commander that must see no sign of a cluster\n"
+            "                   as Nchan, JuiceFS and Redis Commander, which must see no sign\n"
+            "                   of a cluster\n"
             "  --tls            use TLS even on loopback\n"
             "  --insecure       serve other machines without passwords or encryption. Anyone\n"
             "                   who can reach the ports has full access and can become a\n"

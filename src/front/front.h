@@ -55,6 +55,7 @@ struct front_driver {
     void (*draw)(void *self, uint8_t *ret_bytes, size_t size); /* random bytes that nobody can guess */
     void (*script_log)(int level, struct view text);           /* redis.log(), with Redis' level */
     void (*flush_log)(const struct flush_report *report);
+    void (*cluster_nodes_refused)(struct view client_address); /* because of redis-mode standalone */
     /* Appends the secret of a DynamoDB access key. NULL if the node has no `dynamodb-secret`. */
     void (*write_secret_key)(void *self, struct view id, struct buffer *secret);
 };

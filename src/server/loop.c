@@ -6,6 +6,7 @@
 #include "server/acceptor.h"
 #include "server/backup.h"
 #include "server/flush_log.h"
+#include "server/mode_log.h"
 #include "server/certificates.h"
 #include "server/config_rewrite.h"
 #include "server/connection.h"
@@ -718,6 +719,7 @@ static struct front_driver front_driver_of(struct loop *loop) {
         .draw = driver_draw,
         .script_log = script_log,
         .flush_log = flush_log,
+        .cluster_nodes_refused = mode_log_cluster_nodes_refused,
         .write_secret_key = loop->node->config->has_dynamodb_secret ? dynamodb_write_secret_key : NULL,
     };
 }

@@ -4,6 +4,7 @@
 import glob
 import gzip
 import os
+import subprocess
 import sys
 
 from moving import (FAR_FUTURE_MS, PATIENCE_S, SHORT_DEADLINE, SMALL_ENCODINGS, Importer, Interceptor, Redis, address,
@@ -43,6 +44,17 @@ def test_everything_goes_there_and_back():
         cluster.nodes[1].kill()
         assert "gave up" in gramme("export", exported, address(cluster.nodes[2]), "--replace", "--timeout", 1, code=1)
         assert read_file(exported) == before and not os.path.exists(exported + ".partial")
+
+
+def test_an_import_recommends_the_single_mode_on_standard_error():
+    for mode in "standalone", "single":
+        with Redis() as redis, start_gramme(**{"redis-mode": mode}) as cluster:
+            redis("SET", "setting", "v")
+            for source in redis.save(), f"redis://{address(redis)}":
+                done = subprocess.run([harness.BINARY, "import", source, address(cluster.nodes[0]), "--replace"],
+                                      capture_output=True, text=True, timeout=PATIENCE_S, check=True)
+                assert done.stderr.count("redis-mode single") == (mode != "single"), done
+                assert "redis-mode" not in done.stdout
 
 
 def test_files_of_other_versions():

@@ -108,6 +108,7 @@ void import_from_file(struct import *import, const char *path) {
     bool is_sound = dump_file_open(&state->file, &import->job, path);
     snprintf(name, sizeof(name), "the file with the checksum %016" PRIx64, state->file.checksum);
     if (is_sound && import_begin(import, name)) {
+        import_advise_mode(import);
         import_run_passes(import, run_pass, state);
     }
     import->job.on_tick = NULL;

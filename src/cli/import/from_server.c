@@ -29,8 +29,13 @@ bool server_import_open(struct server_import *server, const struct address *addr
                         address->text);
     }
     import->copier.expiry_tolerance_ms = server->source.has_expiry_times ? 0 : 1000;
-    return import_begin(import, address->text) &&
-           ((import->resumes && !import->replaces) || source_history_start(server));
+    if (!import_begin(import, address->text)) {
+        return false;
+    }
+    if (server->source.kind == REMOTE_REDIS) {
+        import_advise_mode(import);
+    }
+    return (import->resumes && !import->replaces) || source_history_start(server);
 }
 
 /* Asking all primaries of a Redis Cluster for each batch would be slow, and their data is replaced only with a new

@@ -68,6 +68,20 @@ bool import_begin(struct import *import, const char *source_name) {
                                           (!import_writes(import) || check_target(import)));
 }
 
+void import_advise_mode(struct import *import) {
+    if (!import_writes(import)) {
+        return;
+    }
+    const struct resp_reply *info = remote_ask(&import->target, NULL, 0, WORDS(VIEW("INFO"), VIEW("cluster")));
+    if (view_equal(reply_info(info, "cluster_enabled"), VIEW("1"))) {
+        job_notify(&import->job,
+                   "note: %s reports that it is a cluster. Applications such as JuiceFS and Nchan then use other key "
+                   "names or commands than on a single Redis server. If yours does, set 'redis-mode single' on every "
+                   "node before it connects",
+                   import->target_address.text);
+    }
+}
+
 bool import_has_doubts(const struct import *import) {
     return import->settled_doubts != import->target.writes_in_doubt;
 }

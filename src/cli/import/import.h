@@ -37,6 +37,9 @@ struct import {
 bool import_writes(const struct import *import);
 /* Connects to the target unless the goal needs none, and checks it if the goal writes. Borrows the name. */
 bool import_begin(struct import *import, const char *source_name);
+/* Recommends `redis-mode single` on standard error, if the goal writes and the target looks like a cluster. Call it
+ * after import_begin(), unless the source is known to be a cluster too. */
+void import_advise_mode(struct import *import);
 /* Sets the marker if the goal writes. Call it just before the first write. */
 void import_mark(struct import *import);
 /* Whether a write whose outcome is unknown may still take effect. */

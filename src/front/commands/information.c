@@ -337,8 +337,13 @@ void run_time(struct call *call) {
 /* StackExchange.Redis takes any server that answers for a cluster, whatever mode it reports. */
 void run_cluster_nodes(struct call *call) {
     if (call_redis_mode(call) != REDIS_MODE_CLUSTER) {
+        const struct front_driver *driver = &call->front->node_port->driver;
+        if (driver->cluster_nodes_refused != NULL) {
+            driver->cluster_nodes_refused(blob_view(&call->session->address));
+        }
         call_error(call, VIEW("ERR CLUSTER NODES is not available on this port with redis-mode standalone; connect to "
-                              "the port for Redis Cluster clients, which CLUSTER SLOTS names"));
+                              "the port for Redis Cluster clients, which CLUSTER SLOTS names, or set redis-mode single "
+                              "for a client that should see no cluster"));
     } else {
         run_cluster(call);
     }

@@ -34,6 +34,15 @@ def test_the_mode_depends_on_the_setting_and_the_port(cluster):
             assert isinstance(client.read_reply(errors_raise=False), ReplyError) == (mode == b"standalone")
 
 
+def test_a_node_logs_the_remedy_for_cluster_nodes_once(cluster):
+    for node, lines in (cluster.nodes[1], 1), (cluster.nodes[2], 0):
+        with contextlib.ExitStack() as stack:
+            for client in [stack.enter_context(node.connect()) for _ in range(4)]:
+                client.send(encode("CLUSTER", "NODES"))
+                client.read_reply(errors_raise=False)
+        assert len(re.findall('cluster-nodes-refused client="127.*redis-mode single', node.log_text())) == lines
+
+
 def test_a_single_server_shows_no_sign_of_a_cluster(_):
     settings = {"storage": "memory", "shards": 2, "redis-mode": "single", "moved-port-offset": OFFSET}
     with Cluster(3, settings=settings, room=OFFSET) as cluster, cluster.nodes[0].connect() as client:

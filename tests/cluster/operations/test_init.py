@@ -79,6 +79,14 @@ def test_the_redis_mode_can_be_chosen():
         assert "--join" in desk.run("init", "--join", path, "--redis-mode", "single", code=2)
 
 
+def test_advice_on_the_mode_goes_to_standard_error_unless_one_was_chosen():
+    for options in [], ["--redis-mode", "standalone"]:
+        with Desk() as desk:
+            done = subprocess.run([BINARY, "init", *addresses(1), *options], cwd=desk.path(), capture_output=True,
+                                  text=True, timeout=60, check=True)
+            assert ("redis-mode single" in done.stderr) == (not options) and "redis-mode" not in done.stdout, done
+
+
 def test_a_linearizable_cluster_has_its_home_in_the_first_region():
     with Desk() as desk:
         west, east = addresses(2)
