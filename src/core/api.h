@@ -171,6 +171,10 @@ void core_add_program(struct shard *shard, const struct program *program);
  * execution_begin_command(). Once the run has ended, it is a refusal that nobody will see. An OPERATION_PUBLISH only
  * counts the subscribers, and its messages are published if the transaction commits. */
 struct result execution_apply(struct execution *execution, const struct operation *operation);
+/* Whether the key is a locked collection whose tree nodes must be fetched from another shard. */
+bool execution_has_remote_nodes(struct execution *execution, struct view name);
+/* Fetches the nodes for many short queries on such keys at once, so that later operations seldom wait for them. */
+void execution_prefetch(struct execution *execution, const struct operation *queries, size_t count);
 /* Has the keys locked together with the next one that the run waits for. */
 void execution_expect(struct execution *execution, const struct view *keys, size_t count);
 /* Announces that the program may use keys that it cannot name in advance. At the first of them, the run may turn into a

@@ -27,6 +27,7 @@ struct execution_key {
     size_t *written_bytes;   /* counts the operations that change the copy; may be NULL */
     struct buffer *commands; /* gets those operations (protocol_12.h); usually NULL */
     bool has_no_op;          /* coordinator/no_ops.h */
+    bool has_remote_nodes;   /* locked_nodes.h */
     enum blocked_clients blocked;
     /* Set by execution_add_key(): */
     struct draft before;

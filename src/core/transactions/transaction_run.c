@@ -28,6 +28,7 @@ struct used_key {
     struct locked_nodes nodes;
     bool has_own_tree; /* and not the lock holder's (own_copies.h) */
     bool is_damaged;
+    bool is_missing; /* it is in the run's `missing` list */
     struct used_key *next_missing;
 };
 
@@ -121,6 +122,8 @@ static void choose_tree(struct transaction_run *run, struct used_key *used) {
                                         .partition = key->partition,
                                         .part = object->collection,
                                         .is_local = is_holder || used->has_own_tree};
+    used->key.has_remote_nodes =
+        !used->nodes.is_local && object->collection != NULL && object->collection->generation != 0;
     if (!used->has_own_tree && buffer_size(&key->fetched) > 0) {
         locked_nodes_take(&used->nodes, buffer_view(&key->fetched), memory);
         run->node_bytes += buffer_size(&key->fetched);
@@ -189,7 +192,7 @@ static bool find_answer(void *self, struct view name, struct view *ret_answer) {
 static void want_nodes(void *self, struct execution_key *key, uint32_t attempts) {
     struct transaction_run *run = self;
     struct used_key *used = used_key_of(key);
-    used->is_damaged = orset_status(used->trees.failed) != FOREST_WAITING;
+    used->is_damaged |= orset_status(used->trees.failed) != FOREST_WAITING;
     used->trees.failed = NULL;
     if (used->has_own_tree) {
         if (used->is_damaged && replica_role(run->shard, used->locked->partition) == ROLE_HOLDER) {
@@ -200,8 +203,11 @@ static void want_nodes(void *self, struct execution_key *key, uint32_t attempts)
         return;
     }
     used->nodes.attempts = attempts;
-    used->next_missing = run->missing;
-    run->missing = used;
+    if (!used->is_missing) {
+        used->is_missing = true;
+        used->next_missing = run->missing;
+        run->missing = used;
+    }
 }
 
 /* A rehearsal waits only for tree nodes, which the repeated run needs too. */
@@ -346,6 +352,7 @@ static void ask_cluster(struct shard *shard, struct transaction *transaction, st
 
 static void send_requests(struct shard *shard, struct transaction_run *run) {
     for (; run->missing != NULL; run->missing = run->missing->next_missing) {
+        run->missing->is_missing = false;
         fetch_nodes(shard, run->transaction, run->missing);
     }
     if (run->question != NULL) {
