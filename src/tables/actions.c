@@ -383,9 +383,66 @@ static enum bucket_status change_items(struct run *run) {
     return BUCKET_DONE;
 }
 
+/* ---- prefetching, which shortens the time for which a transaction keeps its buckets locked ---- */
+
+struct prefetch {
+    struct operation *queries;
+    size_t count;
+};
+
+static void prefetch_add(struct prefetch *prefetch, struct view key, struct view row, struct arena *arena) {
+    const struct row_range range = row_named(row);
+    prefetch->queries = arena_grow(arena, prefetch->queries, prefetch->count, sizeof(*prefetch->queries));
+    prefetch->queries[prefetch->count++] =
+        (struct operation){.kind = OPERATION_QUERY, .key = key, .value = rows_query(&range, 1, arena)};
+}
+
+static void prefetch_items(const struct run *run) {
+    const struct program_call *call = run->call;
+    struct arena *arena = execution_arena(call->execution);
+    struct prefetch prefetch = {0};
+    for (const struct step *step = run->steps; step < run->steps + run->count; step++) {
+        const struct table *table = step->action.table;
+        if (execution_has_remote_nodes(call->execution, step->key)) {
+            prefetch_add(&prefetch, step->key, row_of_item(table, table_primary(table), step->action.item, arena),
+                         arena);
+        }
+    }
+    for (size_t i = 0; i < call->message->key_count && prefetch.count > 0; i++) {
+        if (execution_has_remote_nodes(call->execution, call->message->keys[i])) {
+            prefetch_add(&prefetch, call->message->keys[i], STATE_ROW, arena);
+        }
+    }
+    execution_prefetch(call->execution, prefetch.queries, prefetch.count);
+}
+
+static void prefetch_derived_rows(const struct run *run) {
+    struct execution *execution = run->call->execution;
+    struct prefetch prefetch = {0};
+    for (size_t i = 0; i < run->bucket_count; i++) {
+        const struct bucket *bucket = run->buckets[i];
+        if (!execution_has_remote_nodes(execution, bucket->key)) {
+            continue;
+        }
+        for (struct reader changes = reader_of(buffer_view(&bucket->changes)); reader_left(&changes) > 0;) {
+            const struct view row = read_sized(&changes);
+            (void)read_sized(&changes);
+            if (row.size > 0 && row.data[0] != ROW_ITEM) {
+                prefetch_add(&prefetch, bucket->key, row, execution_arena(execution));
+            }
+        }
+    }
+    execution_prefetch(execution, prefetch.queries, prefetch.count);
+}
+
+/* ---- the program ---- */
+
 static enum bucket_status decide(struct run *run) {
     enum bucket_status status = run->token.size > 0 ? check_token(run) : BUCKET_DONE;
     bool has_failed = false;
+    if (status == BUCKET_DONE && run->count > 1) {
+        prefetch_items(run);
+    }
     for (struct step *step = run->steps; step < run->steps + run->count && status == BUCKET_DONE; step++) {
         status = step->is_evaluated ? BUCKET_DONE : evaluate_from(run, step);
         has_failed = has_failed || step->action.result.verdict != ACTION_SUCCEEDS;
@@ -419,6 +476,9 @@ void actions_run(const struct program_call *call, struct program_notes *notes) {
         return;
     }
     const enum bucket_status status = decision == BUCKET_DONE ? change_items(&run) : decision;
+    if (status == BUCKET_DONE && run.count > 1) {
+        prefetch_derived_rows(&run);
+    }
     write_u8(call->reply, (uint8_t)status);
     for (size_t i = 0; i < run.count && (status == BUCKET_DONE || status == BUCKET_REJECTED); i++) {
         write_result(call->reply, &run.steps[i]);
