@@ -310,6 +310,7 @@ static struct shard_calls calls_up(void) {
                                 .generation_stored = staging_on_stored,
                                 .intercept_start = delegation_intercepts,
                                 .intercept_lagging = delegation_begin,
+                                .has_delegated_lock = delegation_may_hold_lock,
                                 .intercept_paged = old_formats_intercept,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,

@@ -255,7 +255,7 @@ void message_encode_read_answer(struct buffer *buffer, const struct message_read
     size_t frame = frame_begin(buffer, MESSAGE_READ_ANSWER);
     write_varint(buffer, message->request);
     write_u8(buffer, (uint8_t)message->status);
-    write_u8(buffer, message->informed ? 1 : 0);
+    write_u8(buffer, (message->informed ? 1 : 0) | (message->is_delegated ? 2 : 0));
     write_varint(buffer, message->fence);
     write_bytes(buffer, message->object);
     frame_end(buffer, frame);
@@ -266,15 +266,16 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     struct message_read_answer message = {0};
     message.request = read_varint(&reader);
     uint8_t status = read_u8(&reader);
-    uint8_t informed = read_u8(&reader);
+    uint8_t flags = read_u8(&reader);
     message.fence = read_varint(&reader);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || message.fence > FENCE_NUMBER_MOST || status < ANSWER_OBJECT || status > ANSWER_OUTLINE ||
-        informed > 1) {
+        flags > 3) {
         return false;
     }
     message.status = (enum answer_status)status;
-    message.informed = informed == 1;
+    message.informed = (flags & 1) != 0;
+    message.is_delegated = (flags & 2) != 0;
     *ret_message = message;
     return true;
 }

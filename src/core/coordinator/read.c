@@ -867,6 +867,9 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     if (participant == NULL || request->state != REQUEST_READING || participant->state != PARTICIPANT_ASKED) {
         return;
     }
+    if (answer.is_delegated) { /* the key may be in the middle of a commit, so it belongs to no snapshot */
+        change_times_note(shard->change_times, request->operation.key, shard_clock(shard));
+    }
     bool has_object = answer.status == ANSWER_OBJECT || answer.status == ANSWER_OUTLINE;
     if (has_object && !floor_leaves_bytes(shard, request->operation.key, answer.object)) {
         answer.status = ANSWER_ABSENT; /* it was read before a flush */

@@ -691,6 +691,7 @@ static bool prepare_answer(struct shard *shard, const struct message_read *read,
         return false;
     }
     shard->replica->reads++;
+    ret_answer->is_delegated = shard->up.has_delegated_lock(shard, read->partition, read->key);
     ret_answer->informed =
         replica_family(shard, read->partition) == STORAGE_OBJECTS &&
         replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, read->key), read->partition);
@@ -703,6 +704,8 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
     } else if (prepare_answer(shard, &read, &answer)) {
+        answer.is_delegated =
+            answer.is_delegated && source->lane != NULL && source->lane->peer->version >= PROTOCOL_WITH_DELEGATED_READS;
         answer_read(shard, source, read.key, &answer);
     } else {
         replica_park_message(shard, read.key, replica_on_read, source, body);
@@ -732,7 +735,8 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     }
     bool is_same = answer.status == ANSWER_SAME ||
                    (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
-    compared->verdicts[compared->count++] = (struct compare_verdict){key->index, is_same && answer.informed};
+    compared->verdicts[compared->count++] =
+        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated};
 }
 
 void replica_compare(struct shard *shard, const struct source *source, struct view body,

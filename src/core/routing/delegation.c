@@ -23,6 +23,7 @@ struct delegation {
     struct blob key;
     struct member_index delegate;
     bool needs_barrier; /* something other than a plain read was forwarded */
+    bool has_lock;      /* a transaction's lock was forwarded */
     struct instant next_barrier;
 };
 
@@ -50,6 +51,11 @@ static struct delegation *find(const struct shard *shard, struct partition parti
         }
     }
     return NULL;
+}
+
+bool delegation_may_hold_lock(const struct shard *shard, struct partition partition, struct view key) {
+    const struct delegation *delegation = shard->coordinator->delegations.size > 0 ? find(shard, partition, key) : NULL;
+    return delegation != NULL && delegation->has_lock;
 }
 
 static const struct delegation *find_lagging(const struct shard *shard, struct partition partition) {
@@ -121,6 +127,7 @@ static bool forward(struct shard *shard, struct delegation *delegation, struct r
         operation.wait_for_item.waiter ^= (int64_t)(lane->peer->member.value + 1) << SESSION_ID_BITS;
     }
     delegation->needs_barrier |= !operation_is_read(&operation) || operation_is(&request->operation, TRAIT_SLEEPS);
+    delegation->has_lock |= operation.kind == OPERATION_LOCK;
     router_forward_to(shard, &operation, &request->origin, request->partition, delegation->delegate);
     request_leave(shard, request);
     return true;

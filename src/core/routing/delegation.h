@@ -34,6 +34,8 @@ void delegation_release(struct shard *shard);
 bool delegation_begin(struct shard *shard, struct request *request, struct member_index ahead);
 /* The request is about to start. Returns true if it must not, because it has ended here or is a barrier. */
 bool delegation_intercepts(struct shard *shard, struct request *request);
+/* Whether a transaction may have locked the key at a delegate, where other replicas' reads do not wait for it. */
+bool delegation_may_hold_lock(const struct shard *shard, struct partition partition, struct view key);
 /* Reports the keys that a delegate may be writing as busy (handover/handover.h). */
 void delegation_survey(struct shard *shard);
 /* Takes back the keys whose catch-ups have ended, or whose partitions have been handed over. */

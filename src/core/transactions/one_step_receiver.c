@@ -2,10 +2,10 @@
 
 #include "coordinator/locks.h"
 #include "coordinator/merge_write.h"
-#include "replica/replica_answers.h"
 #include "replica/collection_work.h"
 #include "replica/missed_writes.h"
 #include "replica/redo_log.h"
+#include "replica/replica_answers.h"
 #include "transactions/redo.h"
 
 enum { ENTRIES_PER_STEP = 512 };
