@@ -6,6 +6,7 @@ the ratios within one round."""
 import argparse
 import contextlib
 import json
+import random
 import re
 import statistics
 import subprocess
@@ -48,9 +49,16 @@ def cost_us(options: argparse.Namespace, system: systems.System, load: str, seed
     return (cpu_ns(system) - before_ns) / 1000 / int(report["operations"])
 
 
+def run_round(options: argparse.Namespace, compared: list[systems.System], load: str, seed: int) -> list[float]:
+    """The order changes, because a system's background work runs into the next one's turn."""
+    order = random.Random(seed).sample(compared, len(compared))
+    costs = {system: cost_us(options, system, load, seed) for system in order}
+    return [costs[system] for system in compared]
+
+
 def compare(options: argparse.Namespace, compared: list[systems.System], load: str) -> dict[str, str]:
     """The first round only warms the systems up."""
-    rounds = [[cost_us(options, system, load, seed) for system in compared] for seed in range(options.rounds + 1)][1:]
+    rounds = [run_round(options, compared, load, seed) for seed in range(options.rounds + 1)][1:]
     cells = {"CPU, µs": page_tables.number(statistics.median(costs[0] for costs in rounds))}
     for place, peer in enumerate(compared[1:], 1):
         cells[f"÷ {peer.name}"] = f"{statistics.median(costs[0] / costs[place] for costs in rounds):.2f}"
