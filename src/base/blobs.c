@@ -93,7 +93,6 @@ static uint8_t *take_given(struct blobs *blobs, uint32_t class_index, size_t byt
     struct free_blob *blob = blobs->free[class_index];
     memory_unpoison(blob, bytes);
     blobs->free[class_index] = blob->next;
-    __builtin_prefetch(blob->next, 1);
     return (uint8_t *)blob;
 }
 

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-enum { BUCKETS_LEAST = 8, SPARSE_BUCKETS_PER_NODE = 4, SPARSE_BUCKETS_MAX = 32768 };
+enum { BUCKETS_LEAST = 8 };
 
 /* Multiplied first, so that hashes which differ in few bits (numbers in sequence, say) still spread. */
 static size_t bucket_of(const struct map *map, uint64_t hash) {
@@ -18,14 +18,9 @@ static struct map_node **buckets_new(size_t count) {
     return buckets;
 }
 
-/* Each other node in a chain costs a cache miss, so a map stays sparse while that takes little memory. */
-static size_t capacity_of(size_t bucket_count) {
-    return bucket_count < SPARSE_BUCKETS_MAX ? bucket_count / SPARSE_BUCKETS_PER_NODE : bucket_count;
-}
-
 void map_init(struct map *map, size_t expected) {
     size_t count = BUCKETS_LEAST;
-    while (capacity_of(count) < expected) {
+    while (count < expected) {
         count *= 2;
     }
     *map = (struct map){.buckets = buckets_new(count), .bucket_count = count};
@@ -56,7 +51,7 @@ static void map_grow(struct map *map) {
 }
 
 void map_insert(struct map *map, struct map_node *node, uint64_t hash) {
-    if (map->size >= capacity_of(map->bucket_count)) {
+    if (map->size >= map->bucket_count) {
         map_grow(map);
     }
     struct map_node **bucket = &map->buckets[bucket_of(map, hash)];

@@ -59,7 +59,6 @@ void *pool_take_begun(struct pool *pool, size_t zeroed_bytes) {
     struct pool_free *object = pool->free;
     memory_unpoison(object, pool->object_bytes);
     pool->free = object->next;
-    __builtin_prefetch(pool->free, 1);
     pool->in_use++;
     memset(object, 0, zeroed_bytes);
     return object;

@@ -5,7 +5,6 @@
 #include "replica/collection_work.h"
 #include "replica/missed_writes.h"
 #include "replica/redo_log.h"
-#include "replica/replica_answers.h"
 #include "transactions/redo.h"
 
 enum { ENTRIES_PER_STEP = 512 };
@@ -67,28 +66,13 @@ static bool merge_entry(struct shard *shard, struct reception *reception, struct
 
 static parked_handler on_loaded;
 
-static void prefetch_next(struct shard *shard, struct reader *ahead) {
-    struct redo_entry entry;
-    if (redo_entry_read(ahead, &entry)) {
-        const struct partition partition = ring_partition_of_key(shard->ring, entry.key);
-        if (replica_role(shard, partition) == ROLE_HOLDER) {
-            replica_prefetch(shard, partition, entry.key);
-        }
-    }
-}
-
 static void merge_entries(struct shard *shard, struct reception *reception) {
     struct reader entries = reception->entries;
     struct reader locks = reception->locks;
     reception->has_failed = reception->has_failed ||
                             reception->layout != redo_layout(ring_version(shard->ring), shard->options.shard_count);
     struct redo_entry entry;
-    struct reader ahead = entries;
-    for (uint32_t i = 0; i < REPLICA_PREFETCHED_KEYS; i++) {
-        prefetch_next(shard, &ahead);
-    }
     for (uint32_t count = 0; redo_entry_read(&entries, &entry); count++) {
-        prefetch_next(shard, &ahead);
         const struct partition partition = ring_partition_of_key(shard->ring, entry.key);
         const bool is_own = replica_role(shard, partition) == ROLE_HOLDER;
         const bool yields = is_own && count >= ENTRIES_PER_STEP;
