@@ -12,10 +12,15 @@ import statistics
 import subprocess
 import tempfile
 from pathlib import Path
+from typing import Any
 
 import page_tables
-import processes
-import systems
+import processes as untyped_processes
+import systems as untyped_systems
+from systems import System
+
+processes: Any = untyped_processes
+systems: Any = untyped_systems
 
 LOADS = {
     "GET": "--mix get",
@@ -33,12 +38,13 @@ LOADS = {
 }
 
 
-def cpu_ns(system: systems.System) -> int:
+def cpu_ns(system: Any) -> int:
     pids = [pid for root in system.pids() for pid, _ in processes.tree(root)]
-    return sum(int(file.read_text().split()[0]) for pid in pids for file in Path(f"/proc/{pid}").glob("task/*/schedstat"))
+    files = [file for pid in pids for file in Path(f"/proc/{pid}").glob("task/*/schedstat")]
+    return sum(int(file.read_text().split()[0]) for file in files)
 
 
-def cost_us(options: argparse.Namespace, system: systems.System, load: str, seed: int) -> float:
+def cost_us(options: argparse.Namespace, system: System, load: str, seed: int) -> float:
     targets = ",".join(f"{systems.LOOPBACK}:{port}" for port in system.ports)
     command = [f"{options.build}/gramme-load", "--json", "--target", targets, "--wait", str(system.wait), "--seed",
                str(seed), "--seconds", str(options.seconds), "--connections", "32", *load.split()]
@@ -49,14 +55,14 @@ def cost_us(options: argparse.Namespace, system: systems.System, load: str, seed
     return (cpu_ns(system) - before_ns) / 1000 / int(report["operations"])
 
 
-def run_round(options: argparse.Namespace, compared: list[systems.System], load: str, seed: int) -> list[float]:
+def run_round(options: argparse.Namespace, compared: list[System], load: str, seed: int) -> list[float]:
     """The order changes, because a system's background work runs into the next one's turn."""
     order = random.Random(seed).sample(compared, len(compared))
     costs = {system: cost_us(options, system, load, seed) for system in order}
     return [costs[system] for system in compared]
 
 
-def compare(options: argparse.Namespace, compared: list[systems.System], load: str) -> dict[str, str]:
+def compare(options: argparse.Namespace, compared: list[System], load: str) -> dict[str, str]:
     """The first round only warms the systems up."""
     rounds = [run_round(options, compared, load, seed) for seed in range(options.rounds + 1)][1:]
     cells = {"CPU, µs": page_tables.number(statistics.median(costs[0] for costs in rounds))}
@@ -67,7 +73,7 @@ def compare(options: argparse.Namespace, compared: list[systems.System], load: s
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--build", default=str(page_tables.ROOT / "build" / "bench"), help="the measured build's folder")
+    parser.add_argument("--build", default=str(page_tables.ROOT / "build" / "bench"), help="this build's folder")
     parser.add_argument("--against", action="append", default=[], metavar="FOLDER", help="another build's folder")
     parser.add_argument("--redis", action="store_true", help="compare with Redis and two replicas too")
     parser.add_argument("--only", default="", metavar="REGEX", help=f"choose among: {'; '.join(LOADS)}")
