@@ -21,7 +21,7 @@ bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms) {
         struct request *request = request_find(shard, read_varint(&reader));
         bool is_locked = request != NULL && belongs_to_transaction(request);
         if (is_locked) {
-            request->lock.was_renewed = true;
+            request->lock.was_renewed |= lease_ms > SLOW_COMMIT_DEADLINES * shard->options.deadline_ms;
             timers_schedule(&shard->timers, &request->deadline.timer, instant_after_ms(shard_now(shard), lease_ms));
         }
         has_all = has_all && is_locked && !locks_is_broken(shard, request);

@@ -8,6 +8,9 @@
 
 #include "coordinator/request.h"
 
+/* The lease of a short transaction whose commit is slow. Its locks do not count as long. */
+enum { SLOW_COMMIT_DEADLINES = 2 };
+
 /* Keeps the locks with these varint ids for `lease_ms` from now. Returns false if one has ended or is broken. */
 bool long_locks_renew(struct shard *shard, struct view ids, uint32_t lease_ms);
 /* At the deadline of a request. Returns true if it stays, because it is a lock with a longer lease, or one that now

@@ -1,5 +1,6 @@
 #include "transactions/lock_leases.h"
 
+#include "coordinator/long_locks.h"
 #include "routing/router.h"
 #include "links/lane.h"
 #include "shared/shard_state.h"
@@ -11,6 +12,7 @@ enum {
     /* A transaction that keeps losing its locks would otherwise never be answered. */
     EXTENDED_ATTEMPTS_MAX = 8,
     PERIODS_PER_LEASE = 4,
+    USUAL_COMMIT_MS = 20,
     /* The lock holder and then the replicas merge what the run has written, and they may be slower or busier. */
     COMMIT_TIME_PER_RUN_TIME = 8,
     COMMIT_EXTRA_MS_MAX = 60 * 1000,
@@ -60,6 +62,11 @@ static bool needs_renewal(const struct transaction_key *key) {
            key->renewal_round != key->transaction->leases.round;
 }
 
+static uint32_t renewed_lease_ms(const struct shard *shard, const struct transaction *transaction) {
+    return transaction->leases.until.ns != 0 ? lease_ms(shard, transaction)
+                                             : SLOW_COMMIT_DEADLINES * shard->options.deadline_ms;
+}
+
 static uint32_t renew_from(struct shard *shard, struct transaction_key *first) {
     struct transaction *transaction = first->transaction;
     struct buffer ids = {0};
@@ -76,7 +83,7 @@ static uint32_t renew_from(struct shard *shard, struct transaction_key *first) {
         }
     }
     const struct transfer_step step = {.kind = TRANSFER_RENEW,
-                                       .renew = {lease_ms(shard, transaction), buffer_view(&ids)}};
+                                       .renew = {renewed_lease_ms(shard, transaction), buffer_view(&ids)}};
     transfer_step_encode(&encoded, &step);
     const struct operation operation = {
         .kind = OPERATION_TRANSFER_STEP,
@@ -104,6 +111,12 @@ static void continue_round(struct shard *shard, struct transaction *transaction)
     }
 }
 
+static void begin_round(struct shard *shard, struct transaction *transaction) {
+    transaction->leases.round++;
+    transaction->leases.next = list_first(&transaction->keys);
+    continue_round(shard, transaction);
+}
+
 bool lock_leases_are_being_renewed(const struct transaction *transaction) {
     return transaction->leases.next != NULL || transaction->leases.awaited > 0;
 }
@@ -124,9 +137,26 @@ static void renew_if_due(struct shard *shard, struct transaction *transaction) {
         return;
     }
     leases->until = instant_after_ms(shard_now(shard), lease_ms(shard, transaction));
-    leases->round++;
-    leases->next = list_first(&transaction->keys);
-    continue_round(shard, transaction);
+    begin_round(shard, transaction);
+}
+
+static void on_slow_commit(struct shard *shard, struct alarm *alarm) {
+    struct transaction *transaction = CONTAINER_OF(alarm, struct transaction, leases.alarm);
+    ENSURE(transaction->phase == PHASE_COMMITTING);
+    if (transaction->leases.until.ns == 0) {
+        begin_round(shard, transaction);
+    }
+}
+
+void lock_leases_watch_commit(struct shard *shard, struct transaction *transaction) {
+    struct lock_leases *leases = &transaction->leases;
+    const uint32_t left_ms = transaction_left_ms(shard, transaction);
+    const uint64_t spare_ms = left_ms - min_u64(left_ms, shard->options.deadline_ms / 2);
+    if (leases->until.ns == 0) {
+        leases->alarm.ring = on_slow_commit;
+        timers_schedule(&shard->timers, &leases->alarm.timer,
+                        instant_after_ms(shard_now(shard), max_u64(spare_ms, USUAL_COMMIT_MS)));
+    }
 }
 
 /* ---- extending ---- */

@@ -55,5 +55,8 @@ void lock_leases_reset(struct transaction *transaction);
 
 /* Unlocks a bounded number of keys without a write, from the transaction's `unlocking` on, and moves that on. */
 void lock_leases_give_up_some(struct shard *shard, struct transaction *transaction);
+/* A commit with a record goes on after the transaction's deadline. Its locks are renewed once before that, so that they
+ * last until a keeper would replay the record. */
+void lock_leases_watch_commit(struct shard *shard, struct transaction *transaction);
 
 #endif

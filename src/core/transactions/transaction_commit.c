@@ -548,6 +548,9 @@ void transaction_commit_begin(struct shard *shard, struct transaction *transacti
     if (shipping_is_on(shard)) {
         check_write_scope(shard, transaction);
     }
+    if (commit->redo != NULL && transaction->transfer == NULL) {
+        lock_leases_watch_commit(shard, transaction);
+    }
     (void)transaction_commit_advance(shard, transaction);
 }
 
