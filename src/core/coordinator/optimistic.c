@@ -88,12 +88,14 @@ void optimistic_propose(struct shard *shard, struct request *request) {
     optimistic_advance(shard, request);
 }
 
-/* Whether a replica has answered that its copy differs, while all that may have stored the proposal are lost. */
-static bool is_stuck(const struct quorum *quorum) {
+/* Whether a replica has answered that its copy differs, while all that may have stored the proposal are lost or
+ * very slow. */
+static bool is_stuck(const struct shard *shard, const struct quorum *quorum) {
     bool has_other_copy = false;
     for (uint32_t i = 0; i < quorum->replica_count; i++) {
         const struct participant *replica = &quorum->participants[i];
-        if (replica->state == PARTICIPANT_ASKED && !replica->is_late) {
+        if (replica->state == PARTICIPANT_ASKED && !replica->is_late &&
+            !shard_has_elapsed(shard, replica->asked, shard->options.deadline_ms / 2)) {
             return false;
         }
         has_other_copy |= i != quorum->self && replica->state == PARTICIPANT_IDLE && replica->asked.ns != 0;
@@ -101,18 +103,29 @@ static bool is_stuck(const struct quorum *quorum) {
     return has_other_copy;
 }
 
-void optimistic_on_hedge(struct shard *shard, struct request *request) {
+static void propose_to_all(struct shard *shard, struct request *request) {
     if (!request->read.is_overdue && request->wait == WAIT_NONE) {
         send_proposal(shard, request, true);
+        timers_schedule(&shard->timers, &request->hedge.timer,
+                        instant_after_ms(shard_now(shard), shard->options.deadline_ms / 2));
+    }
+}
+
+void optimistic_on_hedge(struct shard *shard, struct request *request) {
+    if (request->read.is_overdue) {
+        commit_advance(shard, request);
+    } else {
+        propose_to_all(shard, request);
     }
 }
 
 void optimistic_advance(struct shard *shard, struct request *request) {
     if (quorum_judge_proposal(&request->quorum) == QUORUM_IN_DOUBT) {
-        optimistic_on_hedge(shard, request);
+        propose_to_all(shard, request);
     }
     const enum quorum_verdict verdict = quorum_judge_proposal(&request->quorum);
-    const bool is_forced = verdict != QUORUM_RETRY && request->write.trusts_own_copy && is_stuck(&request->quorum);
+    const bool is_forced =
+        verdict != QUORUM_RETRY && request->write.trusts_own_copy && is_stuck(shard, &request->quorum);
     switch (is_forced ? QUORUM_SUCCEEDED : verdict) {
     case QUORUM_PENDING:
         break;

@@ -36,7 +36,7 @@ bool optimistic_trusts_own_copy(const struct shard *shard, const struct request 
 void optimistic_propose(struct shard *shard, struct request *request);
 /* Confirms, withdraws or fails the proposal if enough replicas have answered. */
 void optimistic_advance(struct shard *shard, struct request *request);
-/* Sends the proposal to the remaining replicas. */
+/* Sends the proposal to the remaining replicas, or stops waiting for a slow one. */
 void optimistic_on_hedge(struct shard *shard, struct request *request);
 
 #endif

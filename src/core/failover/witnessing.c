@@ -17,7 +17,8 @@ struct witnessing {
     struct blob receipts;
     enum witness_state states[WITNESSES_MAX];
     struct member_index members[WITNESSES_MAX]; /* of the witnesses that were asked */
-    bool is_forced;                             /* its condition has been dropped */
+    struct instant began;
+    bool is_forced; /* its condition has been dropped */
 };
 
 struct witnessings {
@@ -103,6 +104,9 @@ static void note_lost_witnesses(const struct shard *shard, struct witnessing *wi
 static void on_alarm(struct shard *shard, struct alarm *alarm) {
     struct witnessing *witnessing = CONTAINER_OF(alarm, struct witnessing, alarm);
     note_lost_witnesses(shard, witnessing);
+    /* A witness behind a narrow link is neither lost nor silent. */
+    witnessing->is_forced |=
+        any_is(witnessing, ASKED) && shard_has_elapsed(shard, witnessing->began, shard->options.deadline_ms / 2);
     for (uint32_t i = 0; i < WITNESSES_MAX; i++) {
         if (witnessing->states[i] == NOT_ASKED || (witnessing->states[i] == HAS_OTHER_COPY && witnessing->is_forced)) {
             (void)ask(shard, witnessing, i);
@@ -129,6 +133,7 @@ struct witnessing *witnessing_begin(struct shard *shard, const struct witnessing
     struct witnessing *witnessing = pool_take(&shard->witnessings->pool);
     const uint32_t first = first_choice(shard, job);
     witnessing->job = *job;
+    witnessing->began = shard_now(shard);
     witnessing->receipts = blob_copy(&shard->blobs, job->receipts);
     witnessing->job.receipts = blob_view(&witnessing->receipts);
     witnessing->alarm.ring = on_alarm;
