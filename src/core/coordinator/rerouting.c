@@ -37,6 +37,13 @@ static bool may_succeed_later(const struct shard *shard, const struct result *re
             (impairment_suspects_peer(shard) || result->reason == REASON_LOAD || speed_is_saturated(shard)));
 }
 
+/* A forwarded SET gets a bare BUSY when it times out behind a transaction, which may be waiting for the bad node. */
+static bool was_stuck_behind_lock(const struct shard *shard, const struct operation *operation,
+                                  const struct result *result, struct instant began) {
+    return result->outcome == OUTCOME_BUSY && result->detail.size == 0 &&
+           shard_has_elapsed(shard, began, operation->deadline_ms / 2) && impairment_suspects_peer(shard);
+}
+
 static bool sees_healthy_quorum(const struct shard *shard, const struct operation *operation) {
     const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
     const struct keyspace *keyspace = keyspace_of_key(shard->options.keyspaces, operation->key);
@@ -106,6 +113,10 @@ struct instant rerouting_end(const struct shard *shard, const struct operation *
     return after_first_try(shard, operation, DEADLINES_MOST);
 }
 
+uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distance_ms) {
+    return distance_ms - (uint32_t)min_u64(distance_ms, shard->options.deadline_ms);
+}
+
 static void route_again(struct shard *shard, struct alarm *alarm) {
     struct rerouted rerouted = *CONTAINER_OF(alarm, struct rerouted, alarm);
     load_ended(shard, rerouted.bytes.size);
@@ -117,7 +128,8 @@ static void route_again(struct shard *shard, struct alarm *alarm) {
 /* The commands of an impatient transaction run one by one instead, and are rerouted then (front/runs.h). */
 bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct result *result, struct instant began) {
-    if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT || !may_succeed_later(shard, result) ||
+    if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT ||
+        !(may_succeed_later(shard, result) || was_stuck_behind_lock(shard, operation, result, began)) ||
         operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS) ||
         operation_transaction(operation).is_impatient || is_bad_here(shard) || !sees_healthy_quorum(shard, operation)) {
         return false;

@@ -25,6 +25,9 @@ bool rerouting_allows_waiting(const struct shard *shard, struct operation *opera
  * deadline earlier, at rerouting_limit(), which leaves time to merge a found write. Other operations have no limits. */
 struct instant rerouting_limit(const struct shard *shard, const struct operation *operation);
 struct instant rerouting_end(const struct shard *shard, const struct operation *operation);
+/* That last deadline also covers the round trip to another region. Returns the part of the round trip that it does not
+ * cover, which leaves less time for tries and inquiries. */
+uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distance_ms);
 
 bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct result *result, struct instant began);

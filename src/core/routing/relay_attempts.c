@@ -39,7 +39,9 @@ static void relay_retry_void(struct shard *shard, struct relay *relay) {
     relay_close_attempt(shard, relay);
     relay_close(shard, relay, UINT64_MAX);
     if (relay->operation.kind == OPERATION_COMMIT_STEP ||
-        !rerouting_renew(shard, &relay->operation, relay->began, 0, progress_pace_ms(relay->bytes.size))) {
+        !rerouting_renew(shard, &relay->operation, relay->began,
+                         rerouting_excess_distance_ms(shard, relay->distance_ms),
+                         progress_pace_ms(relay->bytes.size))) {
         relay_give_up(shard, relay);
         return;
     }
