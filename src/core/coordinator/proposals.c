@@ -19,7 +19,8 @@ static bool relies_on_second_round(const struct request *request) {
     const struct placement_quorum *placement = &request->quorum.placements[PLACEMENT_READ];
     return second_round_check(request) != SIBLINGS_IGNORED &&
            (request->write.mode == WRITE_UNREAD || !request_reads_before_writing(request) ||
-            request->quorum.read_quorum + placement->write_quorum <= placement->replica_count);
+            max_u64(request->quorum.read_quorum, request->read.primary_copies) + placement->write_quorum <=
+                placement->replica_count);
 }
 
 /* ---- proposing ---- */

@@ -10,6 +10,7 @@
 #include "coordinator/locks.h"
 #include "coordinator/long_reads.h"
 #include "coordinator/participants.h"
+#include "coordinator/second_round.h"
 #include "coordinator/request_events.h"
 #include "links/progress.h"
 #include "queues/held_replies.h"
@@ -51,6 +52,12 @@ static bool ask(struct shard *shard, struct request *request, struct participant
     return true;
 }
 
+/* If this node fails, the write's origin finishes it without a second round, so the read must see all earlier writes.
+ */
+static bool replaces_second_round(const struct request *request) {
+    return attempt_exists(&request->operation.attempt) && second_round_is_possible(request);
+}
+
 /* A leader knows for itself whether it is current, and a client that is about to block has just read the key. */
 static uint8_t preferred_copies(const struct shard *shard, const struct request *request) {
     const struct quorum *quorum = &request->quorum;
@@ -58,7 +65,8 @@ static uint8_t preferred_copies(const struct shard *shard, const struct request 
         return quorum->read_quorum;
     }
     const uint8_t overlapping = missed_writes_overlap(request->keyspace, quorum->replica_count);
-    return quorum->read_quorum < overlapping && missed_writes_are_possible(shard, request->partition)
+    return quorum->read_quorum < overlapping &&
+                   (replaces_second_round(request) || missed_writes_are_possible(shard, request->partition))
                ? overlapping
                : quorum->read_quorum;
 }
@@ -425,6 +433,7 @@ static bool require_another_copy(struct shard *shard, struct request *request, c
 static void end_phase(struct shard *shard, struct request *request) {
     struct copy copy;
     enum storage_status status = load_merged(shard, request, &copy);
+    request->read.primary_copies = request->quorum.primary_copies;
     if (status == STORAGE_FOUND && lifetimes_must_check(shard, request, copy.record.object_bytes)) {
         request->read.has_merged = true;
         status = lifetimes_check_copy(shard, request);
@@ -657,6 +666,9 @@ void read_on_hedge(struct shard *shard, struct request *request) {
         schedule_hedge(shard, request);
     } else if (!is_free) {
         timers_schedule(&shard->timers, &request->hedge.timer, free_hedge_time(request));
+    } else if (is_widened(request) && replaces_second_round(request) && !quorum_has_read(&request->quorum)) {
+        /* All replicas are slow, so the last answer will follow the first one closely. */
+        timers_schedule(&shard->timers, &request->hedge.timer, instant_after_ms(shard_now(shard), HEARTBEAT_MS));
     } else if (!is_widened(request) || !operation_is_read(&request->operation)) {
         request->quorum.is_overdue = true; /* a widened read waits until its deadline, unless a write must follow */
     }

@@ -23,10 +23,13 @@ static inline bool second_round_contradicts_reply(const struct request *request)
            !request->lifetime.must_pin;
 }
 
+static inline bool second_round_is_possible(const struct request *request) {
+    return request->operation.kind == OPERATION_EXPIRE || request_has(request, OPERATION_PLAIN);
+}
+
 /* Whether the present round asks for siblings, and whether any were reported. */
 static inline enum sibling_check second_round_check(const struct request *request) {
-    bool replaces_all = request->operation.kind == OPERATION_EXPIRE || request_has(request, OPERATION_PLAIN);
-    if (request->write.round != 1 || request->write.mode == WRITE_SHARED || !replaces_all ||
+    if (request->write.round != 1 || request->write.mode == WRITE_SHARED || !second_round_is_possible(request) ||
         request->reply.outcome == OUTCOME_UNCHANGED) {
         return SIBLINGS_IGNORED;
     }
