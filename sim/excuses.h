@@ -30,7 +30,7 @@ enum excuse {
 
     /* Single events. */
     EXCUSE_PAUSED_NODE, /* no reply came from a paused node */
-    EXCUSE_KEY_BY_KEY,  /* a replica has part of an atomic batch, because repair or low memory goes key by key */
+    EXCUSE_KEY_BY_KEY,  /* a replica has part of an atomic batch, because of repair, a redo record or low memory */
     EXCUSE_PURGE_WAITS, /* a tombstone is still there because clocks disagree, or a scrub has just found a loss */
     EXCUSE_STALE_USERS, /* a node has not heard of a change of users yet */
 

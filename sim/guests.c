@@ -140,12 +140,20 @@ static void check_refused(struct guest_session *session) {
     }
 }
 
+/* A new member uses its configuration until it reaches another one (docs/operations/security.md). */
+static bool is_still_connecting(const struct guests *guests, const struct node *node, const struct peer *peer) {
+    return peer->process == 0 && guests->world->now.ns < node->started.ns + NS_PER_S;
+}
+
 static bool is_in_reach(const struct guest_session *session, uint32_t index) {
     const struct shard *shard = first_shard(session->session.node);
     struct member_index member;
     return ring_find_member(shard->ring, session->guests->cluster->nodes[index].id, &member) &&
            ring_is_awaited(shard->ring, member) &&
-           (peer_is_alive(shard, member) || !faults_are_recent(session->guests->cluster, session->guests->history));
+           (peer_is_alive(shard, member) ||
+            (!faults_are_recent(session->guests->cluster, session->guests->history) &&
+             !is_still_connecting(session->guests, &session->guests->cluster->nodes[index],
+                                  &shard->peers[member.value])));
 }
 
 /* Who comes back while a change is being told is not told of it before that is answered. */

@@ -163,6 +163,7 @@ struct key_record {
     bool may_inherit_expiry;       /* solo: an addition without a read quorum may have kept that TTL */
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
+    struct instant merged; /* when a delta of a redo record was last merged into it, while faults were recent */
     struct instant mended; /* by a hint or a read, at some owner, the last time */
     uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
     bool is_apart;         /* the keys of its pair or scenario lie in different slots */

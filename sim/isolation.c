@@ -125,15 +125,31 @@ void isolation_look_again(struct isolation *isolation) {
     }
 }
 
+static void excuse_this_moment(const struct isolation *isolation, struct key_record *key) {
+    if ((key->windows.open & EXCUSE_BIT(COORDINATOR_CHANGE)) == 0) {
+        excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
+        excuse_close(key, EXCUSE_BIT(COORDINATOR_CHANGE), isolation->cluster->world->now);
+    }
+}
+
 static void note_takeover(struct isolation *isolation, const struct kept_redo *record) {
     for (uint32_t i = 0; i < record->piece_count; i++) {
         struct reader entries = reader_of(redo_log_piece(record, i).entries);
         for (struct redo_entry entry; redo_entry_read(&entries, &entry);) {
             struct key_record *key = history_find_key(isolation->history, entry.key);
-            if (key != NULL && (key->windows.open & EXCUSE_BIT(COORDINATOR_CHANGE)) == 0) {
-                excuse_open(key, EXCUSE_COORDINATOR_CHANGE, isolation->cluster->world->now);
-                excuse_close(key, EXCUSE_BIT(COORDINATOR_CHANGE), isolation->cluster->world->now);
+            if (key != NULL) {
+                excuse_this_moment(isolation, key);
             }
+        }
+    }
+}
+
+/* The replica that has not answered may still be writing, although no node counts it as silent yet. */
+static void note_overdue_claim(struct isolation *isolation, uint64_t partition) {
+    for (uint32_t i = 0; i < isolation->history->key_count; i++) {
+        struct key_record *key = &isolation->history->keys[i];
+        if (key->part != PART_NONE && key->partition == partition) {
+            excuse_this_moment(isolation, key);
         }
     }
 }
@@ -143,6 +159,11 @@ void isolation_watch(struct isolation *isolation, const struct shard *shard, con
     case TRACE_REDO_REPLAYED:
         if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history)) {
             note_takeover(isolation, redo_log_find(shard, (struct redo_id){record->dot.actor, record->dot.n}));
+        }
+        break;
+    case TRACE_CLAIM_OVERDUE:
+        if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history)) {
+            note_overdue_claim(isolation, record->dot.n);
         }
         break;
     case TRACE_LINK_UP:

@@ -242,6 +242,13 @@ static void check_freed(struct run *run, const struct trace_record *record) {
     }
 }
 
+/* A commit whose batch has failed is finished from its record, key by key. */
+static void note_merged(struct run *run, struct key_record *key) {
+    if (key != NULL && key->part == PART_PAIR && !key->is_apart && faults_are_recent(&run->cluster, &run->history)) {
+        key->merged = run->world.now;
+    }
+}
+
 static void watch(void *watcher, struct sim_shard *shard, const struct trace_record *record) {
     struct run *run = watcher;
     struct node *node = shard->node;
@@ -270,6 +277,8 @@ static void watch(void *watcher, struct sim_shard *shard, const struct trace_rec
         note_fallback(run, node, record->key);
     } else if (record->kind == TRACE_STAMPED) {
         check_stamped(run, record);
+    } else if (record->kind == TRACE_REDO_MERGE) {
+        note_merged(run, history_find_key(&run->history, record->key));
     } else if (record->kind == TRACE_LEFT) {
         note_left(run, node, (uint32_t)record->dot.n);
     } else if (record->kind == TRACE_LET_GO) {

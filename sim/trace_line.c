@@ -58,6 +58,7 @@ static const char *const kind_texts[] = {
     [TRACE_EXPIRY_SET] = "sets an expiry",
     [TRACE_VOTED] = "votes",
     [TRACE_AGREED] = "has a majority",
+    [TRACE_CLAIM_OVERDUE] = "claims a partition without an answer",
     [TRACE_PREPARED] = "prepares",
 };
 

@@ -253,6 +253,7 @@ static void check_batch(struct region_run *run, const struct acknowledged_write 
             continue;
         }
         const bool was_repaired = first->mended.ns >= operation->start.ns || second->mended.ns >= operation->start.ns ||
+                                  first->merged.ns >= operation->start.ns || second->merged.ns >= operation->start.ns ||
                                   ring_phase(run->cluster->ring) != RING_REST;
         const enum excuse loss =
             node == run->nemesis->victim ? excuse_during(run->history, operation, EXCUSE_BIT(LOST_DATA)) : EXCUSE_NONE;

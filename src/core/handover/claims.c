@@ -206,13 +206,18 @@ void claim_set_busy_keys(struct shard *shard, struct claim *claim, struct view b
 }
 
 /* Returns whether the claim needs no more answers. A rival that has not yielded in time counts as unreachable. */
-static bool collect_answers(const struct shard *shard, struct claim *claim) {
+static bool collect_answers(struct shard *shard, struct claim *claim) {
     const bool is_late = shard_has_elapsed(shard, claim->since, shard->options.deadline_ms / ANSWER_DIVISOR);
     bool has_all = !release_0_5_is_awaited(shard, claim->partition);
     RIVALS_FOR_EACH (rival, claim) {
         if (is_awaited(shard, rival) && (rival->seen < claim->asked || rival->state != CLAIM_NONE)) {
             rival->is_overdue = is_late;
             has_all = has_all && is_late;
+            if (is_late) {
+                shard_trace(shard, &(struct trace_record){.kind = TRACE_CLAIM_OVERDUE,
+                                                          .peer = rival->member,
+                                                          .dot.n = claim->partition.value});
+            }
         }
     }
     return has_all;
