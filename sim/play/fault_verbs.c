@@ -2,6 +2,7 @@
 #include "base/codec.h"
 #include "sim/disk_size.h"
 #include "ring/slot.h"
+#include "shared/shard_state.h"
 #include "sim/play/player.h"
 #include "sim/machine_faults.h"
 #include "sim/salvage.h"
@@ -209,6 +210,13 @@ static void set_cpu_slowdown(struct player *player, struct view *line) {
     node->cpu_slowdown = slowdown;
 }
 
+static void set_per_key_ordering(struct player *player, struct view *line) {
+    struct node *node = play_take_node(player, line);
+    for (uint32_t index = 0; index < node->shard_count; index++) {
+        node->shards[index].shard->options.ordering = ORDERING_PER_KEY;
+    }
+}
+
 /* The build collects these NAME=NUMBER pairs from the headers in src/wire. Linters run without them. */
 #ifndef MESSAGE_KINDS
 #define MESSAGE_KINDS ""
@@ -288,6 +296,7 @@ const struct verb play_fault_verbs[] = {
     {"delay", .run = delay},
     {"bandwidth", .run = set_bandwidth},
     {"cpu-slowdown", .run = set_cpu_slowdown},
+    {"per-key-ordering", .run = set_per_key_ordering},
     {"hold", .run = hold},
     {"drop", .run = drop},
     {"duplicate", .run = duplicate},

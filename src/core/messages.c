@@ -176,7 +176,7 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_MISSED] = {.of_one = missed_writes_on_notice},
     [MESSAGE_READ] = {.of_one = coordinator_on_read},
     [MESSAGE_READ_ANSWER] = {.of_one = coordinator_on_read_answer},
-    [MESSAGE_COMPARE] = {.of_one = coordinator_on_compare},
+    [MESSAGE_COMPARE] = {.of_one = replica_compare},
     [MESSAGE_COMPARED] = {.of_one = read_batches_on_answer},
     [MESSAGE_OPERATION] = {.with_fields = router_on_operation},
     [MESSAGE_RESULT] = {.with_fields = router_on_result},

@@ -311,6 +311,7 @@ static struct shard_calls calls_up(void) {
                                 .intercept_start = delegation_intercepts,
                                 .intercept_lagging = delegation_begin,
                                 .has_delegated_lock = delegation_may_hold_lock,
+                                .is_key_held = coordinator_holds_key,
                                 .intercept_paged = old_formats_intercept,
                                 .write_upkeep = coordinator_write_upkeep,
                                 .convert = conversions_request,

@@ -255,7 +255,7 @@ void message_encode_read_answer(struct buffer *buffer, const struct message_read
     size_t frame = frame_begin(buffer, MESSAGE_READ_ANSWER);
     write_varint(buffer, message->request);
     write_u8(buffer, (uint8_t)message->status);
-    write_u8(buffer, (message->informed ? 1 : 0) | (message->is_delegated ? 2 : 0));
+    write_u8(buffer, (message->informed ? 1 : 0) | (message->is_delegated ? 2 : 0) | (message->is_held ? 4 : 0));
     write_varint(buffer, message->fence);
     write_bytes(buffer, message->object);
     frame_end(buffer, frame);
@@ -270,12 +270,13 @@ bool message_decode_read_answer(struct view body, struct message_read_answer *re
     message.fence = read_varint(&reader);
     message.object = read_bytes(&reader, reader_left(&reader));
     if (reader.failed || message.fence > FENCE_NUMBER_MOST || status < ANSWER_OBJECT || status > ANSWER_OUTLINE ||
-        flags > 3) {
+        flags > 7) {
         return false;
     }
     message.status = (enum answer_status)status;
     message.informed = (flags & 1) != 0;
     message.is_delegated = (flags & 2) != 0;
+    message.is_held = (flags & 4) != 0;
     *ret_message = message;
     return true;
 }

@@ -158,13 +158,14 @@ struct message_read {
     struct view key;
 };
 
-enum { PROTOCOL_WITH_DELEGATED_READS = 13 };
+enum { PROTOCOL_WITH_HELD_KEYS = 13 };
 
 struct message_read_answer {
     uint64_t request;
     enum answer_status status;
     bool informed;     /* its absence counts */
-    bool is_delegated; /* another replica may hold the key's lock for this one; from PROTOCOL_WITH_DELEGATED_READS on */
+    bool is_delegated; /* another replica may hold the key's lock for this one; from PROTOCOL_WITH_HELD_KEYS on */
+    bool is_held;      /* this one has a lock or an item lease on the key; from PROTOCOL_WITH_HELD_KEYS on */
     uint64_t fence;    /* as of a put */
     struct view object;
 };

@@ -26,10 +26,11 @@ enum reason {
     REASON_NO_RECEIPT = 18,     /* this coordinator cannot leave a receipt where the attempt's origin would look */
     REASON_LOAD = 19,           /* it has waited for other work, which makes progress, and should be sent again */
     REASON_LONG_QUEUE = 20,     /* a forwarded transaction needs more time for a lock, and returns to its sender */
+    REASON_HELD = 21,           /* of a read that was done: it has passed a lock, or has seen a leased item */
     REASON_COUNT,
 };
 
-/* Older releases cannot decode a result with REASON_LOAD or REASON_LONG_QUEUE. */
+/* Older releases cannot decode a result with REASON_LOAD or a later reason. */
 enum { PROTOCOL_WITH_LOAD_REASONS = 13 };
 
 /* Nothing was written, and the operation should be routed again. */

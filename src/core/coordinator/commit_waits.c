@@ -2,6 +2,7 @@
 
 #include "handover/handover_state.h"
 #include "links/lane.h"
+#include "queues/item_leases.h"
 #include "replica/replica_answers.h"
 
 /* The READ of another replica. It is at the start of its own memory. */
@@ -31,9 +32,14 @@ bool commit_waits_need(const struct shard *shard, const struct ring *ring, struc
 
 /* A transaction's key stays APPLYING while its batch waits for the disk. */
 static bool is_unsettled(const struct shard *shard, struct view key) {
-    const struct request *holder = commit_waits_are_on(shard) ? key_lock_holder(shard, key) : NULL;
+    const struct request *holder = key_lock_holder(shard, key);
     return holder != NULL && (holder->state == REQUEST_LOCKED || holder->state == REQUEST_PROPOSED ||
                               (holder->state == REQUEST_APPLYING && holder->operation.kind == OPERATION_LOCK));
+}
+
+bool commit_waits_key_is_held(struct shard *shard, struct view key) {
+    const struct view *items;
+    return is_unsettled(shard, key) || item_leases_of(shard, key, &items) > 0;
 }
 
 static void answer(struct shard *shard, struct waiting_read *read) {
@@ -50,8 +56,8 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
 
 void commit_waits_on_read(struct shard *shard, const struct source *source, struct view body) {
     struct message_read message;
-    if (shard->coordinator->key_locks.size == 0 || !message_decode_read(body, &message) ||
-        !is_unsettled(shard, message.key)) {
+    if (shard->coordinator->key_locks.size == 0 || !commit_waits_are_on(shard) ||
+        !message_decode_read(body, &message) || !is_unsettled(shard, message.key)) {
         replica_on_read(shard, source, body);
         return;
     }
@@ -61,10 +67,6 @@ void commit_waits_on_read(struct shard *shard, const struct source *source, stru
     memcpy(read->body, body.data, body.size);
     list_push_back(&key_lock_find(shard, message.key)->remote_reads, &read->link);
     timers_schedule(&shard->timers, &read->alarm.timer, commit_wait_end(shard));
-}
-
-void commit_waits_on_compare(struct shard *shard, const struct source *source, struct view body) {
-    replica_compare(shard, source, body, shard->coordinator->key_locks.size > 0 ? is_unsettled : NULL);
 }
 
 void commit_waits_end(struct shard *shard, struct key_lock *lock) {

@@ -33,9 +33,12 @@ static inline struct instant commit_wait_end(const struct shard *shard) {
 bool commit_waits_need(const struct shard *shard, const struct ring *ring, struct partition partition,
                        struct member_index replica);
 
-/* These two take the messages in place of replica/replica_answers.h. A COMPARE does not wait, but fails to confirm. */
+/* Whether a read that is answered now may differ from what a transaction would see: the key has such a write, or a
+ * blocked client has leased one of its items. The answer says so, and a COMPARE fails to confirm. */
+bool commit_waits_key_is_held(struct shard *shard, struct view key);
+
+/* Takes the message in place of replica/replica_answers.h. */
 void commit_waits_on_read(struct shard *shard, const struct source *source, struct view body);
-void commit_waits_on_compare(struct shard *shard, const struct source *source, struct view body);
 /* The lock's holder has ended, and the next one has not begun. */
 void commit_waits_end(struct shard *shard, struct key_lock *lock);
 

@@ -226,8 +226,8 @@ void coordinator_on_read(struct shard *shard, const struct source *source, struc
     commit_waits_on_read(shard, source, body);
 }
 
-void coordinator_on_compare(struct shard *shard, const struct source *source, struct view body) {
-    commit_waits_on_compare(shard, source, body);
+bool coordinator_holds_key(struct shard *shard, struct view key) {
+    return commit_waits_key_is_held(shard, key);
 }
 
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body) {

@@ -41,9 +41,10 @@ void coordinator_inspect(struct shard *shard, const struct operation *operation,
 
 void coordinator_on_put_answer(struct shard *shard, const struct source *source,
                                const struct message_put_answer *answer);
-/* Another replica's READ or COMPARE, which may have to wait for a commit. */
+/* Another replica's READ, which may have to wait for a commit. */
 void coordinator_on_read(struct shard *shard, const struct source *source, struct view body);
-void coordinator_on_compare(struct shard *shard, const struct source *source, struct view body);
+/* Whether the key has an unfinished write or a leased item here, which the answer to a read must report. */
+bool coordinator_holds_key(struct shard *shard, struct view key);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
 /* These three serve `struct shard_calls`. */

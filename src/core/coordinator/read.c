@@ -294,6 +294,10 @@ static void answer_read(struct shard *shard, struct request *request, const stru
     if (request->operation.event == KEY_EVENT_KEYMISS) {
         request_events_keep_miss(shard, request, copy->record.object_bytes);
     }
+    if (request->operation.kind == OPERATION_READ && result.outcome == OUTCOME_DONE && result.reason == REASON_NONE &&
+        (request->read.is_held || commit_waits_key_is_held(shard, request->operation.key))) {
+        result.reason = REASON_HELD;
+    }
     result.unchanged_us = change_times_age_us(shard->change_times, request->operation.key, shard_now(shard));
     shard->coordinator->reads += result.outcome == OUTCOME_DONE ? 1 : 0;
     if (is_long) {
@@ -882,6 +886,7 @@ void read_on_answer(struct shard *shard, const struct source *source, struct vie
     if (answer.is_delegated) { /* the key may be in the middle of a commit, so it belongs to no snapshot */
         change_times_note(shard->change_times, request->operation.key, shard_clock(shard));
     }
+    request->read.is_held |= answer.is_held;
     bool has_object = answer.status == ANSWER_OBJECT || answer.status == ANSWER_OUTLINE;
     if (has_object && !floor_leaves_bytes(shard, request->operation.key, answer.object)) {
         answer.status = ANSWER_ABSENT; /* it was read before a flush */

@@ -692,6 +692,7 @@ static bool prepare_answer(struct shard *shard, const struct message_read *read,
     }
     shard->replica->reads++;
     ret_answer->is_delegated = shard->up.has_delegated_lock(shard, read->partition, read->key);
+    ret_answer->is_held = shard->up.is_key_held(shard, read->key);
     ret_answer->informed =
         replica_family(shard, read->partition) == STORAGE_OBJECTS &&
         replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, read->key), read->partition);
@@ -704,16 +705,14 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
     } else if (prepare_answer(shard, &read, &answer)) {
-        answer.is_delegated =
-            answer.is_delegated && source->lane != NULL && source->lane->peer->version >= PROTOCOL_WITH_DELEGATED_READS;
+        if (source->lane == NULL || source->lane->peer->version < PROTOCOL_WITH_HELD_KEYS) {
+            answer.is_delegated = false;
+            answer.is_held = false;
+        }
         answer_read(shard, source, read.key, &answer);
     } else {
         replica_park_message(shard, read.key, replica_on_read, source, body);
     }
-}
-
-static void compare_again(struct shard *shard, const struct source *source, struct view body) {
-    replica_compare(shard, source, body, NULL);
 }
 
 /* Adds the key's verdict to `compared`. A key on disk is parked as a COMPARE of its own, so that it delays no other. */
@@ -730,17 +729,16 @@ static void compare_key(struct shard *shard, const struct source *source, const 
     if (!load_step_is_full(shard) && !prepare_answer(shard, &read, &answer)) {
         buffer_clear(&shard->encoded);
         message_add_compare(&shard->encoded, compared->batch, key, 1);
-        replica_park_message(shard, read.key, compare_again, source, buffer_view(&shard->encoded));
+        replica_park_message(shard, read.key, replica_compare, source, buffer_view(&shard->encoded));
         return;
     }
     bool is_same = answer.status == ANSWER_SAME ||
                    (answer.status == ANSWER_ABSENT && digest_equal(key->digest, hash128((struct view){0})));
     compared->verdicts[compared->count++] =
-        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated};
+        (struct compare_verdict){key->index, is_same && answer.informed && !answer.is_delegated && !answer.is_held};
 }
 
-void replica_compare(struct shard *shard, const struct source *source, struct view body,
-                     bool (*is_unsettled)(const struct shard *shard, struct view key)) {
+void replica_compare(struct shard *shard, const struct source *source, struct view body) {
     struct message_compare compare;
     if (!message_decode_compare(body, &compare)) {
         shard->replica->refusals++;
@@ -751,11 +749,7 @@ void replica_compare(struct shard *shard, const struct source *source, struct vi
         for (; ahead < compare.count && ahead <= i + REPLICA_PREFETCHED_KEYS; ahead++) {
             replica_prefetch(shard, compare.keys[ahead].partition, compare.keys[ahead].key);
         }
-        if (is_unsettled != NULL && is_unsettled(shard, compare.keys[i].key)) {
-            compared.verdicts[compared.count++] = (struct compare_verdict){compare.keys[i].index, false};
-        } else {
-            compare_key(shard, source, &compare.keys[i], &compared);
-        }
+        compare_key(shard, source, &compare.keys[i], &compared);
     }
     struct buffer *output = compared.count > 0 ? source_output(shard, source, 0) : NULL;
     if (output != NULL) {

@@ -18,9 +18,8 @@ bool replica_merge_grows(const struct copy *copy, const struct collection_merge 
 void replica_catch_up_after(struct shard *shard, struct partition partition, struct view key, struct member_index from,
                             const struct collection_merge *merge, enum catch_up_urgency urgency);
 void replica_on_read(struct shard *shard, const struct source *source, struct view body);
-/* Confirms no key for which `is_unsettled` returns true. That function may be NULL. */
-void replica_compare(struct shard *shard, const struct source *source, struct view body,
-                     bool (*is_unsettled)(const struct shard *shard, struct view key));
+/* Confirms no key that is held (coordinator/commit_waits.h). */
+void replica_compare(struct shard *shard, const struct source *source, struct view body);
 
 /* Lets the store fetch a record into the CPU's cache. A loop over keys calls this REPLICA_PREFETCHED_KEYS ahead. */
 enum { REPLICA_PREFETCHED_KEYS = 4 };

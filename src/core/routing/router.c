@@ -21,11 +21,10 @@
 /* The client's shard cannot see whether this one is saturated (coordinator/rerouting.h). */
 static enum reason reason_to_send(const struct shard *shard, const struct lane *lane, const struct result *result) {
     const bool has_timed_out = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM;
-    if (result->reason == REASON_LOAD ||
-        (has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard))) {
-        return lane == NULL || lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS ? REASON_LOAD : REASON_NONE;
-    }
-    return result->reason;
+    const enum reason reason =
+        has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard) ? REASON_LOAD : result->reason;
+    const bool is_unknown = reason >= REASON_LOAD && lane != NULL && lane->peer->version < PROTOCOL_WITH_LOAD_REASONS;
+    return is_unknown ? REASON_NONE : reason;
 }
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {

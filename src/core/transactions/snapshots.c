@@ -5,6 +5,7 @@
 #include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
 #include "links/lane.h"
+#include "members/cluster_version.h"
 #include "members/flush.h"
 #include "replica/change_times.h"
 #include "replica/collection_parts.h"
@@ -22,11 +23,13 @@ static bool can_validate(const struct shard *shard, struct view key) {
            region_choose_for_lock(shard, key) == shard->ring && !flush_may_be_missed(shard, key);
 }
 
-/* WATCH and CLIENT TRACKING compare versions with those at the lock holder. */
+/* WATCH and CLIENT TRACKING compare versions with those at the lock holder. Release 0.5.0 does not say
+ * that a key is held. */
 bool snapshot_is_worth_trying(struct shard *shard, const struct operation *operation,
                               const struct script_message *message) {
     return operation->transaction.failed_snapshots < SNAPSHOT_TRIES_MAX && commit_waits_are_on(shard) &&
-           message->watched_count == 0 && operation->client == 0 && can_validate(shard, operation->key) &&
+           cluster_version_has(shard, PROTOCOL_WITH_HELD_KEYS) && message->watched_count == 0 &&
+           operation->client == 0 && can_validate(shard, operation->key) &&
            execution_expects_only_reads(shard, message);
 }
 
@@ -91,8 +94,9 @@ void snapshot_take_key(struct shard *shard, struct transaction_key *key, const s
         snapshot_fail(transaction, SNAPSHOT_NEEDS_LOCKS);
         return;
     }
-    if (result->unchanged_us != 0 &&
-        result->unchanged_us * NS_PER_US <= shard_clock(shard).ns - transaction->began.ns + NS_PER_US) {
+    if (result->reason == REASON_HELD ||
+        (result->unchanged_us != 0 &&
+         result->unchanged_us * NS_PER_US <= shard_clock(shard).ns - transaction->began.ns + NS_PER_US)) {
         snapshot_fail(transaction, SNAPSHOT_OUTDATED);
         return;
     }

@@ -1,12 +1,12 @@
 /* A transaction that is expected only to read takes no locks. It reads its keys as GET does, and runs on them if they
  * form a *snapshot*: none has changed since the transaction began.
  *
- *     VALID --a key has changed, or its tree has--> OUTDATED: it is submitted again, the second time with locks
+ *     VALID --a key is held or has changed--> OUTDATED: it is submitted again, the second time with locks
  *       +--it writes or publishes, or a read proves nothing--> NEEDS_LOCKS: it is submitted again, with locks
  *
  * A writer holds all its locks before it stores any key. A read waits for its key's lock (coordinator/commit_waits.h),
- * so a snapshot that has one of the writer's keys also gets the others, or finds them changed. That wait is limited,
- * and a read that may have reached the limit proves nothing.
+ * so a snapshot that has one of the writer's keys also gets the others, or finds them changed. That wait is limited.
+ * A read proves nothing if it says that its key is held, or if it may have stopped waiting for the key's coordinator.
  *
  * Invariants:
  * - Outside a rehearsal, a program sees a key only after its read has been validated.

@@ -257,11 +257,8 @@ static const struct description resources[] = {
                             "if it has too few file descriptors."},
     {"max-requests", .text = "How many requests each shard may have in progress. Its own clients wait before it "
                              "reaches this ceiling. Requests beyond it fail with `-BUSY`."},
-    {"deadline-ms",
-     .text =
-         "How long a request waits for its quorum without any progress before it fails. A request "
-         "that keeps making progress, for example on a slow disk, may take several times as long. "
-         "A value below 1000 must be the same on all nodes, because it also limits how long reads wait for a commit."},
+    {"deadline-ms", .text = "How long a request waits for its quorum without any progress before it fails. A request "
+                            "that keeps making progress, for example on a slow disk, may take several times as long."},
     {"background-latency-ms", .text = "When more than 1% of requests take longer than this, the node slows down "
                                       "background work such as anti-entropy and hinted handoff."},
     {"bootstrap-rate-limit",
