@@ -140,9 +140,18 @@ static void check_refused(struct guest_session *session) {
     }
 }
 
-/* A new member uses its configuration until it reaches another one (docs/operations/security.md). */
-static bool is_still_connecting(const struct guests *guests, const struct node *node, const struct peer *peer) {
-    return peer->process == 0 && guests->world->now.ns < node->started.ns + NS_PER_S;
+/* A node with an empty disk uses its configuration until it reaches a member (docs/operations/security.md). */
+static bool is_still_connecting(const struct guests *guests, const struct node *node) {
+    if (!node->is_up || guests->world->now.ns >= node->started.ns + NS_PER_S) {
+        return false;
+    }
+    const struct shard *shard = first_shard(node);
+    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
+        if (!member_index_equal(member, shard->self) && peer_first_is_reachable(shard, member)) {
+            return false;
+        }
+    }
+    return shard_users_version(shard) == 0;
 }
 
 static bool is_in_reach(const struct guest_session *session, uint32_t index) {
@@ -152,8 +161,7 @@ static bool is_in_reach(const struct guest_session *session, uint32_t index) {
            ring_is_awaited(shard->ring, member) &&
            (peer_is_alive(shard, member) ||
             (!faults_are_recent(session->guests->cluster, session->guests->history) &&
-             !is_still_connecting(session->guests, &session->guests->cluster->nodes[index],
-                                  &shard->peers[member.value])));
+             !is_still_connecting(session->guests, &session->guests->cluster->nodes[index])));
 }
 
 /* Who comes back while a change is being told is not told of it before that is answered. */

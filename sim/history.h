@@ -103,7 +103,8 @@ struct op_record {
     bool is_in_lost_region; /* it had not certainly left a region that was destroyed */
     bool has_left_region;   /* as WAIT or `write-scope all-regions` has confirmed */
     bool is_excused;
-    bool is_half_done; /* a write in doubt that was found on some of its keys only */
+    bool may_be_from_record; /* a redo record was merged into its keys while it ran, after a fault */
+    bool is_half_done;       /* a write in doubt that was found on some of its keys only */
 };
 
 enum { KEY_NAME_SIZE = 40 };
@@ -163,7 +164,6 @@ struct key_record {
     bool may_inherit_expiry;       /* solo: an addition without a read quorum may have kept that TTL */
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
-    struct instant merged; /* when a delta of a redo record was last merged into it, while faults were recent */
     struct instant mended; /* by a hint or a read, at some owner, the last time */
     uint32_t twin;         /* of a pair: the other counter. What was added stands at the first of them */
     bool is_apart;         /* the keys of its pair or scenario lie in different slots */

@@ -243,9 +243,19 @@ static void check_freed(struct run *run, const struct trace_record *record) {
 }
 
 /* A commit whose batch has failed is finished from its record, key by key. */
-static void note_merged(struct run *run, struct key_record *key) {
-    if (key != NULL && key->part == PART_PAIR && !key->is_apart && faults_are_recent(&run->cluster, &run->history)) {
-        key->merged = run->world.now;
+static void note_merged(struct run *run, const struct key_record *key) {
+    enum { OPERATION_MS_MAX = 10 * 1000 };
+    struct history *history = &run->history;
+    if (key == NULL || key->part != PART_PAIR || key->is_apart || !faults_are_recent(&run->cluster, history)) {
+        return;
+    }
+    for (size_t i = history->count; i > 0; i--) {
+        struct op_record *operation = &history->operations[i - 1];
+        if (instant_after_ms(operation->start, OPERATION_MS_MAX).ns < run->world.now.ns) {
+            return;
+        }
+        operation->may_be_from_record |=
+            operation->outcome == OP_PENDING && (operation->key == key->twin || &history->keys[operation->key] == key);
     }
 }
 

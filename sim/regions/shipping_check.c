@@ -253,8 +253,7 @@ static void check_batch(struct region_run *run, const struct acknowledged_write 
             continue;
         }
         const bool was_repaired = first->mended.ns >= operation->start.ns || second->mended.ns >= operation->start.ns ||
-                                  first->merged.ns >= operation->start.ns || second->merged.ns >= operation->start.ns ||
-                                  ring_phase(run->cluster->ring) != RING_REST;
+                                  operation->may_be_from_record || ring_phase(run->cluster->ring) != RING_REST;
         const enum excuse loss =
             node == run->nemesis->victim ? excuse_during(run->history, operation, EXCUSE_BIT(LOST_DATA)) : EXCUSE_NONE;
         const bool has_just_lost = node == run->nemesis->victim && run->nemesis->last_loss.ns >= operation->start.ns;

@@ -213,7 +213,7 @@ static bool collect_answers(struct shard *shard, struct claim *claim) {
         if (is_awaited(shard, rival) && (rival->seen < claim->asked || rival->state != CLAIM_NONE)) {
             rival->is_overdue = is_late;
             has_all = has_all && is_late;
-            if (is_late) {
+            if (is_late && rival->seen < claim->asked) {
                 shard_trace(shard, &(struct trace_record){.kind = TRACE_CLAIM_OVERDUE,
                                                           .peer = rival->member,
                                                           .dot.n = claim->partition.value});
