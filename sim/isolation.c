@@ -163,7 +163,7 @@ void isolation_watch(struct isolation *isolation, const struct shard *shard, con
         break;
     case TRACE_CLAIM_OVERDUE:
         if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history) &&
-            cluster_node_of(isolation->cluster, ring_member(shard->ring, record->peer)->id)->is_up) {
+            isolation->cluster->nodes[record->peer.value].is_up) {
             note_overdue_claim(isolation, record->dot.n);
         }
         break;

@@ -214,6 +214,7 @@ static void allocate_data_modules(struct shard *shard) {
     ALLOCATE(horizons);
     ALLOCATE(absences);
     ALLOCATE(change_times);
+    shard->early_merges = ARENA_ZEROED(&shard->permanent, struct change_times, 1);
     ALLOCATE(cache_index);
     ALLOCATE(eviction);
     ALLOCATE(informed);

@@ -3,6 +3,7 @@
 #include "handover/handover_state.h"
 #include "links/lane.h"
 #include "queues/item_leases.h"
+#include "replica/change_times.h"
 #include "replica/replica_answers.h"
 
 /* The READ of another replica. It is at the start of its own memory. */
@@ -40,6 +41,18 @@ static bool is_unsettled(const struct shard *shard, struct view key) {
 bool commit_waits_key_is_held(struct shard *shard, struct view key) {
     const struct view *items;
     return is_unsettled(shard, key) || item_leases_of(shard, key, &items) > 0;
+}
+
+/* Other replicas get a commit from the coordinator after its answer to the read, unless they merge a redo record. */
+bool commit_waits_was_overtaken(const struct shard *shard, const struct request *request) {
+    const struct view key = request->operation.key;
+    if (!commit_waits_are_on(shard) || request_is_linearizable(request) || request->quorum.read_quorum < 2 ||
+        shard_now(shard).ns == request->read.began.ns || !key_lock_may_pass_transaction(&request->operation) ||
+        shard_has_elapsed(shard, request->begun, commit_wait_ms(shard))) {
+        return false;
+    }
+    const bool is_locked = is_unsettled(shard, key) && key_lock_holder(shard, key)->operation.kind == OPERATION_LOCK;
+    return change_times_of(is_locked ? shard->change_times : shard->early_merges, key).ns >= request->read.began.ns;
 }
 
 static void answer(struct shard *shard, struct waiting_read *read) {

@@ -37,6 +37,10 @@ bool commit_waits_need(const struct shard *shard, const struct ring *ring, struc
  * blocked client has leased one of its items. The answer says so, and a COMPARE fails to confirm. */
 bool commit_waits_key_is_held(struct shard *shard, struct view key);
 
+/* Whether a transaction has written this node's copy since the read began, and may not have ended. The read must then
+ * begin again, or its client could see the write before the transaction has published its messages. */
+bool commit_waits_was_overtaken(const struct shard *shard, const struct request *request);
+
 /* Takes the message in place of replica/replica_answers.h. */
 void commit_waits_on_read(struct shard *shard, const struct source *source, struct view body);
 /* The lock's holder has ended, and the next one has not begun. */

@@ -7,6 +7,7 @@
 #include "coordinator/participants.h"
 #include "coordinator/versioning.h"
 #include "regions/shipping.h"
+#include "replica/change_times.h"
 #include "replica/collections.h"
 #include "replica/horizons.h"
 #include "replica/label.h"
@@ -311,6 +312,7 @@ enum storage_status merge_write_locally(struct shard *shard, struct partition pa
         shard_trace(shard, &(struct trace_record){.kind = TRACE_REDO_MERGE, .key = entry->key, .object = &delta});
     }
     replica_trace_stored(shard, entry->key, &merge.result.object, false);
+    change_times_note(shard->early_merges, entry->key, shard_clock(shard));
     return request != NULL ? store_at_holder(shard, request, lock, &merge, &delta)
                            : store_at_replica(shard, partition, entry->key, holder, &merge);
 }

@@ -394,12 +394,15 @@ static bool is_plain_get(const struct request *request) {
            !operation_is_watch(&request->operation);
 }
 
+static bool uses_kept_object(const struct request *request) {
+    return request->read.own_object.size > 0 && !request->read.has_merged;
+}
+
 static enum storage_status load_merged(struct shard *shard, const struct request *request, struct copy *ret_copy) {
     if (is_plain_get(request)) {
         *ret_copy = (struct copy){.record = {.object_bytes = blob_view(&request->read.own_object)}};
-        enum storage_status status = request->read.own_object.size > 0 && !request->read.has_merged
-                                         ? STORAGE_FOUND
-                                         : load_encoded(shard, request, &ret_copy->record.object_bytes);
+        enum storage_status status =
+            uses_kept_object(request) ? STORAGE_FOUND : load_encoded(shard, request, &ret_copy->record.object_bytes);
         if (status != STORAGE_FOUND || !object_bytes_have_collection(ret_copy->record.object_bytes)) {
             return status;
         }
@@ -459,6 +462,12 @@ static void end_phase(struct shard *shard, struct request *request) {
     timers_cancel(&shard->timers, &request->hedge.timer);
     if (request_lost_data(shard, request)) {
         read_begin(shard, request); /* the answers were merged into a record that may be gone */
+        return;
+    }
+    const bool has_first_copy = uses_kept_object(request) && copy.object.collection == NULL;
+    if (!has_first_copy && commit_waits_was_overtaken(shard, request)) {
+        request->state = REQUEST_QUEUED;
+        request_queue_again(shard, request);
         return;
     }
     const uint32_t holders = 1 + repair_stale_replicas(shard, request, copy.record.object_bytes);
@@ -630,6 +639,7 @@ void read_begin(struct shard *shard, struct request *request) {
     request->losses = shard->replica->losses[request->partition.value];
     read->attempt = (uint8_t)((read->attempt + 1) % READ_ATTEMPTS_TOLD_APART);
     read->first_late = shard->next_request;
+    read->began = shard_now(shard);
     read->own = OWN_COPY_LOADING;
     read->has_merged = false;
     read->is_overdue = false;

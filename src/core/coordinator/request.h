@@ -95,6 +95,7 @@ struct request_read {
     uint8_t attempt;     /* counts restarts, modulo READ_ATTEMPTS_TOLD_APART */
     uint64_t first_late; /* requests with this id or a greater one arrived after the read began */
     enum own_copy own;
+    struct instant began;
     struct digest own_digest;
     struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
     bool has_merged;        /* another node's object was merged into this node's copy */

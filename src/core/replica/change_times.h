@@ -29,11 +29,15 @@ static inline void change_times_note(struct change_times *times, struct view key
     *slot = (struct change_slot){hash, now, slot->hash == hash ? slot->others : slot->latest};
 }
 
-/* At least 1; or 0 if the key has not changed within CHANGE_AGE_MS_MAX. */
-static inline uint32_t change_times_age_us(const struct change_times *times, struct view key, struct instant now) {
+static inline struct instant change_times_of(const struct change_times *times, struct view key) {
     const uint64_t hash = hash64(key, 0);
     const struct change_slot *slot = &times->slots[hash % CHANGE_TIME_SLOTS];
-    const struct instant changed = slot->hash == hash ? slot->latest : slot->others;
+    return slot->hash == hash ? slot->latest : slot->others;
+}
+
+/* At least 1; or 0 if the key has not changed within CHANGE_AGE_MS_MAX. */
+static inline uint32_t change_times_age_us(const struct change_times *times, struct view key, struct instant now) {
+    const struct instant changed = change_times_of(times, key);
     const uint64_t age_ns = now.ns > changed.ns ? now.ns - changed.ns : 0;
     return changed.ns == 0 || age_ns >= CHANGE_AGE_MS_MAX * NS_PER_MS ? 0 : (uint32_t)(age_ns / NS_PER_US) + 1;
 }

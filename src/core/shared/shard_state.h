@@ -217,6 +217,7 @@ struct shard {
     struct horizons *horizons;
     struct absences *absences;
     struct change_times *change_times;
+    struct change_times *early_merges; /* those changes that came straight from a redo record */
     struct cache_index *cache_index;
     struct eviction *eviction;
     struct informed *informed;
