@@ -38,16 +38,16 @@ static bool is_unsettled(const struct shard *shard, struct view key) {
                               (holder->state == REQUEST_APPLYING && holder->operation.kind == OPERATION_LOCK));
 }
 
-bool commit_waits_key_is_held(struct shard *shard, struct view key) {
-    const struct view *items;
-    return is_unsettled(shard, key) || item_leases_of(shard, key, &items) > 0;
+bool commit_waits_key_is_held(const struct shard *shard, struct view key) {
+    return is_unsettled(shard, key) || item_leases_exist(shard, key);
 }
 
 /* Other replicas get a commit from the coordinator after its answer to the read, unless they merge a redo record. */
 bool commit_waits_was_overtaken(const struct shard *shard, const struct request *request) {
     const struct view key = request->operation.key;
     if (!commit_waits_are_on(shard) || request_is_linearizable(request) || request->quorum.read_quorum < 2 ||
-        shard_now(shard).ns == request->read.began.ns || !key_lock_may_pass_transaction(&request->operation) ||
+        request->holds_key || shard_now(shard).ns == request->read.began.ns ||
+        !key_lock_may_pass_transaction(&request->operation) ||
         shard_has_elapsed(shard, request->begun, commit_wait_ms(shard))) {
         return false;
     }

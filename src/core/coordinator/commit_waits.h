@@ -29,13 +29,21 @@ static inline struct instant commit_wait_end(const struct shard *shard) {
     return instant_after_ms(shard_now(shard), commit_wait_ms(shard));
 }
 
+/* A read that has begun again gets only the rest of its first wait. */
+static inline struct instant commit_wait_end_of(const struct shard *shard, const struct request *request) {
+    if (!request->read.was_overtaken) {
+        return commit_wait_end(shard);
+    }
+    return (struct instant){max_u64(shard_now(shard).ns, instant_after_ms(request->begun, commit_wait_ms(shard)).ns)};
+}
+
 /* Whether a read at this node must hear from that replica, which it prefers to all others. */
 bool commit_waits_need(const struct shard *shard, const struct ring *ring, struct partition partition,
                        struct member_index replica);
 
 /* Whether a read that is answered now may differ from what a transaction would see: the key has such a write, or a
  * blocked client has leased one of its items. The answer says so, and a COMPARE fails to confirm. */
-bool commit_waits_key_is_held(struct shard *shard, struct view key);
+bool commit_waits_key_is_held(const struct shard *shard, struct view key);
 
 /* Whether a transaction has written this node's copy since the read began, and may not have ended. The read must then
  * begin again, or its client could see the write before the transaction has published its messages. */

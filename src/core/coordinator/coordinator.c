@@ -226,7 +226,7 @@ void coordinator_on_read(struct shard *shard, const struct source *source, struc
     commit_waits_on_read(shard, source, body);
 }
 
-bool coordinator_holds_key(struct shard *shard, struct view key) {
+bool coordinator_holds_key(const struct shard *shard, struct view key) {
     return commit_waits_key_is_held(shard, key);
 }
 

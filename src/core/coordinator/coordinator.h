@@ -44,7 +44,7 @@ void coordinator_on_put_answer(struct shard *shard, const struct source *source,
 /* Another replica's READ, which may have to wait for a commit. */
 void coordinator_on_read(struct shard *shard, const struct source *source, struct view body);
 /* Whether the key has an unfinished write or a leased item here, which the answer to a read must report. */
-bool coordinator_holds_key(struct shard *shard, struct view key);
+bool coordinator_holds_key(const struct shard *shard, struct view key);
 void coordinator_on_read_answer(struct shard *shard, const struct source *source, struct view body);
 void coordinator_on_lease_renewed(struct shard *shard, const struct source *source, struct view body);
 /* These three serve `struct shard_calls`. */

@@ -155,7 +155,7 @@ void request_queue_or_enter(struct shard *shard, struct request *request, struct
         request->was_queued = true;
         list_push_back(&lock->queue, &request->waiting);
         if (key_lock_may_pass_transaction(&request->operation)) {
-            timers_schedule(&shard->timers, &request->hedge.timer, commit_wait_end(shard));
+            timers_schedule(&shard->timers, &request->hedge.timer, commit_wait_end_of(shard, request));
         }
     } else {
         request_enter(shard, request);

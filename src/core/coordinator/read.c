@@ -171,7 +171,7 @@ static void schedule_hedge(struct shard *shard, struct request *request) {
     for (uint32_t i = 0; i < quorum->count; i++) {
         if (quorum->participants[i].state == PARTICIPANT_ASKED && i != quorum->self) {
             uint64_t latency = must_hear_from(shard, request, &quorum->participants[i])
-                                   ? commit_wait_end(shard).ns - shard_now(shard).ns
+                                   ? commit_wait_end_of(shard, request).ns - shard_now(shard).ns
                                    : peer_of(shard, quorum->participants[i].member)->latency_p95_ns;
             slowest = latency > slowest ? latency : slowest;
         }
@@ -437,6 +437,22 @@ static bool require_another_copy(struct shard *shard, struct request *request, c
     return !quorum_read_is_over(quorum, false, false);
 }
 
+/* A commit has ended if the key's coordinator has answered with the same copy. */
+static bool may_show_unfinished_commit(struct shard *shard, const struct request *request, const struct copy *copy) {
+    if ((uses_kept_object(request) && copy->object.collection == NULL) || !commit_waits_was_overtaken(shard, request)) {
+        return false;
+    }
+    const struct digest digest = replica_digest(shard, copy->record.object_bytes);
+    for (uint32_t i = 0; i < request->quorum.replica_count; i++) {
+        const struct participant *replica = &request->quorum.participants[i];
+        if (i != request->quorum.self && replica->state == PARTICIPANT_ANSWERED &&
+            must_hear_from(shard, request, replica) && digest_equal(replica->digest, digest)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void end_phase(struct shard *shard, struct request *request) {
     struct copy copy;
     enum storage_status status = load_merged(shard, request, &copy);
@@ -464,8 +480,8 @@ static void end_phase(struct shard *shard, struct request *request) {
         read_begin(shard, request); /* the answers were merged into a record that may be gone */
         return;
     }
-    const bool has_first_copy = uses_kept_object(request) && copy.object.collection == NULL;
-    if (!has_first_copy && commit_waits_was_overtaken(shard, request)) {
+    if (may_show_unfinished_commit(shard, request, &copy)) {
+        request->read.was_overtaken = true;
         request->state = REQUEST_QUEUED;
         request_queue_again(shard, request);
         return;

@@ -99,6 +99,7 @@ struct request_read {
     struct digest own_digest;
     struct blob own_object; /* a GET keeps a small copy, which is cheaper than loading it again */
     bool has_merged;        /* another node's object was merged into this node's copy */
+    bool was_overtaken;     /* by a commit, so it has begun again */
     bool is_held;           /* at a replica that has answered (commit_waits.h) */
     uint8_t primary_copies; /* that the quorum had when the read ended */
     bool is_overdue;        /* the hedging timer has fired */

@@ -107,6 +107,19 @@ void item_leases_end(struct shard *shard, struct view key, struct view item) {
     }
 }
 
+bool item_leases_exist(const struct shard *shard, struct view key) {
+    const struct map *granted = &shard->item_leases->granted;
+    if (granted->size == 0) {
+        return false;
+    }
+    MAP_FOR_EACH_MATCH (const struct lease, lease, node, granted, hash64(key, 0)) {
+        if (lease->until.ns > shard_now(shard).ns && view_equal(blob_view(&lease->key), key)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 size_t item_leases_of(struct shard *shard, struct view key, const struct view **ret_items) {
     struct map *granted = &shard->item_leases->granted;
     size_t count = 0;

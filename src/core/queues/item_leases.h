@@ -44,6 +44,7 @@ void item_leases_tick(struct shard *shard, item_leases_send *send);
 
 void item_leases_grant(struct shard *shard, struct view key, struct view item);
 void item_leases_end(struct shard *shard, struct view key, struct view item);
+bool item_leases_exist(const struct shard *shard, struct view key);
 /* Returns how many items of the key are leased. Their names are valid until the key's leases change. */
 size_t item_leases_of(struct shard *shard, struct view key, const struct view **ret_items);
 /* Offers every lease to `pass`, which returns true if it has sent the lease to the list's new coordinator. */

@@ -253,7 +253,7 @@ static bool may_ask_fallback(const struct shard *shard, struct partition partiti
     return false;
 }
 
-static bool suits_batch(struct shard *shard, const struct batched_read *read) {
+static bool suits_batch(const struct shard *shard, const struct batched_read *read) {
     struct view key = blob_view(&read->key);
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&

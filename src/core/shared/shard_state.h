@@ -105,7 +105,7 @@ struct shard_calls {
     bool (*intercept_paged)(struct shard *shard, struct request *request, const struct copy *copy);
     /* For the answer to another replica's read (routing/delegation.h, coordinator/commit_waits.h). */
     bool (*has_delegated_lock)(const struct shard *shard, struct partition partition, struct view key);
-    bool (*is_key_held)(struct shard *shard, struct view key);
+    bool (*is_key_held)(const struct shard *shard, struct view key);
     /* Begins an OPERATION_UPKEEP on the key, unless one is under way. */
     void (*write_upkeep)(struct shard *shard, struct partition partition, struct view key,
                          struct wall_time reclaims_until);
