@@ -154,6 +154,13 @@ static void note_overdue_claim(struct isolation *isolation, uint64_t partition) 
     }
 }
 
+/* The write's origin may still finish it, after the coordinator has begun the key's next write. */
+static void note_proposal_in_doubt(const struct isolation *isolation, struct key_record *key) {
+    if (key != NULL && key->part != PART_NONE) {
+        excuse_this_moment(isolation, key);
+    }
+}
+
 void isolation_watch(struct isolation *isolation, const struct shard *shard, const struct trace_record *record) {
     switch (record->kind) {
     case TRACE_REDO_REPLAYED:
@@ -165,6 +172,11 @@ void isolation_watch(struct isolation *isolation, const struct shard *shard, con
         if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history) &&
             isolation->cluster->nodes[record->peer.value].is_up) {
             note_overdue_claim(isolation, record->dot.n);
+        }
+        break;
+    case TRACE_PROPOSAL_IN_DOUBT:
+        if (isolation->cluster != NULL && faults_are_recent(isolation->cluster, isolation->history)) {
+            note_proposal_in_doubt(isolation, history_find_key(isolation->history, record->key));
         }
         break;
     case TRACE_LINK_UP:

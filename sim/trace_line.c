@@ -59,6 +59,7 @@ static const char *const kind_texts[] = {
     [TRACE_VOTED] = "votes",
     [TRACE_AGREED] = "has a majority",
     [TRACE_CLAIM_OVERDUE] = "claims a partition without an answer",
+    [TRACE_PROPOSAL_IN_DOUBT] = "gives up a proposal",
     [TRACE_PREPARED] = "prepares",
 };
 

@@ -508,6 +508,7 @@ void request_finish(struct shard *shard, struct request *request, const struct r
     }
     if (request->state == REQUEST_PROPOSED) {
         versioning_retire_actor(shard, request);
+        request_trace(shard, request, (struct trace_record){.kind = TRACE_PROPOSAL_IN_DOUBT});
         shipping_proposal_failed(shard, request->partition, request->begun);
     }
     answer(shard, request, *result);
