@@ -4,6 +4,7 @@
 #include "replica/trees.h"
 #include "ring/page.h"
 #include "shared/cleanup.h"
+#include "shared/floor.h"
 #include "shared/shard_state.h"
 #include "sim/final.h"
 #include "store/summary_log.h"
@@ -41,7 +42,9 @@ static void check_object(void *self, struct node *node, bool is_hint, struct vie
         return;
     }
     struct due_time time = due->segments[hash_tree_segment(trees_place(shard, key))];
-    if (!life.is_key && !object_is_absent(object) && time.at_ms == 0) {
+    /* A flushed tombstone is left to the flush's sweep, which the end of the run checks. */
+    struct object unflushed;
+    if (!life.is_key && !object_is_absent(object) && time.at_ms == 0 && floor_leaves(shard, key, object, &unflushed)) {
         *problem = "has forgotten a tombstone";
     } else if (life.expires_at_ms != 0 && (time.expiry_ms == 0 || time.expiry_ms > life.expires_at_ms)) {
         *problem = "has forgotten an expiry";
