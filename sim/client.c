@@ -117,13 +117,17 @@ static uint64_t patience_ns(const struct client *client) {
 }
 
 /* A command's deadlines begin only when its turn has come (docs/internals/scheduling.md). Only runs in which work costs
- * time have a backlog. Returns the end of the longer wait, or 0. */
+ * time have a queue. Without a backlog, the turn came at the queue's last admission at the latest. Returns the end of
+ * the longer wait, or 0. */
 static struct instant end_of_wait_for_turn(const struct client *client) {
     const struct node *node = client->session.node;
-    if (node == NULL || core_run_queue(node->shards[client->session.shard].shard)->backlogs == 0) {
+    if (node == NULL) {
         return (struct instant){0};
     }
-    return instant_after_ms(instant_after_ns(client->progressed, patience_ns(client)), RUN_PATIENCE_MAX_MS);
+    const struct run_queue *queue = core_run_queue(node->shards[client->session.shard].shard);
+    const uint64_t latest_ns = instant_after_ms(client->progressed, RUN_PATIENCE_MAX_MS).ns;
+    const uint64_t turn_ns = queue->backlogs != 0 ? latest_ns : min_u64(queue->admitted_at.ns, latest_ns);
+    return (struct instant){turn_ns > client->progressed.ns ? turn_ns + patience_ns(client) : 0};
 }
 
 static void client_time_out(struct world *world, struct world_event *event) {
