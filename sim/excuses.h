@@ -44,7 +44,7 @@ enum excuse {
     EXCUSE_MISSED_RENEWAL,  /* `expired` comes from a node that has missed the end of the TTL */
     EXCUSE_EVICTING_DELETE, /* a command on a cache's key meets the delete that evicts the key */
     EXCUSE_CLOCKS_JUMPED,   /* a token or a stream iterator of DynamoDB has expired, because clocks were hours off */
-    EXCUSE_RUN_QUEUE,       /* a reply is late by no more than the patience of a run queue that has a backlog */
+    EXCUSE_RUN_QUEUE,       /* a reply is late by no more than its command may have waited for a turn */
     EXCUSE_KINDS,
 };
 
