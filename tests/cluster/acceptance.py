@@ -28,7 +28,7 @@ import time
 
 from data_types.test_consumer_groups import work_off
 from faults.test_partitions import check, errors_of, figures, settle
-from harness import ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
+from harness import LINEARIZABLE, ROOT, Cluster, ReplyError, encode, eventually, pipelined, replies, run_each
 from long_runs.all_killed import all_killed
 from long_runs.backlog import backlog
 from long_runs.backup_and_flush import backup_and_flush
@@ -453,7 +453,7 @@ def consumer_group():
 def run_job_library(library, default_jobs):
     jobs = number_of("JOBS", default_jobs)
     job_libraries.run_library(library, jobs, emptied_jobs=jobs, kills=20)
-    job_libraries.run_library(library, jobs, emptied_jobs=10, settings=harness.LINEARIZABLE, kills=20)
+    job_libraries.run_library(library, jobs, emptied_jobs=10, settings=LINEARIZABLE, kills=20)
 
 
 def bullmq():
