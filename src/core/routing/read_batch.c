@@ -9,6 +9,7 @@
 #include "routing/router.h"
 #include "handover/router_choice.h"
 #include "links/progress.h"
+#include "queues/item_leases.h"
 #include "replica/cache_usage.h"
 #include "replica/replica_answers.h"
 #include "ring/page.h"
@@ -257,7 +258,7 @@ static bool suits_batch(const struct shard *shard, const struct batched_read *re
     struct view key = blob_view(&read->key);
     return ring_is_owner(shard->ring, read->partition, shard->self) && !may_ask_fallback(shard, read->partition) &&
            replica_is_informed(shard, keyspace_of_key(shard->options.keyspaces, key), read->partition) &&
-           key_lock_find(shard, key) == NULL && !commit_waits_key_is_held(shard, key) && !page_is(key) &&
+           key_lock_find(shard, key) == NULL && !item_leases_exist(shard, key) && !page_is(key) &&
            !load_step_is_full(shard);
 }
 

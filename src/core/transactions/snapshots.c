@@ -23,7 +23,7 @@ static bool can_validate(const struct shard *shard, struct view key) {
            region_choose_for_lock(shard, key) == shard->ring && !flush_may_be_missed(shard, key);
 }
 
-/* Release 0.5.0 does not report them. A single node has no cluster version. */
+/* Release 0.5.0 does not say that a key is locked or leased. A single node has no cluster version. */
 static bool replicas_report_held_keys(const struct shard *shard) {
     return cluster_version_has(shard, PROTOCOL_WITH_HELD_KEYS) || lanes_awaited_members(shard) == 1;
 }

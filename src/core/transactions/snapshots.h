@@ -1,7 +1,7 @@
 /* A transaction that is expected only to read takes no locks. It reads its keys as GET does, and runs on them if they
  * form a *snapshot*: none has changed since the transaction began.
  *
- *     VALID --a key is held or has changed--> OUTDATED: it is submitted again, the second time with locks
+ *     VALID --a key is held, or it or its tree has changed--> OUTDATED: submitted again, the second time with locks
  *       +--it writes or publishes, or a read proves nothing--> NEEDS_LOCKS: it is submitted again, with locks
  *
  * A writer holds all its locks before it stores any key. A read waits for its key's lock (coordinator/commit_waits.h),
