@@ -4,6 +4,7 @@
 #include "replica/sync/informed.h"
 #include "replica/replica.h"
 #include "shared/shard_state.h"
+#include "wire/catch_up_message.h"
 
 static bool has(struct group *group, char member, const char *key) {
     struct rig *rig = group_rig(group, member);
@@ -128,6 +129,38 @@ static void a_lost_end_makes_the_target_ask_again(void **state) {
     group_free(group);
 }
 
+static bool has_met_a(struct group *group) {
+    struct rig *rig = group_rig(group, 'C');
+    const struct partition partition = rig_partition(rig, "k");
+    const uint8_t of_a = ring_replica_bit(rig->shard->ring, partition, group_rig(group, 'A')->shard->self);
+    return (rig->shard->informed->met_with[partition.value] & of_a) != 0;
+}
+
+/* A busy collection has a newer header for each sync, so a fixed limit could end every one of them too early. */
+static void a_sync_that_timed_out_during_a_fetch_gives_the_next_more_time(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){0});
+    group->holds[MESSAGE_SUMMARY] = true;
+    group_run(group, 1000);
+    group->held_for = 'C';
+    for (int i = 0; i < 40; i++) {
+        assert_string_equal(group_ask(group, 'A', "SADD k %d", i), ":1");
+        group_lose(group, 'C');
+    }
+    group->held_for = 0;
+    group->holds[MESSAGE_CATCH_UP] = true;
+    compare_soon(group, 'C');
+    group_run(group, 25000); /* the syncs from both other replicas fail, one after the other */
+    assert_int_equal(group_rig(group, 'A')->shard->sync_sources->by_id.size, 0);
+    compare_soon(group, 'C');
+    group_run(group, 15000);
+    assert_false(has_met_a(group));
+    group->holds[MESSAGE_CATCH_UP] = false;
+    group_run(group, 4000);
+    assert_true(has_met_a(group));
+    group_free(group);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(either_replica_can_have_a_partition_repaired),
@@ -135,6 +168,7 @@ int main(void) {
         cmocka_unit_test(a_source_sends_little_more_than_its_target_has_answered),
         cmocka_unit_test(a_sync_from_before_asking_anew_does_not_count),
         cmocka_unit_test(a_lost_end_makes_the_target_ask_again),
+        cmocka_unit_test(a_sync_that_timed_out_during_a_fetch_gives_the_next_more_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

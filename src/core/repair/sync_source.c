@@ -15,6 +15,7 @@
 enum {
     SILENCE_MS_MAX = 2000,      /* while no sync gets any answer */
     STANDSTILL_MS_MAX = 10000,  /* an answer can queue behind those of the other syncs */
+    SLOW_FETCHES_MAX = 6,       /* each doubles that time for a fetch, up to about ten minutes */
     UNSTORED_OBJECTS_MAX = 256, /* a sync with that many scans no further */
     /* Clients' writes wait behind these in the link and at the target's disk, where even a small object costs a read.
      */
@@ -44,10 +45,17 @@ struct sync {
     struct standing standing;
     struct list objects;
     uint32_t object_count;
+    uint32_t header_count; /* among those objects */
     struct instant progress_at;
     bool lists_cache_keys;
     bool has_other_keys; /* the target has cache keys that this replica lacks */
     bool was_refused;
+};
+
+/* The syncs of a partition that have timed out during a fetch, since the last one to that target succeeded. */
+struct slow_fetches {
+    struct member_index target;
+    uint32_t count;
 };
 
 struct sent_object {
@@ -55,7 +63,8 @@ struct sent_object {
     struct list_node node;
     struct sync *sync;
     size_t unanswered_bytes;
-    struct blob put;  /* of a collection, to be sent again */
+    struct blob put; /* of a collection, to be sent again */
+    struct instant sent_at;
     bool is_fetching; /* the target has said so since the PUT was last sent */
 };
 
@@ -86,6 +95,7 @@ void sync_sources_init(struct shard *shard) {
     map_init(&sources->by_target, 0);
     map_init(&sources->objects, 0);
     sources->unanswered_bytes = ARENA_ZEROED(&shard->permanent, uint64_t, shard_member_capacity(shard));
+    sources->slow_fetches = ARENA_ZEROED(&shard->permanent, struct slow_fetches, ring_partition_count(shard->ring));
     list_init(&sources->all);
     pool_init(&sources->pool, sizeof(struct sync), 16);
     pool_init(&sources->object_pool, sizeof(struct sent_object), 64);
@@ -113,6 +123,7 @@ static void set_unanswered(struct shard *shard, struct sent_object *object, size
 static void forget_object(struct shard *shard, struct sent_object *object) {
     set_unanswered(shard, object, 0);
     object->sync->object_count--;
+    object->sync->header_count -= object->put.size > 0 ? 1 : 0;
     map_remove(&shard->sync_sources->objects, &object->by_id);
     list_remove(&object->node);
     blob_give(&shard->blobs, &object->put);
@@ -156,6 +167,10 @@ static void end(struct shard *shard, struct sync *sync, enum sync_outcome outcom
     order.on_end(shard, &order, outcome);
 }
 
+static struct slow_fetches *slow_fetches_of(const struct shard *shard, const struct sync *sync) {
+    return &shard->sync_sources->slow_fetches[sync->order.partition.value];
+}
+
 static void end_if_stored(struct shard *shard, struct sync *sync) {
     if (sync->state != STORING || sync->object_count > 0) {
         return;
@@ -164,6 +179,8 @@ static void end_if_stored(struct shard *shard, struct sync *sync) {
     if (sync->was_refused) {
         end(shard, sync, SYNC_FAILED);
     } else {
+        struct slow_fetches *slow = slow_fetches_of(shard, sync);
+        slow->count = member_index_equal(slow->target, sync->order.target) ? 0 : slow->count;
         end(shard, sync, sync->has_other_keys || began_to_evict ? SYNC_DELIVERED_OTHER_KEYS : SYNC_DELIVERED);
     }
 }
@@ -319,13 +336,14 @@ static void send_object(struct shard *shard, struct sync *sync, struct view key,
         return;
     }
     struct sent_object *object = pool_take(&sources->object_pool);
-    *object = (struct sent_object){.sync = sync};
+    *object = (struct sent_object){.sync = sync, .sent_at = shard_now(shard)};
     set_unanswered(shard, object, bytes.size + OBJECT_OVERHEAD_BYTES);
     if (object_bytes_have_collection(bytes)) {
         struct buffer encoded = {0};
         message_add_put(&encoded, &put);
         object->put = blob_copy(&shard->blobs, buffer_view(&encoded));
         buffer_release(&encoded);
+        sync->header_count++;
     }
     map_insert(&sources->objects, &object->by_id, put.request);
     list_push_back(&sync->objects, &object->node);
@@ -397,8 +415,10 @@ static void resend_headers(struct shard *shard, struct sync *sync) {
     for (struct sent_object *object = object_of(list_first(&sync->objects)); object != NULL && count < RESENT_PER_TICK;
          object = object_of(list_next(&sync->objects, &object->node))) {
         struct message_put put;
-        if (object->is_fetching && message_decode_put(blob_view(&object->put), &put)) {
+        const bool is_due = object->is_fetching || shard_has_elapsed(shard, object->sent_at, SILENCE_MS_MAX);
+        if (is_due && object->put.size > 0 && message_decode_put(blob_view(&object->put), &put)) {
             object->is_fetching = !send_put(shard, sync, &put);
+            object->sent_at = shard_now(shard);
             count++;
         }
     }
@@ -406,11 +426,20 @@ static void resend_headers(struct shard *shard, struct sync *sync) {
 
 /* ---- time ---- */
 
+/* The target may be silent meanwhile, because a header waits behind the writes of its key. */
+static bool awaits_fetch(const struct sync *sync) {
+    return sync->state >= AWAITING_SCAN && sync->header_count > 0 && sync->header_count == sync->object_count;
+}
+
 static bool has_stalled(const struct shard *shard, const struct sync *sync) {
     const struct sync_sources *sources = shard->sync_sources;
     if (sync->state == SCANNING || is_ready_to_scan(sync)) {
         return shard_has_elapsed(shard, sync->progress_at, STANDSTILL_MS_MAX) &&
                shard_has_elapsed(shard, sources->scanned_at, STANDSTILL_MS_MAX);
+    }
+    if (awaits_fetch(sync)) {
+        const uint64_t limit_ms = (uint64_t)STANDSTILL_MS_MAX << slow_fetches_of(shard, sync)->count;
+        return shard_has_elapsed(shard, sync->progress_at, limit_ms);
     }
     const bool is_silent = shard_has_elapsed(shard, sources->answered_at, SILENCE_MS_MAX);
     return shard_has_elapsed(shard, sync->progress_at, is_silent ? SILENCE_MS_MAX : STANDSTILL_MS_MAX);
@@ -420,8 +449,13 @@ void sync_sources_tick(struct shard *shard, uint64_t bytes) {
     struct sync_sources *sources = shard->sync_sources;
     sources->bytes_left = bytes;
     LIST_FOR_EACH_SAFE (struct sync, sync, node, &sources->all) {
-        if (!can_go_on(shard, sync) || has_stalled(shard, sync) ||
-            !peer_is_reachable(shard, sync->order.target, sync->order.partition)) {
+        if (!can_go_on(shard, sync) || !peer_is_reachable(shard, sync->order.target, sync->order.partition)) {
+            end(shard, sync, SYNC_FAILED);
+        } else if (has_stalled(shard, sync)) {
+            struct slow_fetches *slow = slow_fetches_of(shard, sync);
+            if (awaits_fetch(sync) && slow->count < SLOW_FETCHES_MAX) {
+                *slow = (struct slow_fetches){sync->order.target, slow->count + 1};
+            }
             end(shard, sync, SYNC_FAILED);
         } else {
             resend_headers(shard, sync);

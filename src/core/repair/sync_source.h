@@ -11,6 +11,7 @@
  * Anti-entropy (sync_requests.h) and partition handoff (farewell.h) start syncs.
  *
  * A sync fails if the target refuses an object or stops answering, or if the source loses or regains data meanwhile.
+ * A fetch that fails looks like one that is slow, so it has a time limit too, which doubles until a sync succeeds.
  * Nothing is retried here. models/sync.pml checks these rules. */
 #ifndef GRAMME_CORE_REPAIR_SYNC_SOURCE_H
 #define GRAMME_CORE_REPAIR_SYNC_SOURCE_H
@@ -54,7 +55,8 @@ struct sync_sources {
     struct pool pool;
     struct map objects; /* that the targets have not stored yet */
     struct pool object_pool;
-    uint64_t *unanswered_bytes; /* of those objects, by target */
+    uint64_t *unanswered_bytes;        /* of those objects, by target */
+    struct slow_fetches *slow_fetches; /* by partition */
     uint32_t scan_count;
     struct instant scanned_at;
     struct instant answered_at;
