@@ -151,6 +151,8 @@ struct link {
     struct instant last_sent;
     struct instant used_at; /* for more than pings, in either direction (keepalive.h) */
     struct space_report space_sent;
+    struct instant space_sent_at;
+    uint32_t space_repeats; /* of that report */
     struct frame_reader reader;
     struct buffer output;
     size_t output_begin; /* at the last heartbeat: it moves when bytes of what is left there have gone */

@@ -20,6 +20,8 @@ static void send_report(struct shard *shard, struct link *link, struct space_rep
     link_wake(shard, link);
     message_encode_space(&link->output, report);
     link->space_sent = report;
+    link->space_sent_at = shard_now(shard);
+    link->space_repeats = 0;
 }
 
 /* The measure is relative, so a disk with ample space is seldom reported. */
@@ -31,6 +33,19 @@ static bool differ_notably(uint64_t a, uint64_t b) {
 static bool is_outdated(struct space_report sent, struct space_report report) {
     return sent.level != report.level || differ_notably(sent.room_bytes, report.room_bytes) ||
            differ_notably(sent.minority_bytes, report.minority_bytes);
+}
+
+/* The repeats end, so that an idle connection stays quiet (keepalive.h). */
+static void report_if_due(struct shard *shard, struct link *link, struct space_report report) {
+    enum { FIRST_REPEAT_MS = 2000, REPEATS = 4 };
+    const uint32_t repeats = link->space_repeats;
+    if (is_outdated(link->space_sent, report)) {
+        send_report(shard, link, report);
+    } else if (repeats < REPEATS &&
+               shard_has_elapsed(shard, link->space_sent_at, (uint64_t)FIRST_REPEAT_MS << repeats)) {
+        send_report(shard, link, link->space_sent);
+        link->space_repeats = repeats + 1;
+    }
 }
 
 static void find_greatest_level(struct shard *shard) {
@@ -58,8 +73,8 @@ void member_space_tick(struct shard *shard) {
         const struct lane *lane = CONTAINER_OF(node, struct lane, all);
         struct link *link = lane->link;
         if (!lane->is_bulk && link != NULL && link->state == LINK_UP && link->version >= PROTOCOL_WITH_SPACE &&
-            is_outdated(link->space_sent, report) && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
-            send_report(shard, link, report);
+            buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+            report_if_due(shard, link, report);
         }
     }
     if (shard->load.peers_space_level != SPACE_AMPLE) {
