@@ -26,7 +26,8 @@ struct chain {
     uint64_t count; /* keys that were found, whether they match or not */
     uint64_t most;
     uint32_t asks_left;
-    bool awaits_barrier; /* before its first question (core/queries/barriers.h) */
+    struct instant until; /* of SCAN, which can return its cursor early: no question begins after that. 0: no limit */
+    bool awaits_barrier;  /* before its first question (core/queries/barriers.h) */
     bool is_of_cluster;
     uint8_t database;
     bool is_random;
@@ -162,7 +163,8 @@ static bool looks_on(struct chain *chain) {
 
 static bool next(struct answer *answer, struct operation *ret_operation) {
     struct chain chain = chain_of(answer->pending);
-    bool wants_more = chain.cursor != 0 && chain.count < chain.most && chain.asks_left > 0 && !has_all_wanted(&chain);
+    const bool may_ask = chain.asks_left > 0 && (chain.until.ns == 0 || answer->front->now.ns < chain.until.ns);
+    bool wants_more = chain.cursor != 0 && chain.count < chain.most && may_ask && !has_all_wanted(&chain);
     bool has_given_up = chain.is_failed || chain.is_too_long || pattern_budget_is_spent(&chain.budget);
     if (!chain.awaits_barrier && (has_given_up || (!looks_on(&chain) && !wants_more))) {
         return false;
@@ -256,6 +258,7 @@ void run_scan(struct call *call) {
         chain.most = count > 0 ? (uint64_t)count : chain.most;
     }
     chain.pattern_bytes = pattern.size;
+    chain.until = instant_after_ms(call->front->now, call->front->options.deadline_ms);
     begin(call, &scan_kind, &chain, pattern);
 }
 
