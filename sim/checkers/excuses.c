@@ -33,6 +33,8 @@ const char *excuse_name(enum excuse excuse) {
         [EXCUSE_EVICTING_DELETE] = "evicting-delete",
         [EXCUSE_CLOCKS_JUMPED] = "clocks-jumped",
         [EXCUSE_RUN_QUEUE] = "run-queue",
+        [EXCUSE_SLOW_CLOCK] = "slow-clock",
+        [EXCUSE_REMOTE_LOCK] = "remote-lock",
     };
     return names[excuse];
 }

@@ -46,6 +46,8 @@ enum excuse {
     EXCUSE_EVICTING_DELETE, /* a command on a cache's key meets the delete that evicts the key */
     EXCUSE_CLOCKS_JUMPED,   /* a token or a stream iterator of DynamoDB has expired, because clocks were hours off */
     EXCUSE_RUN_QUEUE,       /* a reply is late by no more than its command may have waited for a turn */
+    EXCUSE_SLOW_CLOCK,      /* a restored time is before a loss, but not by a slow clock that a node went by */
+    EXCUSE_REMOTE_LOCK,     /* a write waits for a lock that a client of another region has just taken here */
     EXCUSE_KINDS,
 };
 

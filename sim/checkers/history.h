@@ -148,21 +148,22 @@ struct key_record {
     uint8_t siblings;  /* solo: the fields that may have several values, a bit for each; a string is field 0 */
     struct excuse_windows windows;
     uint32_t writes_pending;
-    uint32_t regions;              /* a bit for each region that has used it; 0 in a run without regions */
-    bool has_home;                 /* `home-region r0` */
-    bool awaits_all_regions;       /* `write-scope all-regions` */
-    uint32_t recent_regions;       /* those that have used it since it last converged */
-    uint32_t writing_regions;      /* those of them that have written it */
-    bool has_late_expiry;          /* a node has recorded its expiry after the final check */
-    uint32_t stalled_disks;        /* the nodes that have written it; convergence.c keeps those with a hung disk */
-    struct instant may_land_until; /* a write in doubt may reach a replica until then */
-    bool is_counter;               /* numbers are added to it */
-    bool is_pure;                  /* and nothing else is done to it but reading */
-    uint64_t added;                /* by additions that were acknowledged */
-    uint64_t begun;                /* by additions that were begun and have not certainly failed */
-    bool has_expiry;               /* solo: as the last acknowledged EXPIRE or PERSIST left it */
-    bool had_expiry;               /* solo: a replica that has missed writes may still have a TTL */
-    bool may_inherit_expiry;       /* solo: an addition without a read quorum may have kept that TTL */
+    struct instant locked_remotely; /* when a node last asked another region for its lock */
+    uint32_t regions;               /* a bit for each region that has used it; 0 in a run without regions */
+    bool has_home;                  /* `home-region r0` */
+    bool awaits_all_regions;        /* `write-scope all-regions` */
+    uint32_t recent_regions;        /* those that have used it since it last converged */
+    uint32_t writing_regions;       /* those of them that have written it */
+    bool has_late_expiry;           /* a node has recorded its expiry after the final check */
+    uint32_t stalled_disks;         /* the nodes that have written it; convergence.c keeps those with a hung disk */
+    struct instant may_land_until;  /* a write in doubt may reach a replica until then */
+    bool is_counter;                /* numbers are added to it */
+    bool is_pure;                   /* and nothing else is done to it but reading */
+    uint64_t added;                 /* by additions that were acknowledged */
+    uint64_t begun;                 /* by additions that were begun and have not certainly failed */
+    bool has_expiry;                /* solo: as the last acknowledged EXPIRE or PERSIST left it */
+    bool had_expiry;                /* solo: a replica that has missed writes may still have a TTL */
+    bool may_inherit_expiry;        /* solo: an addition without a read quorum may have kept that TTL */
     enum key_part part;
     struct instant unread; /* a write of it went on though too few owners could be read, the last time */
     struct instant mended; /* by a hint or a read, at some owner, the last time */

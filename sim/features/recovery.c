@@ -12,6 +12,8 @@
  * check. */
 #include "sim/features/api_client.h"
 
+#include "base/numbers.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -75,7 +77,8 @@ struct ledger {
     uint64_t clock_error_ms; /* the greatest that any node has had */
     enum loss_stage loss_stage;
     uint64_t loss_ms;
-    uint32_t attempts_left; /* to restore a time before the loss */
+    uint64_t loss_by_clocks_ms; /* the earliest time that a node has gone by since the loss */
+    uint32_t attempts_left;     /* to restore a time before the loss */
 };
 
 static uint32_t draw(struct ledger *ledger, uint32_t limit) {
@@ -203,6 +206,14 @@ static const char *check_copy(const struct keeper *keeper) {
     }
     return memcmp(model, keeper->items, sizeof(model)) != 0 ? "recovery: the source never had the restored state"
                                                             : NULL;
+}
+
+/* Times are only as exact as the nodes' clocks, and the model does not know the table after the loss. */
+static bool excuse_slow_clock(const struct keeper *keeper) {
+    const struct ledger *ledger = keeper->ledger;
+    const bool may_follow_loss = ledger->loss_stage == LOSS_IS_OVER && keeper->time_ms >= ledger->loss_by_clocks_ms;
+    ledger->run->result->excuses.granted[EXCUSE_SLOW_CLOCK] += may_follow_loss ? 1 : 0;
+    return may_follow_loss;
 }
 
 /* ---- keepers ---- */
@@ -347,7 +358,8 @@ static enum keeper_task take_success(struct keeper *keeper, const struct json_va
     } else if (keeper->task == SCAN) {
         read_items(ledger, reply, keeper->items);
         if (ledger->loss_stage == LOSS_NONE || keeper->time_ms < ledger->loss_ms) {
-            feature_run_fail(ledger->run, check_copy(keeper));
+            const char *problem = check_copy(keeper);
+            feature_run_fail(ledger->run, problem != NULL && !excuse_slow_clock(keeper) ? problem : NULL);
             ledger->checked++;
         }
     } else if (keeper->task == SCAN_INDEX) {
@@ -455,9 +467,18 @@ static void start(struct feature_run *run, void *state) {
     api_client_start(&ledger->keepers[1].client);
 }
 
+/* The machine's time, unless the node has corrected it forwards. */
+static uint64_t slow_time_ms(const struct node *node) {
+    const struct shard *shard = node->shards[0].shard;
+    return max_u64(node_wall_ms(node), shard != NULL ? core_plausible_wall(shard).ms : UINT64_MAX);
+}
+
 static void watch(struct feature_run *run, void *state, struct node *node, const struct trace_record *record) {
     struct ledger *ledger = state;
     (void)record;
+    if (ledger->loss_stage >= LOSS_HAS_STRUCK) {
+        ledger->loss_by_clocks_ms = min_u64(ledger->loss_by_clocks_ms, slow_time_ms(node));
+    }
     for (node = run->cluster.nodes; ledger->run != NULL && node < run->cluster.nodes + run->cluster.node_count;
          node++) {
         const uint64_t error_ms = node->is_up ? (uint64_t)imaxabs((int64_t)(node_wall_ms(node) - true_ms(ledger))) : 0;
@@ -515,7 +536,7 @@ static void at_loss(struct feature_run *run, void *state) {
     struct ledger *ledger = state;
     (void)run;
     ledger->loss_stage = LOSS_HAS_STRUCK;
-    ledger->loss_ms = true_ms(ledger);
+    ledger->loss_ms = ledger->loss_by_clocks_ms = true_ms(ledger);
 }
 
 static void after_loss(struct feature_run *run, void *state) {

@@ -6,7 +6,7 @@
 #include "sim/regions/region_state.h"
 #include "wire/message.h"
 
-enum { RECOVERY_MS = 3000 };
+enum { RECOVERY_MS = 3000, REMOTE_LOCK_MS = 1000 };
 
 /* Half of the roles keep all their clients in one region, so that their isolation is checked without an excuse. */
 static void place_clients(struct region_run *run) {
@@ -188,6 +188,9 @@ void locality_on_crossing(struct region_run *run, const struct node *from, const
     }
     world_trace(run->world, "node %u asks node %u, in another region, for %s", from->index, to->index, key->name);
     note_use(run, NULL, key, to->region);
+    if (kind == MESSAGE_OPERATION && message.operation.kind == OPERATION_LOCK) {
+        key->locked_remotely = run->world->now;
+    }
     /* A script runs at the home of the keys that it names, and may use others. */
     const bool may_cross = key->has_home || (key->part != PART_NONE && run->plan.has_stronger_keyspaces);
     if (!may_cross && is_healthy(run, from->region, oldest_unfinished(run, from, key)) &&
@@ -209,14 +212,22 @@ static bool may_wait(const struct region_run *run, const struct op_record *opera
            operation->name == OP_KEYSPACE || operation->name == OP_WAIT;
 }
 
+static enum excuse excuse_for_delay(const struct region_run *run, const struct op_record *operation,
+                                    struct instant sent) {
+    /* Increments in any database wait for the second round of a flush, and later commands on their keys behind them. */
+    if (instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= sent.ns) {
+        return EXCUSE_FLUSH;
+    }
+    const struct instant locked = run->history->keys[operation->key].locked_remotely;
+    const bool meets_lock = locked.ns != 0 && instant_after_ms(locked, REMOTE_LOCK_MS).ns >= sent.ns;
+    return meets_lock && operation_writes_its_keys(operation->name) ? EXCUSE_REMOTE_LOCK : EXCUSE_NONE;
+}
+
 void locality_on_answer(struct region_run *run, struct client *client) {
     struct op_record *operation = &run->history->operations[client->operation];
-    /* Increments in any database wait for the second round of a flush, and later commands on their keys behind them. */
-    const bool meets_flush =
-        instant_after_ms(run->locality.flushed, 2 * (uint64_t)FLUSH_ASKED_MS).ns >= client->sent.ns;
     if (run->world->now.ns >= client->sent.ns + 2 * run->plan.delay_ns && !may_wait(run, operation) &&
         is_healthy(run, run->cluster->nodes[operation->node].region, client->sent) &&
-        !excuse_grant(run->history, meets_flush ? EXCUSE_FLUSH : EXCUSE_NONE, operation)) {
+        !excuse_grant(run->history, excuse_for_delay(run, operation, client->sent), operation)) {
         account_report(run->elements->account, "a request in a healthy region took as long as a round trip to another",
                        "regions", run->history->keys[operation->key].name, (struct dot){0}, operation->value_id);
     }

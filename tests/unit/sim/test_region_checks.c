@@ -60,6 +60,28 @@ static void a_transaction_that_has_failed_over_may_stay_abroad_until_it_ends(voi
     assert_non_null(strstr(run->account.violation, "a healthy region sends a request"));
 }
 
+static bool accepts_slow_answer(struct run *run, struct region_run *regions, enum operation_name name) {
+    struct client *client = &run->workload.clients[0];
+    client->operation = history_begin(&run->history, name, 0, 0, run->world.now);
+    client->sent = run->world.now;
+    locality_on_answer(regions, client);
+    const bool is_accepted = !run->account.has_violation;
+    run->account.has_violation = false;
+    return is_accepted;
+}
+
+/* The link has no delay here, so every answer counts as slow. */
+static void only_a_write_may_wait_for_a_recent_lock_of_another_region(void **state) {
+    struct run *run = start(state, (struct key_record){.name = "k"});
+    struct region_run regions = regions_of(run);
+    assert_false(accepts_slow_answer(run, &regions, OP_SET));
+    run->history.keys[0].locked_remotely = run->world.now;
+    assert_true(accepts_slow_answer(run, &regions, OP_SET));
+    assert_false(accepts_slow_answer(run, &regions, OP_GET));
+    run->history.keys[0].locked_remotely.ns -= 2 * NS_PER_S;
+    assert_false(accepts_slow_answer(run, &regions, OP_SET));
+}
+
 static void send_script_abroad(struct region_run *regions, struct view arguments) {
     const struct operation script = {.kind = OPERATION_PROGRAM, .key = VIEW("declared"), .value = arguments};
     struct buffer frame = {0};
@@ -117,6 +139,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         WITH_RUN(a_transaction_that_has_failed_over_may_stay_abroad_until_it_ends),
         WITH_RUN(a_script_that_fails_over_takes_its_undeclared_keys_along),
+        WITH_RUN(only_a_write_may_wait_for_a_recent_lock_of_another_region),
         WITH_RUN(the_copies_of_a_region_count_while_it_hands_them_off),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
