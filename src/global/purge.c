@@ -3,6 +3,7 @@
 #include "base/numbers.h"
 #include "global/barrier.h"
 #include "ring/regional_key.h"
+#include "tables/jobs.h"
 #include "version/object_codec.h"
 
 enum { BUCKETS_AT_ONCE = 32 };
@@ -109,14 +110,6 @@ static bool await_disks(const struct barrier *barrier, uint32_t place) {
     return goes_on;
 }
 
-/* A replica that has gone back in time refuses the next round, but only once its nodes have heard of the loss. */
-static bool await_news_of_losses(struct task *task) {
-    task->until = instant_after_ms(task_moment(task).now, LOSS_NEWS_MS);
-    while (task_sleep(task)) {
-    }
-    return !task->scheduler->is_stopping;
-}
-
 void purge_tombstones(struct tables *tables, struct task *task, struct view name) {
     struct table *original = NULL;
     (void)catalogue_read(&tables->catalogue, task, name, &original);
@@ -131,6 +124,7 @@ void purge_tombstones(struct tables *tables, struct task *task, struct view name
     for (uint32_t place = 0; goes_on && place < original->replicas.count; place++) {
         goes_on = await_disks(&barrier, place);
     }
+    /* A replica that has gone back in time refuses the next round, but only once its nodes have heard of the loss. */
     if (!goes_on || !await_news_of_losses(task)) {
         return;
     }

@@ -16,7 +16,7 @@ uint8_t database_of_key(struct view stored) {
 }
 
 struct view internal_key_mark(void) {
-    static const uint8_t mark[DATABASE_MARK_BYTES] = {MARK_START, 0xff};
+    static const uint8_t mark[DATABASE_MARK_BYTES] = {MARK_START, DATABASE_INTERNAL};
     return view_of(mark, sizeof(mark));
 }
 
@@ -31,7 +31,7 @@ struct view database_strip(struct view stored) {
 }
 
 void database_mark(uint8_t database, uint8_t ret_mark[DATABASE_MARK_BYTES]) {
-    ENSURE(database > 0 && database < DATABASE_COUNT);
+    ENSURE(database > 0 && database_is_listable(database));
     memcpy(ret_mark, mark_start, sizeof(mark_start));
     ret_mark[DATABASE_MARK_BYTES - 1] = database;
 }

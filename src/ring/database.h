@@ -20,6 +20,12 @@
 #include "base/view.h"
 
 enum { DATABASE_COUNT = 16, DATABASE_MARK_BYTES = 8 };
+/* The last byte of the internal mark. A listing takes it in place of a database. */
+enum { DATABASE_INTERNAL = 0xff };
+
+static inline bool database_is_listable(uint8_t database) {
+    return database < DATABASE_COUNT || database == DATABASE_INTERNAL;
+}
 
 /* Of a stored name. */
 uint8_t database_of_key(struct view stored);
@@ -32,7 +38,7 @@ static inline bool key_has_mark(struct view name) {
 }
 /* What its client calls it: the stored name without the mark. */
 struct view database_strip(struct view stored);
-/* The mark of a database other than 0. */
+/* The mark of a database other than 0, or of DATABASE_INTERNAL. */
 void database_mark(uint8_t database, uint8_t ret_mark[DATABASE_MARK_BYTES]);
 /* The stored name of what a client of that database calls `key`. */
 struct view database_stored(uint8_t database, struct view key, struct arena *arena);

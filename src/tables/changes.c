@@ -41,6 +41,29 @@ static struct result remove_buckets(struct task *task, const struct table *table
     return remove_bucket_keys(task, keys, count);
 }
 
+struct result table_probe_removal(struct task *task, const struct table *table) {
+    const struct row_range state_row = row_named(STATE_ROW);
+    const struct view query = rows_query(&state_row, 1, task->arena);
+    struct submission *reads = ARENA_ARRAY(task->arena, struct submission, table->bucket_count);
+    struct result result = done;
+    for (uint32_t i = 0; i < table->bucket_count; i++) {
+        reads[i].operation = rows_read_operation(bucket_key(table, table_primary(table), i, task->arena), query, true);
+    }
+    task_renew(task);
+    task_submit(task, reads, table->bucket_count);
+    for (uint32_t i = 0; i < table->bucket_count && result.outcome == OUTCOME_DONE; i++) {
+        result = rows_take_result(&reads[i].result, task->arena, &(struct row_page){0}, 1);
+    }
+    return result;
+}
+
+bool await_news_of_losses(struct task *task) {
+    task->until = instant_after_ms(task_moment(task).now, LOSS_NEWS_MS);
+    while (task_sleep(task)) {
+    }
+    return !task->scheduler->is_stopping;
+}
+
 struct result upkeep_everywhere(struct task *task, const struct table *table, const struct upkeep_request *requests,
                                 struct bucket_state *ret_states) {
     const struct upkeep_request adoption = {.scope = UPKEEP_ADOPTS};

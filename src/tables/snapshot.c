@@ -249,19 +249,42 @@ static struct result correct_count(struct tables *tables, struct task *task, str
     return store_correction(tables, task, source, before);
 }
 
+static bool needs_buckets(const struct table *table) {
+    return !table->is_deleting || table->recovery_days > 0;
+}
+
+/* The catalogue has forgotten a deletion that has already removed buckets, so no items are left to keep. */
+static struct result delete_again(struct tables *tables, struct task *task, struct table *table) {
+    const struct view before = table_encode(table, task->arena);
+    table->is_deleting = true;
+    table->recovery_days = 0;
+    tables->log_discard(tables, table->name, "lost-majority");
+    return store_correction(tables, task, table, before);
+}
+
 struct result snapshot_reconcile(struct tables *tables, struct task *task, struct table *table) {
     struct table *source = NULL;
     task_renew(task);
-    if (!table_needs_source(table)) {
-        return table->snapshot_count > 0 ? correct_count(tables, task, table)
-                                         : (struct result){.outcome = OUTCOME_DONE};
+    struct result result =
+        needs_buckets(table) ? table_probe_removal(task, table) : (struct result){.outcome = OUTCOME_DONE};
+    if (result.outcome != OUTCOME_DONE) {
+        return result.outcome == OUTCOME_UNCHANGED ? delete_again(tables, task, table) : result;
     }
-    const struct result result = catalogue_read(&tables->catalogue, task, table->origin.source, &source);
+    if (!table_needs_source(table)) {
+        return table->snapshot_count > 0 ? correct_count(tables, task, table) : result;
+    }
+    result = catalogue_read(&tables->catalogue, task, table->origin.source, &source);
     if (result.outcome != OUTCOME_DONE) {
         return result;
     }
     if (source != NULL && table_primary(source)->id == table->origin.source_id) {
-        return correct_count(tables, task, source);
+        result = table_probe_removal(task, source);
+        if (result.outcome != OUTCOME_UNCHANGED) {
+            return result.outcome == OUTCOME_DONE ? correct_count(tables, task, source) : result;
+        }
+        if (needs_buckets(source)) { /* snapshot_discard() would take it for a table that still has the items */
+            return delete_again(tables, task, source);
+        }
     }
     const struct view before = table_encode(table, task->arena);
     begin_stage(table, SNAPSHOT_INDEXING);

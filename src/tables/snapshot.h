@@ -39,8 +39,8 @@ struct result snapshot_advance(struct tables *tables, struct task *task, struct 
 /* Begins to delete a snapshot that has lost its hold. Returns OUTCOME_UNCHANGED if it has tried to. */
 struct result snapshot_check_hold(struct tables *tables, struct task *task, const struct table *table);
 /* After a loss, the catalogue can have a snapshot and its source from different times. This corrects the
- * `snapshot_count` of the table or of its source, and ends a copy whose source is gone. Returns OUTCOME_UNCHANGED if it
- * has done so. */
+ * `snapshot_count` of the table or of its source, and ends a copy whose source is gone. It also repeats a deletion that
+ * the catalogue has forgotten. Returns OUTCOME_UNCHANGED if it has done any of that. */
 struct result snapshot_reconcile(struct tables *tables, struct task *task, struct table *table);
 /* The last step of a table's change. It counts the buckets of a new backup. After a loss, it finishes the proofs
  * (tally.h) of a backup or a history. It may change the definition, which the caller must store. */

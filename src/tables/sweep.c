@@ -4,6 +4,7 @@
 #include "tables/growth.h"
 #include "tables/jobs.h"
 #include "tables/rebuild.h"
+#include "tables/strays.h"
 
 enum { TABLES_PER_PAGE = 64, CATALOGUE_ID = 0, REPORTS_BYTES_MAX = 32 * 1024 };
 
@@ -12,6 +13,7 @@ struct sweep {
     struct task *task;
     bool is_due[SWEEP_SLOTS];
     bool may_miss_tables; /* a consistent read of the catalogue has failed */
+    bool delays_strays;   /* a table of the catalogue that is being listed does */
     uint64_t backlog;
     uint32_t runs[LOAD_SLOTS];
     struct reader old_reports;
@@ -238,6 +240,7 @@ static bool reminds_of_split(const struct sweep *sweep, const struct table *tabl
 
 static void sweep_table(struct sweep *sweep, const struct table *table) {
     const struct shard *core = sweep->task->scheduler->core;
+    sweep->delays_strays |= table_delays_strays(core, table);
     if (table->backup.expires_ms != 0) {
         schedule_by(&sweep->tables->schedule, CATALOGUE_ID, table->backup.expires_ms);
     }
@@ -284,6 +287,18 @@ static struct row_page list_tables(struct sweep *sweep, struct view region, stru
                : (struct row_page){0};
 }
 
+/* Call it after the catalogue's tables have been swept. */
+static void sweep_strays(struct sweep *sweep, struct view region) {
+    if (strays_may_exist(sweep->tables, region) &&
+        sweep_covers(sweep->task->scheduler->core, catalogue_key(region, sweep->task->arena))) {
+        schedule_by(&sweep->tables->schedule, CATALOGUE_ID, 0);
+        if (!sweep->delays_strays && !sweep->may_miss_tables) {
+            tables_start_strays(sweep->tables, region);
+        }
+    }
+    sweep->delays_strays = false;
+}
+
 static void sweep_catalogue(struct sweep *sweep, struct view region) {
     struct task *task = sweep->task;
     struct buffer after = {0};
@@ -311,6 +326,9 @@ static void sweep_region(struct sweep *sweep) {
     if (is_used) {
         sweep_catalogue(sweep, region);
     }
+    if (region.size > 0) {
+        sweep_strays(sweep, region);
+    }
 }
 
 void sweep_tables(struct tables *tables, struct task *task) {
@@ -322,6 +340,7 @@ void sweep_tables(struct tables *tables, struct task *task) {
     const bool has_work = take_due_slots(&sweep);
     if (has_work && tables->schedule.is_home) {
         sweep_catalogue(&sweep, VIEW(""));
+        sweep_strays(&sweep, VIEW(""));
     }
     if (has_work) {
         sweep_region(&sweep);

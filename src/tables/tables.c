@@ -5,6 +5,7 @@
 #include "items/text.h"
 #include "tables/growth.h"
 #include "tables/jobs.h"
+#include "tables/strays.h"
 
 enum { UPKEEPS_MAX = 32, STEPS_PER_TURN = 16, BULK_STEPS_PER_TURN = 4 };
 /* One bucket at a time does bulk work, and one more for so much expiry credit (tables/programs.h). */
@@ -14,7 +15,7 @@ enum { DELIVERY_WAIT_MS = 50 };
 /* By then a sweep has removed the delivered entries. */
 enum { MARK_SWEEPS = 2 };
 
-enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP, JOB_REFRESH, JOB_COUNT, JOB_PLAN };
+enum job_kind { JOB_UPKEEP, JOB_BULK_UPKEEP, JOB_CHANGE, JOB_SWEEP, JOB_REFRESH, JOB_COUNT, JOB_PLAN, JOB_STRAYS };
 
 /* Two jobs are the same if these are equal. */
 struct job_name {
@@ -163,6 +164,9 @@ static void run_job(struct task *task) {
     case JOB_REFRESH:
         (void)catalogue_read(&job->tables->catalogue, task, table_of(job), &(struct table *){NULL});
         break;
+    case JOB_STRAYS:
+        strays_remove(job->tables, task, table_of(job)); /* this job has a region in place of a table */
+        break;
     case JOB_SWEEP:
         sweep_tables(job->tables, task);
         break;
@@ -310,6 +314,10 @@ void tables_refresh_definition(struct tables *tables, struct view name) {
 
 void tables_start_change(struct tables *tables, struct view name) {
     (void)want_job(tables, (struct job_name){hash64(name, 0), 0, JOB_CHANGE}, name);
+}
+
+void tables_start_strays(struct tables *tables, struct view region) {
+    (void)want_job(tables, (struct job_name){hash64(region, 0), 0, JOB_STRAYS}, region);
 }
 
 void tables_start_count(struct tables *tables, struct view name) {

@@ -64,8 +64,9 @@ struct tables {
     struct instant next_sweep;
     struct sweep_schedule schedule;
     struct table_counts counts;
-    struct buffer bucket_reports; /* in the order in which sweeps list the tables */
-    uint64_t full_sweeps;         /* that have listed every table */
+    struct buffer bucket_reports;  /* in the order in which sweeps list the tables */
+    uint64_t full_sweeps;          /* that have listed every table */
+    uint64_t strays_removed_ms[2]; /* the last loss that is done (strays.h): of the shared catalogue, of the region's */
     bool new_tables_grow;
     struct known_pivot pivots[KNOWN_PIVOT_SLOTS];
     struct instant next_split;                      /* after one has run out of space */
@@ -92,6 +93,7 @@ void tables_start_upkeep(struct tables *tables, const struct table *table, uint3
  * writes in the global indexes while all is well, as applications that were tested against an emulator expect. */
 void tables_deliver(struct tables *tables, struct task *task, const struct written_bucket *buckets, size_t count);
 void tables_start_change(struct tables *tables, struct view name);
+void tables_start_strays(struct tables *tables, struct view region);
 void tables_start_count(struct tables *tables, struct view name);
 /* Only a task may call it. */
 void tables_start_plan(struct tables *tables, const struct table *table, const struct split_candidate *candidate);

@@ -1,5 +1,7 @@
 #include "wire/listing_message.h"
 
+#include "ring/database.h"
+
 void listing_ask_encode(struct buffer *buffer, const struct listing_ask *ask) {
     write_u8(buffer, (uint8_t)ask->question);
     write_u64(buffer, ask->cursor);
@@ -23,7 +25,7 @@ bool listing_ask_decode(struct view bytes, struct listing_ask *ret_ask) {
     ask.text = read_sized(&reader);
     ask.slot.value = question == LISTING_SLOT ? read_u16(&reader) : 0;
     if (!reader_finished(&reader) || question < LISTING_KEYS || question > LISTING_SLOT ||
-        ask.slot.value >= SLOT_COUNT) {
+        ask.slot.value >= SLOT_COUNT || !database_is_listable(ask.database)) {
         return false;
     }
     *ret_ask = ask;

@@ -1,5 +1,7 @@
 #include "wire/share_message.h"
 
+#include "ring/database.h"
+
 #include "base/limits.h"
 
 void share_ask_encode(struct buffer *buffer, const struct share_ask *ask) {
@@ -24,7 +26,7 @@ bool share_ask_decode(struct view bytes, struct share_ask *ret_ask) {
     ask.asked = read_sized(&reader);
     ask.text = read_sized(&reader);
     if (!reader_finished(&reader) || question < SHARE_KEYS || question > SHARE_THREADS || most > UINT32_MAX ||
-        ask.asked.size > PARTITION_COUNT_MOST / 8) {
+        ask.asked.size > PARTITION_COUNT_MOST / 8 || !database_is_listable(ask.database)) {
         return false;
     }
     *ret_ask = ask;

@@ -398,7 +398,8 @@ static void take(struct shard *shard, struct listing_request *request, struct pa
     struct record record;
     struct object object;
     struct object left;
-    if (page_is(scanned->key) || key_is_internal(scanned->key) || database_of_key(scanned->key) != request->database) {
+    const uint8_t database = key_is_internal(scanned->key) ? DATABASE_INTERNAL : database_of_key(scanned->key);
+    if (page_is(scanned->key) || database != request->database) {
         return;
     }
     if (scanned->status != STORAGE_FOUND || !record_decode(scanned->record, &record) ||

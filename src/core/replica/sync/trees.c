@@ -119,6 +119,9 @@ void trees_stored(struct shard *shard, struct partition partition, struct hybrid
  * member. It may have a later timestamp if its writer's clock was far ahead; it is then listed again after the sweep.
  */
 bool trees_is_flushed(const struct shard *shard, struct partition partition, uint8_t database) {
+    if (database == DATABASE_INTERNAL) {
+        return false;
+    }
     const uint64_t flushed = shard->floor.of.of[database].value;
     return floor_is_mixed(&shard->floor) && flushed > shard->options.flush_floor.of[database].value &&
            flushed > shard->options.clock_floor.value && flushed >= shard->trees->newest[partition.value].value;
@@ -129,7 +132,7 @@ const struct hash_tree *trees_known(const struct shard *shard, struct partition 
 }
 
 bool trees_count_keys(const struct shard *shard, struct partition partition, uint8_t database, uint64_t *ret_keys) {
-    const struct hash_tree *tree = trees_known(shard, partition);
+    const struct hash_tree *tree = database != DATABASE_INTERNAL ? trees_known(shard, partition) : NULL;
     *ret_keys = tree == NULL ? 0 : tree->counts[database].keys;
     return tree != NULL;
 }
