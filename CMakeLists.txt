@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(Gramme VERSION 0.5.0 LANGUAGES C)
+project(Gramme VERSION 0.6.0 LANGUAGES C)
 
 option(GRAMME_PURE_ONLY "Build only the layers that need neither RocksDB nor libuv" OFF)
 set(GRAMME_SANITIZE "" CACHE STRING "Sanitizers for the whole build, comma separated, as for -fsanitize=")

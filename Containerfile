@@ -1,4 +1,4 @@
-# podman build -t gramme:0.5.0 .      or      docker build -f Containerfile -t gramme:0.5.0 .
+# podman build -t gramme:0.6.0 .      or      docker build -f Containerfile -t gramme:0.6.0 .
 ARG BASE=debian:12-slim
 
 FROM ${BASE} AS build

@@ -25,7 +25,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: gramme:0.5.0
+              image: gramme:0.6.0
               command:
                 - sh
                 - -c

@@ -1,6 +1,6 @@
 # Three Gramme nodes on one machine. The manual's page on containers has the steps.
 x-node: &node
-  image: gramme:0.5.0
+  image: gramme:0.6.0
   restart: unless-stopped
   read_only: true
   mem_limit: 1g

@@ -40,7 +40,7 @@ spec:
             matchLabels: {app: gramme}
       containers:
         - name: gramme
-          image: gramme:0.5.0
+          image: gramme:0.6.0
           command: [gramme, server]
           env:
             - name: NAMESPACE
