@@ -58,6 +58,7 @@ struct keeper {
     uint64_t time_ms;   /* 0: the present */
     char arn[ARN_SIZE]; /* empty: it restores from the history */
     bool is_restore_acknowledged;
+    uint64_t known_loss_ms; /* that all shards had heard of when it asked for the restore */
     uint64_t rests_until_ms;
     int steps_min[TELLERS];
     int steps_max[TELLERS];
@@ -230,8 +231,26 @@ static void ask_create(struct keeper *keeper) {
         1 + draw(keeper->ledger, 4));
 }
 
+struct loss_news {
+    uint64_t earliest_ms;
+    uint64_t latest_ms;
+};
+
+/* The last losses that the running shards have heard of. */
+static struct loss_news loss_news_of(const struct cluster *cluster) {
+    struct loss_news news = {.earliest_ms = UINT64_MAX};
+    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
+        for (uint32_t i = 0; node->is_up && node_takes_part(node) && i < node->shard_count; i++) {
+            const uint64_t lost_ms = core_majority_lost_ms(node->shards[i].shard);
+            news = (struct loss_news){min_u64(news.earliest_ms, lost_ms), max_u64(news.latest_ms, lost_ms)};
+        }
+    }
+    return news;
+}
+
 static void ask_restore(struct keeper *keeper) {
     struct api_client *client = &keeper->client;
+    keeper->known_loss_ms = min_u64(keeper->known_loss_ms, loss_news_of(&client->run->cluster).earliest_ms);
     const char *operation = keeper->arn[0] != '\0' ? "RestoreTableFromBackup" : "RestoreTableToPointInTime";
     api_client_write(client, operation, "{'TargetTableName':'copy%u',", keeper->copy);
     if (keeper->arn[0] != '\0') {
@@ -318,6 +337,7 @@ static enum keeper_task plan_copy(struct keeper *keeper, const struct json_value
     keeper->copy = ledger->copies++;
     keeper->arn[0] = '\0';
     keeper->is_restore_acknowledged = false;
+    keeper->known_loss_ms = UINT64_MAX;
     keeper->time_ms =
         kind > 1 ? rng_between(&ledger->run->rng, time_at(period, "EarliestRestorableDateTime"), latest_ms) : 0;
     for (uint32_t i = 0; i < TELLERS; i++) {
@@ -394,11 +414,14 @@ static const struct expected_error {
 };
 
 /* A lack of space cancels a backup, but only pauses an acknowledged restore. A clock can jump past the recovery period.
- * After a loss, a backup may be gone, and a restore may be refused while its source is checked. */
+ * After a loss, a backup may be gone, and a restore may be refused while its source is checked. A restore that began
+ * before the news of the loss has read an unchecked source, and is discarded. */
 static bool may_be_discarded(const struct keeper *keeper) {
     const struct feature_run *run = keeper->ledger->run;
     const bool has_lacked_space = run->nemesis.fired[FAULT_FULL_DISK] > 0 || run->low_disks.has_struck;
-    return ((has_lacked_space || keeper->ledger->loss_stage == LOSS_IS_OVER) && !keeper->is_restore_acknowledged) ||
+    const bool follows_loss = keeper->ledger->loss_stage == LOSS_IS_OVER;
+    return ((has_lacked_space || follows_loss) && !keeper->is_restore_acknowledged) ||
+           (follows_loss && keeper->known_loss_ms < loss_news_of(&run->cluster).latest_ms) ||
            (run->nemesis.fired[FAULT_FAR_CLOCK] > 0 && keeper->time_ms != 0);
 }
 
