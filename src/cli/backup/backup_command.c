@@ -22,7 +22,7 @@ static int back_up(struct job *job, struct backup_options *chosen, const struct 
         return code;
     }
     if (chosen->address.text[0] == '\0' || chosen->folder[0] == '\0') {
-        return command_usage_error(command, "HOST:PORT or FOLDER is missing");
+        return command_usage_error(command, "%s is missing", chosen->address.text[0] == '\0' ? "HOST:PORT" : "FOLDER");
     }
     if (!collects && (chosen->folder[0] != '/' || strlen(chosen->folder) > PATH_BYTES_MAX)) {
         return command_usage_error(command,
