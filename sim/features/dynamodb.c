@@ -45,6 +45,8 @@ enum writer_task {
     TASKS
 };
 
+enum { ABANDONED_ATTEMPT_MS = 10000 };
+
 struct writer {
     struct api_client client;
     struct shop *shop;
@@ -54,6 +56,9 @@ struct writer {
     uint32_t item;
     uint32_t payee;
     int64_t number; /* an amount, or a value of the counter */
+    /* The last transfer with an attempt in doubt. That attempt can still be running after a later one has succeeded. */
+    uint32_t doubtful_write;
+    struct instant doubtful_until;
 };
 
 enum tenant_step { TENANT_CREATES, TENANT_FINDS_NOTHING, TENANT_PUTS, TENANT_FINDS_ITEM, TENANT_DELETES, TENANT_STEPS };
@@ -225,6 +230,10 @@ static void take_transfer(struct writer *writer, const struct api_answer *answer
     }
     if (is_answered) {
         shop->model.writes[writer->write].outcome = answer->outcome;
+    }
+    if (answer->outcome == CALL_IN_DOUBT) {
+        writer->doubtful_write = writer->write;
+        writer->doubtful_until = instant_after_ms(shop->run->world.now, ABANDONED_ATTEMPT_MS);
     }
     writer->goes_on = !is_answered || draw_below(shop, 8) == 0;
     if (!writer->goes_on && draw_below(shop, 2) == 0) {
@@ -795,6 +804,9 @@ static void excuse_repeated_transfers(struct shop *shop) {
     for (const struct writer *writer = shop->writers; far_clocks > 1 && writer < shop->writers + WRITERS; writer++) {
         if (writer->task == TASK_TRANSFER && (writer->goes_on || writer->client.node != NULL)) {
             shop->model.writes[writer->write].may_outlive_token = true;
+        }
+        if (shop->run->world.now.ns < writer->doubtful_until.ns) {
+            shop->model.writes[writer->doubtful_write].may_outlive_token = true;
         }
     }
 }
