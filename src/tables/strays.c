@@ -22,7 +22,7 @@ struct search {
     struct task *task;
     struct view region;
     struct arena lasting;
-    struct stored_bucket *buckets; /* sorted by their keys, so those of one index are together */
+    struct stored_bucket *buckets; /* sorted by their keys once the listing is over */
     size_t bucket_count;
     uint64_t *index_ids; /* of all definitions */
     size_t index_count;
@@ -188,13 +188,13 @@ static bool remove_unnamed(const struct search *search) {
 static uint64_t read_done_ms(struct task *task, struct view key) {
     const struct result result = run(task, (struct operation){.kind = OPERATION_READ, .key = key});
     struct object object;
-    uint64_t done_ms = 0;
-    if (result.outcome == OUTCOME_DONE && result.object.size > 0 &&
-        object_decode(result.object, task->arena, &object)) {
-        const struct value *value = object_shown(&object, task_moment(task).wall, task->arena);
-        (void)(value != NULL && view_to_uint64(value->bytes, &done_ms));
+    if (result.outcome != OUTCOME_DONE || result.object.size == 0 ||
+        !object_decode(result.object, task->arena, &object)) {
+        return 0;
     }
-    return done_ms;
+    const struct value *value = object_shown(&object, task_moment(task).wall, task->arena);
+    uint64_t done_ms;
+    return value != NULL && view_to_uint64(value->bytes, &done_ms) ? done_ms : 0;
 }
 
 /* A further loss can have set the catalogue back before this node has heard of that, and a live child would then look

@@ -13,7 +13,7 @@ struct sweep {
     struct task *task;
     bool is_due[SWEEP_SLOTS];
     bool may_miss_tables; /* a consistent read of the catalogue has failed */
-    bool delays_strays;   /* a table of the catalogue that is being listed does */
+    bool delays_strays;   /* table_delays_strays() holds for a table of the current catalogue */
     uint64_t backlog;
     uint32_t runs[LOAD_SLOTS];
     struct reader old_reports;
