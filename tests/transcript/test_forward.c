@@ -1,7 +1,10 @@
 /* Forwarding: a node that owns no replica of the key sends the operation once to the best owner in reach (Dynamo,
  * section 6.4; routing/router.h). A is outside, the owners are B, C and D. */
+#include "coordinator/request.h"
+#include "coordinator/rerouting.h"
 #include "core_harness.h"
 #include "links/lane.h"
+#include "links/progress.h"
 
 static struct rig *outside(void) {
     struct rig *rig = rig_new((struct rig_options){.members = 4});
@@ -296,6 +299,21 @@ static void when_all_decline_this_node_stands_in(void **state) {
     answer(rig, 'B', "stored");
     answer(rig, 'C', "stored");
     says(rig, "client: OK");
+    rig_free(rig);
+}
+
+static void the_time_limit_of_a_stand_in_counts_from_the_first_try(void **state) {
+    (void)state;
+    struct rig *rig = outside();
+    client(rig, "SET j v NX");
+    const struct instant began = shard_now(rig->shard);
+    pass_ms(rig, 100);
+    answer(rig, 'B', "noreplicas");
+    answer(rig, 'C', "noreplicas");
+    answer(rig, 'D', "noreplicas");
+    const struct request *request = CONTAINER_OF(list_first(&rig->shard->coordinator->active), struct request, active);
+    assert_in_range(rerouting_end(rig->shard, &request->operation).ns, began.ns,
+                    instant_after_ms(began, DEADLINES_MOST * rig->shard->options.deadline_ms).ns);
     rig_free(rig);
 }
 
@@ -630,6 +648,7 @@ int main(void) {
         cmocka_unit_test(with_no_owner_in_reach_nothing_was_done),
         cmocka_unit_test(a_target_that_cannot_take_part_is_passed_over),
         cmocka_unit_test(when_all_decline_this_node_stands_in),
+        cmocka_unit_test(the_time_limit_of_a_stand_in_counts_from_the_first_try),
         cmocka_unit_test(with_no_owner_left_a_set_is_tried_once_more_by_a_fallback),
         cmocka_unit_test(a_decline_after_a_lost_try_is_no_certainty),
         cmocka_unit_test(a_late_decline_of_the_first_try_leaves_it_to_the_second),

@@ -1,6 +1,8 @@
 #include "coordinator/rerouting.h"
 
+#include "coordinator/region_choice.h"
 #include "coordinator/write_obstacle.h"
+#include "coordinator/write_scope.h"
 #include "links/impairment.h"
 #include "links/lane.h"
 #include "links/progress.h"
@@ -59,9 +61,10 @@ static bool sees_healthy_quorum(const struct shard *shard, const struct operatio
     return quorum < count && healthy >= quorum && 2 * healthy > count;
 }
 
-static bool is_bad_here(const struct shard *shard) {
-    return peer_is_impaired(shard, shard->self) || shard->has_failed_store || shard->load.memory_is_short ||
-           load_disk_is_full(&shard->load);
+/* A node that is only slow can be the cause of a timeout, but not of a refusal. */
+static bool may_be_to_blame(const struct shard *shard, const struct result *result) {
+    return shard->has_failed_store || shard->load.memory_is_short || load_disk_is_full(&shard->load) ||
+           (peer_is_impaired(shard, shard->self) && !is_refusal_of_bad_node(result));
 }
 
 /* The operation may have been passed on with only the rest of its deadline. */
@@ -117,6 +120,12 @@ uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distan
     return distance_ms - (uint32_t)min_u64(distance_ms, shard->options.deadline_ms);
 }
 
+static uint32_t distance_of_try_ms(const struct shard *shard, const struct operation *operation) {
+    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
+    return region_round_trip_ms(shard, region_serving(region_choose(shard, operation)), partition) +
+           write_scope_delay_ms(shard, operation);
+}
+
 static void route_again(struct shard *shard, struct alarm *alarm) {
     struct rerouted rerouted = *CONTAINER_OF(alarm, struct rerouted, alarm);
     load_ended(shard, rerouted.bytes.size);
@@ -131,11 +140,13 @@ bool rerouting_takes_failure(struct shard *shard, const struct operation *operat
     if (origin->kind != ORIGIN_CLIENT || result->outcome == OUTCOME_INDOUBT ||
         !(may_succeed_later(shard, result) || was_stuck_behind_lock(shard, operation, result, began)) ||
         operation_place(operation) != PLACE_COORDINATOR || operation_is(operation, TRAIT_SLEEPS) ||
-        operation_transaction(operation).is_impatient || is_bad_here(shard) || !sees_healthy_quorum(shard, operation)) {
+        operation_transaction(operation).is_impatient || may_be_to_blame(shard, result) ||
+        !sees_healthy_quorum(shard, operation)) {
         return false;
     }
     struct operation again = *operation;
-    if (!rerouting_renew(shard, &again, began, PAUSE_MS, 0)) {
+    const uint32_t excess_ms = rerouting_excess_distance_ms(shard, distance_of_try_ms(shard, operation));
+    if (!rerouting_renew(shard, &again, began, PAUSE_MS + excess_ms, 0)) {
         return false;
     }
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct rerouted));

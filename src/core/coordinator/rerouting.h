@@ -3,7 +3,7 @@
  * again, with a new deadline, and does not report the error. It does the same when a saturated shard has let the
  * deadline pass.
  *
- * The error is reported if the operation has had its retries, if this node is the bad one, or if it sees too few
+ * The error is reported if the operation has had its retries, if this node may have caused it, or if it sees too few
  * healthy replicas of the key. No other coordinator would do better then. */
 #ifndef GRAMME_CORE_COORDINATOR_REROUTING_H
 #define GRAMME_CORE_COORDINATOR_REROUTING_H

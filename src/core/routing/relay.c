@@ -133,7 +133,7 @@ static uint32_t coordinator_deadline_ms(const struct shard *shard, const struct 
     const bool is_of_transaction = relay->operation.kind == OPERATION_LOCK || relay->operation.kind == OPERATION_SETTLE;
     const uint64_t margin_ms =
         relay->distance_ms + (relay->by_mail || is_of_transaction ? 0 : left_ms / MARGIN_DIVISOR);
-    return (uint32_t)(left_ms > margin_ms ? left_ms - margin_ms : left_ms);
+    return (uint32_t)(left_ms > margin_ms ? left_ms - margin_ms : min_u64(left_ms, relay->operation.deadline_ms));
 }
 
 /* Each owner gets one: all but the last may decline. */
@@ -224,6 +224,9 @@ void relay_try_here(struct shard *shard, struct relay *relay) {
     struct origin origin = relay->origin;
     struct operation operation = relay->operation;
     operation.deadline_ms = coordinator_deadline_ms(shard, relay);
+    if (relay->tries > 0 && operation.first_try.ns == 0) {
+        operation.first_try = relay->began; /* the earlier tries count towards the limit (coordinator/rerouting.h) */
+    }
     coordinator_begin(shard, &operation, &origin, relay->partition);
     relay_free(shard, relay);
 }
