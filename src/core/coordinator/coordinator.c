@@ -385,10 +385,7 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
     if (request->write.length == WRITE_LONG && since_ms < deadline_ms) {
         return true;
     }
-    /* The deadline of a commit or of a table's write is several usual ones already, so it is not multiplied again. */
-    const uint64_t usual_ms = min_u64(shard->options.deadline_ms, deadline_ms);
-    const uint64_t limit_ms = deadline_ms - usual_ms + (usual_ms + request->write.task_ms) * DEADLINES_MOST;
-    if (since_ms >= limit_ms + progress_pace_ms(request->bytes.size) ||
+    if (since_ms >= request_limit_ms(shard, request) ||
         (request->write.task_ms == 0 && shard_now(shard).ns >= rerouting_limit(shard, &request->operation).ns)) {
         return false;
     }

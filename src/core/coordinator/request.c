@@ -23,6 +23,14 @@ uint32_t request_left_ms(const struct shard *shard, const struct request *reques
     return spent_ms < limit_ms ? limit_ms - (uint32_t)spent_ms : limit_ms == 0 ? 0 : 1;
 }
 
+/* The deadline of a commit or of a table's write is several usual ones already, so it is not multiplied again. */
+uint64_t request_limit_ms(const struct shard *shard, const struct request *request) {
+    const uint64_t deadline_ms = request->operation.deadline_ms;
+    const uint64_t usual_ms = min_u64(shard->options.deadline_ms, deadline_ms);
+    return deadline_ms - usual_ms + (usual_ms + request->write.task_ms) * DEADLINES_MOST +
+           progress_pace_ms(request->bytes.size);
+}
+
 struct wall_time request_wall(const struct shard *shard, const struct request *request) {
     return request_is_linearizable(request) ? expiry_time_now(shard, leader_find(shard, request->partition))
                                             : shard_wall(shard);

@@ -5,6 +5,7 @@
 #include "coordinator/no_ops.h"
 #include "coordinator/region_choice.h"
 #include "coordinator/request.h"
+#include "coordinator/rerouting.h"
 #include "links/lane.h"
 #include "links/progress.h"
 
@@ -132,6 +133,19 @@ static uint64_t hold_limit_ms(const struct shard *shard, const struct request *r
                    : progress_pace_ms(request->bytes.size) + shard->options.deadline_ms);
 }
 
+/* The wait for receipts is part of the request, and so of its time limit. A forwarded request has only the rest of its
+ * deadline, so the node that forwarded it keeps the limit. */
+static struct instant end_of_hold(const struct shard *shard, const struct request *request, bool is_pop) {
+    struct instant end = instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop));
+    if (request->origin.kind != ORIGIN_MESSAGE) {
+        end.ns = min_u64(end.ns, instant_after_ms(request->begun, request_limit_ms(shard, request)).ns);
+    }
+    if (request->write.task_ms == 0) {
+        end.ns = min_u64(end.ns, rerouting_end(shard, &request->operation).ns);
+    }
+    return end;
+}
+
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {
     const struct operation *operation = &request->operation;
     struct scoped_reply *held = pool_take(&shard->scoped_replies->pool);
@@ -147,10 +161,10 @@ void write_scope_hold(struct shard *shard, const struct request *request, const 
                   blob_copy(&shard->blobs, result->context)},
     };
     const bool expects_receipts = key_filter_is_empty(result->no_ops) || ship_copy(shard, request, &held->receipts);
-    const uint64_t limit_ms = expects_receipts ? hold_limit_ms(shard, request, held->is_pop) : 0;
+    const struct instant end = expects_receipts ? end_of_hold(shard, request, held->is_pop) : shard_now(shard);
     load_began(shard, held->reply.object.size);
     map_insert(&shard->scoped_replies->by_put, &held->node, held->receipts.put >> WIRE_ID_SHIFT);
-    timers_schedule(&shard->timers, &held->alarm.timer, instant_after_ms(shard_now(shard), limit_ms));
+    timers_schedule(&shard->timers, &held->alarm.timer, end);
     answer_soon_if_decided(shard, held);
 }
 
