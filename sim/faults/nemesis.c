@@ -408,7 +408,7 @@ static void slow(struct nemesis *nemesis) {
 
 static void set_clock(struct nemesis *nemesis, struct node *node) {
     int64_t offset_ms = (int64_t)rng_below(&nemesis->rng, 20000) - 10000;
-    int64_t drift_ppm = (int64_t)rng_below(&nemesis->rng, 400) - 200;
+    int64_t drift_ppm = (int64_t)rng_below(&nemesis->rng, 2 * (uint64_t)CLOCK_DRIFT_PPM_MAX) - CLOCK_DRIFT_PPM_MAX;
     if (rng_chance(&nemesis->rng, 700000)) {
         offset_ms /= 200;
     } else if (rng_chance(&nemesis->rng, 300000)) {

@@ -7,6 +7,8 @@
  *    machine or its own lack of a quorum (G33).
  * 3. All clocks jump, and are corrected. No request may fail afterwards, and TTLs must work again (timed_keys.h). */
 #include "admin/findings.h"
+#include "links/lane.h"
+#include "shared/shard_state.h"
 #include "sim/features/bystanders.h"
 #include "sim/features/probes.h"
 #include "sim/features/timed_keys.h"
@@ -16,7 +18,7 @@
 
 #include <stdio.h>
 
-enum { GRACE_S = 10, SERVING_S = 8, FAILING_S = 15, SETTLING_S = 3, HALF = 500000 };
+enum { GRACE_S = 10, SERVING_S = 8, FAILING_S = 15, SETTLING_S = 3, RECOVERY_S_MAX = 300, HALF = 500000 };
 enum { OUTAGES = 2, OUTAGE_MS_MAX = 8000, BUSY_THINK_MS = 2, CALM_THINK_MS = 400 };
 /* The longest waits of a bystander. */
 enum { AFTER_CRASH_MS = 1000, AFTER_FAILURE_MS = 2000, BESIDE_SLOW_MACHINE_MS = 7000 };
@@ -230,6 +232,26 @@ static void pass_some_ms(struct feature_run *run, uint64_t least_ms, uint64_t mo
               instant_after_ns(run->world.now, rng_between(&run->rng, least_ms * NS_PER_MS, most_ms * NS_PER_MS)));
 }
 
+static const struct machine *find_impaired(const struct machines *machines) {
+    for (const struct machine *machine = machines->of; machine < machines->of + machines->count; machine++) {
+        const struct shard *shard = machine->node->shards[0].shard;
+        if (machine->node->is_up && peer_is_impaired(shard, shard->self)) {
+            return machine;
+        }
+    }
+    return NULL;
+}
+
+/* G32 covers one impaired node, and a node that was slow stays impaired for up to five minutes after its repair. */
+static void await_recovery(struct machines *machines) {
+    for (uint32_t waited_s = 0; find_impaired(machines) != NULL && !machines->run->world.failed; waited_s++) {
+        if (waited_s == RECOVERY_S_MAX) {
+            fail(machines, "liveness: a repaired machine stays impaired", find_impaired(machines));
+        }
+        pass_s(machines, 1);
+    }
+}
+
 /* The clients are busiest just before the fault, so that it meets writes in every state. */
 static void break_and_repair_one(struct machines *machines, enum defect defect, uint32_t number) {
     struct feature_run *run = machines->run;
@@ -244,6 +266,7 @@ static void break_and_repair_one(struct machines *machines, enum defect defect, 
     bystanders_limit_waits(bystanders, wait_ms_max(defect));
     bystanders_finish(bystanders);
     feature_run_fail(run, disk_loss_await_ready(&run->cluster));
+    await_recovery(machines);
     pass_s(machines, SETTLING_S);
 }
 

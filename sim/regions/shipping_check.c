@@ -10,7 +10,7 @@
 
 #include <stdio.h>
 
-enum { ALL_REGIONS = (1 << SIM_REGIONS_MAX) - 1, DRIFT_MS_MAX = 30, RELAY_MS = 50 };
+enum { ALL_REGIONS = (1 << SIM_REGIONS_MAX) - 1, RELAY_MS = 50 };
 
 struct acknowledged_write {
     uint32_t operation;
@@ -100,9 +100,8 @@ static uint64_t shipped_until_ns(const struct node *node, const struct shard *sh
         ring_region_state(shard->ring, region) == REGION_EMPTY) {
         return 0;
     }
-    const uint64_t since_ns = shipping_progress_to(shard, region).unshipped_since.ns;
-    const uint64_t drift_ns = node->clock_drift_ppm != 0 ? DRIFT_MS_MAX * NS_PER_MS : 0;
-    return since_ns == 0 ? UINT64_MAX : since_ns > drift_ns ? since_ns - drift_ns : 0;
+    const struct instant since = shipping_progress_to(shard, region).unshipped_since;
+    return since.ns == 0 ? UINT64_MAX : node_world_time_of(node, since).ns;
 }
 
 static uint64_t reported_until_ns(const struct region_run *run, uint32_t sources, uint32_t to) {

@@ -246,8 +246,11 @@ void node_mail_input(struct node *node, uint32_t shard, struct view bytes);
 void node_pause(struct node *node, bool is_paused);
 /* Short: it takes no values, also after a restart. */
 void node_set_memory(struct node *node, bool is_short);
+enum { CLOCK_DRIFT_PPM_MAX = 200 };
 void node_set_clock(struct node *node, int64_t offset_ms, int64_t drift_ppm);
 struct wall_time node_wall(struct node *node);
+/* The earliest time of the world at which the node's monotonic clock can have shown `own`. */
+struct instant node_world_time_of(const struct node *node, struct instant own);
 /* Reads the clock without the node noticing, so that a checker cannot change the run. */
 uint64_t node_wall_ms(const struct node *node);
 bool node_is_ready(const struct node *node);

@@ -39,6 +39,17 @@ static uint64_t monotonic_ns(const struct node *node) {
     return drifted_ns > node->now_last_ns ? drifted_ns : node->now_last_ns;
 }
 
+struct instant node_world_time_of(const struct node *node, struct instant own) {
+    if (node->clock_drift_ppm == 0 && node->drift_base_ns == 0) {
+        return own;
+    }
+    const uint64_t own_now_ns = monotonic_ns(node);
+    const uint64_t age_ns = own_now_ns - min_u64(own_now_ns, own.ns);
+    const uint64_t age_max_ns = age_ns + (age_ns / NS_PER_MS + 1) * 2 * CLOCK_DRIFT_PPM_MAX;
+    const uint64_t now_ns = node->cluster->world->now.ns;
+    return (struct instant){now_ns - min_u64(now_ns, age_max_ns)};
+}
+
 static struct instant node_now(struct node *node) {
     node->now_last_ns = monotonic_ns(node);
     return (struct instant){node->now_last_ns};
