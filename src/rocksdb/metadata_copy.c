@@ -1,12 +1,10 @@
 #include "rocksdb/metadata_copy.h"
 
-#include "base/codec.h"
 #include "rocksdb/cursor.h"
+#include "rocksdb/metadata_copy_format.h"
 #include "rocksdb/small_file.h"
 
 #include <errno.h>
-
-#define HEADER "gramme-metadata 1\n"
 
 static char *collect_range(struct rocksdb_leaf *leaf, struct view from, struct view to, struct leaf_batch *batch) {
     struct cursor cursor;
@@ -47,27 +45,17 @@ static int save(const char *folder, struct view contents) {
 }
 
 char *metadata_copy_refresh(struct rocksdb_leaf *leaf) {
+    struct buffer entries = {0};
     struct buffer contents = {0};
-    buffer_append_view(&contents, VIEW(HEADER));
-    char *error = metadata_copy_collect(leaf, &contents);
+    char *error = metadata_copy_collect(leaf, &entries);
     if (error == NULL) {
-        write_u64(&contents, hash64(buffer_view(&contents), 0));
+        metadata_copy_encode(&contents, buffer_view(&entries));
         error = rocksdb_leaf_error("cannot remove the outdated " METADATA_COPY_FILE,
                                    save(leaf->path, buffer_view(&contents)));
     }
+    buffer_release(&entries);
     buffer_release(&contents);
     return error;
-}
-
-bool metadata_copy_decode(struct view contents, struct view *ret_entries) {
-    const struct view header = VIEW(HEADER);
-    if (contents.size < header.size + sizeof(uint64_t) || !view_starts_with(contents, header)) {
-        return false;
-    }
-    struct reader reader = reader_of(contents);
-    struct view summed = read_bytes(&reader, contents.size - sizeof(uint64_t));
-    *ret_entries = view_slice(summed, header.size, summed.size - header.size);
-    return read_u64(&reader) == hash64(summed, 0);
 }
 
 int metadata_copy_load(const char *folder, struct buffer *entries) {

@@ -3,8 +3,7 @@
  * Other nodes can replace lost objects, but not this node's identity, clock bound or promises. The copy holds what the
  * metadata tables hold, except the notes of the summary log, which can be rebuilt. It is refreshed at each start,
  * and before a journal segment is deleted, so the copy and the journal together are always up to date.
- *
- *      "gramme-metadata 1\n" | entries, as in a leaf batch | XXH3-64 of all that comes before, little-endian */
+ * The file's format is in metadata_copy_format.h. */
 #ifndef GRAMME_ROCKSDB_METADATA_COPY_H
 #define GRAMME_ROCKSDB_METADATA_COPY_H
 
@@ -20,7 +19,5 @@ char *metadata_copy_collect(struct rocksdb_leaf *leaf, struct buffer *entries);
 char *metadata_copy_refresh(struct rocksdb_leaf *leaf);
 /* Appends the entries of the copy. Returns 0, ENOENT if there is no intact copy, or another errno. */
 int metadata_copy_load(const char *folder, struct buffer *entries);
-/* Returns false if the contents of the file are damaged. */
-bool metadata_copy_decode(struct view contents, struct view *ret_entries);
 
 #endif

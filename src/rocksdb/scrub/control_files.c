@@ -1,6 +1,7 @@
 /* Scrubs the files other than tables and blob files. The running node has a good copy of each. A start can do without
  * the summaries and RocksDB's OPTIONS, so those are left out. */
 #include "rocksdb/metadata_copy.h"
+#include "rocksdb/metadata_copy_format.h"
 #include "rocksdb/scrub/state.h"
 #include "rocksdb/small_file.h"
 
