@@ -35,6 +35,7 @@ struct inquiry {
     enum inquiry_state state;
     bool awaits_leader;
     struct instant until;
+    struct instant first_try; /* the time limit of a found write's merge counts from here */
     struct wall_time renewal_deadline;
     uint8_t regions; /* as in `struct result` */
     uint32_t count;
@@ -253,8 +254,9 @@ static void finish(struct shard *shard, struct inquiry *inquiry) {
     struct buffer entries = {0};
     inquiry->state = collect_deltas(inquiry, &entries) ? FINISHING : FAILED;
     if (inquiry->state == FINISHING) {
-        shard->up.finish_write(shard, inquiry->job.operation, buffer_view(&entries), inquiry->job.attempt->epoch,
-                               &origin);
+        struct operation operation = *inquiry->job.operation;
+        operation.first_try = inquiry->first_try;
+        shard->up.finish_write(shard, &operation, buffer_view(&entries), inquiry->job.attempt->epoch, &origin);
     }
     buffer_release(&entries);
 }
@@ -345,12 +347,22 @@ static struct instant end_of_inquiry(const struct shard *shard, const struct inq
         min_u64(wanted.ns - min_u64(wanted.ns, distance_ns), rerouting_limit(shard, job->operation).ns) + distance_ns};
 }
 
+/* A first try that took longer than its deadline was given more time for long work, which does not count. */
+static struct instant start_of_limit(const struct shard *shard, const struct inquiry_job *job) {
+    if (job->operation->first_try.ns != 0) {
+        return job->operation->first_try;
+    }
+    const uint64_t usual_ns = ((uint64_t)job->operation->deadline_ms + job->distance_ms) * NS_PER_MS;
+    return (struct instant){max_u64(job->attempt->began.ns + usual_ns, shard_now(shard).ns) - usual_ns};
+}
+
 struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job) {
     const struct attempt *attempt = &job->attempt->attempt;
     struct inquiry *inquiry = pool_take(&shard->inquiries->pool);
     inquiry->job = *job;
     inquiry->alarm.ring = advance;
     inquiry->until = end_of_inquiry(shard, job);
+    inquiry->first_try = start_of_limit(shard, job);
     inquiry->regions = (uint8_t)(shipping_is_on(shard) ? 1U << region_serving(job->ring).value : 0U);
     inquiry->state = is_linearizable(inquiry) ? ENDING_TERM : ASKING;
     if (is_linearizable(inquiry)) {
