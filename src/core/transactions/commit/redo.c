@@ -27,7 +27,6 @@ enum {
     /* A staged tree can be installed no later than this after its record was stored (replica/collections/staging.h). */
     INSTALL_MS = 4000,
     INSTALL_DEADLINES = 8,
-    FINISH_DEADLINES = 2, /* that a client waits for the deltas of a found write */
 };
 
 enum redo_state { STATE_BUILDING, STATE_WRITING, STATE_STORING, STATE_DECIDED, STATE_CHECKING, STATE_MERGING };
@@ -747,7 +746,8 @@ void redo_finish_found(struct shard *shard, const struct operation *operation, s
                          : operation->awaits_all_regions ? SCOPE_ALL_REGIONS
                                                          : SCOPE_OF_KEYSPACE;
     redo->waiter = *origin;
-    redo->until = instant_after_ms(shard_now(shard), FINISH_DEADLINES * (uint64_t)shard->options.deadline_ms);
+    /* The first merges can go to the bad coordinator, until this node learns that it is impaired. */
+    redo->until = instant_after_ms(shard_now(shard), (DEADLINES_MOST - 1) * (uint64_t)shard->options.deadline_ms);
     redo->until.ns = min_u64(redo->until.ns, rerouting_end(shard, operation).ns);
     if (redo->is_unstored) {
         map_insert(&shard->redos->by_id, &redo->by_id, redo_id_hash(redo->header.id));
