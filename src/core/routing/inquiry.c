@@ -353,7 +353,7 @@ static struct instant start_of_limit(const struct shard *shard, const struct inq
         return job->operation->first_try;
     }
     const uint64_t usual_ns = ((uint64_t)job->operation->deadline_ms + job->distance_ms) * NS_PER_MS;
-    return (struct instant){max_u64(job->attempt->began.ns + usual_ns, shard_now(shard).ns) - usual_ns};
+    return (struct instant){max_u64(job->began.ns + usual_ns, shard_now(shard).ns) - usual_ns};
 }
 
 struct inquiry *inquiry_begin(struct shard *shard, const struct inquiry_job *job) {

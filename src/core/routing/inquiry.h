@@ -22,6 +22,7 @@ struct inquiry_job {
     const struct open_attempt *attempt;
     const struct operation *operation;
     struct ring *ring;          /* that the attempt began with */
+    struct instant began;       /* when the operation was first forwarded, which can be before this attempt */
     struct instant waits_until; /* for nodes that are unreachable */
     uint32_t distance_ms;       /* of one round trip to that ring's region */
     void *owner;

@@ -73,6 +73,7 @@ void relay_inquire(struct shard *shard, struct relay *relay) {
         relay->inquiry = inquiry_begin(shard, &(struct inquiry_job){.attempt = relay->attempt,
                                                                     .operation = &relay->operation,
                                                                     .ring = relay->ring,
+                                                                    .began = relay->began,
                                                                     .waits_until = relay->deadline,
                                                                     .distance_ms = relay->distance_ms,
                                                                     .owner = relay,
