@@ -44,7 +44,8 @@ bool pre_vote_protects_leader(const struct shard *shard, struct partition partit
     return acceptor->served_at.ns != 0 &&
            shard_now(shard).ns < instant_after_ms(acceptor->served_at, PROTECTION_MS).ns &&
            ring_find_member(shard->ring, acceptor->promise.node, &leader) && !member_index_equal(leader, candidate) &&
-           !member_index_equal(leader, shard->self) && peer_is_reachable(shard, leader, partition);
+           !member_index_equal(leader, shard->self) && peer_is_reachable(shard, leader, partition) &&
+           !peer_yields(shard, leader, partition);
 }
 
 /* A voter declines in vain if the leader that it names has itself granted the pre-vote, and so leads no more. */

@@ -12,7 +12,8 @@ bool pre_vote_precedes(const struct shard *shard, struct partition partition, st
 /* Finds the first reachable replica other than this one. */
 bool pre_vote_find_successor(const struct shard *shard, struct partition partition, struct member_index *ret_member);
 /* Whether this replica has just served a third one that it still reaches. The candidate may be cut off from that leader
- * alone, and the two would otherwise depose each other for as long as that lasts. */
+ * alone, and the two would otherwise depose each other for as long as that lasts. A leader that yields is not
+ * protected, because its earlier messages can trickle in over a congested link for seconds. */
 bool pre_vote_protects_leader(const struct shard *shard, struct partition partition, struct member_index candidate);
 /* A pre-vote waits for all reachable replicas until it `is_overdue`, because any of them may lead. */
 enum round_verdict pre_vote_judge(const struct shard *shard, struct round *round, struct partition partition,
