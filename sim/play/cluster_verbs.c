@@ -246,6 +246,16 @@ static void expect_catching_up(struct player *player, struct node *node) {
     }
 }
 
+static void expect_impaired_member(struct player *player, struct node *node) {
+    bool knows_one = false;
+    for (uint16_t i = 0; node->is_up && i < ring_member_count(node->cluster->ring); i++) {
+        knows_one |= core_member(node->shards[0].shard, (struct member_index){i}).is_impaired;
+    }
+    if (!knows_one) {
+        play_fail(player, "node %u knows of no impaired member", node->index);
+    }
+}
+
 static void expect_loss(struct player *player, struct node *node) {
     if (!node->is_up || !data_loss_is_open(node->shards[0].shard)) {
         play_fail(player, "node %u reports no lost data", node->index);
@@ -283,6 +293,7 @@ const struct verb play_cluster_verbs[] = {
     {"not-ready", .on_node = expect_not_ready},
     {"caught-up", .on_node = await_caught_up},
     {"catching-up", .on_node = expect_catching_up},
+    {"knows-impaired", .on_node = expect_impaired_member},
     {"nothing-reserved", .on_node = expect_nothing_reserved},
     {"data-lost", .on_node = expect_loss},
     {"no-data-lost", .on_node = expect_no_loss},

@@ -41,7 +41,8 @@ static const struct link *link_to(const struct shard *shard, const struct peer *
 
 /* A peer that has sent other messages since a ping was due is running, so the ping or its answer is in a queue. */
 static bool ping_is_overdue(const struct link *link, uint64_t limit_ms) {
-    return link != NULL && link->probed.ns != 0 && link->last_heard.ns > instant_after_ms(link->probed, limit_ms).ns;
+    return link != NULL && link->pong_due_since.ns != 0 &&
+           link->last_heard.ns > instant_after_ms(link->pong_due_since, limit_ms).ns;
 }
 
 /* A slow round trip counts until the next one ends, which can take longer still. */

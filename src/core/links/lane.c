@@ -574,6 +574,7 @@ bool link_take_ping(struct shard *shard, struct link *link, const struct frame *
             peer_observe_round_trip(link->lane->peer, shard_now(shard).ns - link->timed_at.ns);
         }
         link->pings_open -= link->pings_open > 0 ? 1 : 0;
+        link->pong_due_since = link->pings_open > 0 ? shard_clock(shard) : (struct instant){0};
         link->pongs_awaited -= link->pongs_awaited > 0 ? 1 : 0;
     } else if (buffer_size(&link->output) < LINK_OUTPUT_MOST) {
         link_say_ping(shard, link, MESSAGE_PONG, ping.now);
@@ -692,7 +693,7 @@ struct buffer *mail_output(struct shard *shard, uint32_t to_shard) {
 
 void link_ping(struct shard *shard, struct link *link) {
     if (link->pings_open == 0) {
-        link->probed = shard_clock(shard);
+        link->probed = link->pong_due_since = shard_clock(shard);
     }
     const bool is_probe = link->pings_open == 0 || link->probe_at.ns <= shard_now(shard).ns;
     const uint64_t period_ms = ring_is_local(shard->ring, link->lane->peer->member) ? LOCAL_PROBE_MS : PROBE_MS;

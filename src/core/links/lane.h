@@ -132,13 +132,14 @@ struct link {
     struct node_id proved;
     uint64_t membership; /* the version that the other end is known to have */
     struct message_hello hello;
-    bool awake;                 /* the driver was told of the output of this turn */
-    bool has_later;             /* output that may wait, and of which the driver was not told */
-    uint64_t run;               /* of the process at the other end, from its HELLO */
-    uint16_t version;           /* of the protocol: the latest that both ends speak; 0 before its HELLO */
-    uint64_t rejected_proposal; /* the greatest id of an optimistic write that this end has rejected */
-    uint32_t pings_open;        /* sent, and not answered by a pong */
-    struct instant probed;      /* when the ping was sent that the next pong answers; 0: that is not known */
+    bool awake;                    /* the driver was told of the output of this turn */
+    bool has_later;                /* output that may wait, and of which the driver was not told */
+    uint64_t run;                  /* of the process at the other end, from its HELLO */
+    uint16_t version;              /* of the protocol: the latest that both ends speak; 0 before its HELLO */
+    uint64_t rejected_proposal;    /* the greatest id of an optimistic write that this end has rejected */
+    uint32_t pings_open;           /* sent, and not answered by a pong */
+    struct instant probed;         /* when the ping was sent that the next pong answers; 0: that is not known */
+    struct instant pong_due_since; /* the later of the first open ping and the last pong; 0: no ping is open */
     struct instant probe_at;
     struct instant probed_again; /* when the latest ping was sent, if it repeats an unanswered probe; otherwise 0 */
     struct instant pinged_at;    /* the first ping since the peer was last heard; 0: none */
