@@ -2,6 +2,8 @@
 #include "coordinator/coordinator_state.h"
 #include "core_group.h"
 #include "links/lane.h"
+#include "routing/relay_state.h"
+#include "routing/router.h"
 #include "shared/shard_state.h"
 #include "wire/catch_up_message.h"
 
@@ -52,6 +54,26 @@ static void commands_succeed_in_order_during_the_catch_up(void **state) {
     assert_false(delegates(group));
     expect(group, 'A', "LPOP k", "2");
     assert_false(was_said(a, "operation"));
+    group_free(group);
+}
+
+static void the_wait_before_a_delegation_counts_towards_the_time_limit(void **state) {
+    (void)state;
+    struct group *group = group_new((struct rig_options){0});
+    for (int item = 0; item < ITEMS; item++) {
+        assert_int_equal(group_ask(group, 'A', "RPUSH k %d", item)[0], ':');
+    }
+    group_wipe(group, 'A');
+    group->holds[MESSAGE_CATCH_UP_ANSWER] = group->holds[MESSAGE_RESULT] = true;
+    const struct shard *shard = group_rig(group, 'A')->shard;
+    client(group_rig(group, 'A'), "LLEN k");
+    const struct instant began = shard_now(shard);
+    group_run(group, 30);
+    group_deliver(group, 'A', MESSAGE_CATCH_UP_ANSWER);
+    group_run(group, 30);
+    assert_true(delegates(group));
+    const struct relay *relay = CONTAINER_OF(list_first(&shard->router->active), struct relay, active);
+    assert_int_equal(relay->operation.first_try.ns, began.ns);
     group_free(group);
 }
 
@@ -175,6 +197,7 @@ static void another_replica_takes_over_from_a_delegate_that_fails(void **state) 
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commands_succeed_in_order_during_the_catch_up),
+        cmocka_unit_test(the_wait_before_a_delegation_counts_towards_the_time_limit),
         cmocka_unit_test(the_delegate_reads_the_siblings_of_a_field),
         cmocka_unit_test(a_transaction_locks_all_keys_of_the_partition_at_the_delegate),
         cmocka_unit_test(the_key_is_taken_back_only_after_all_forwarded_writes),

@@ -67,9 +67,7 @@ static void restart_after_upkeep(struct shard *shard, struct request *request) {
                                      .flags = OPERATION_LINEARIZABLE,
                                      .key = request->operation.key,
                                      .deadline_ms = shard->options.deadline_ms};
-    struct operation operation = request->operation;
-    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
-    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+    const struct operation operation = request_remaining_operation(shard, request);
     struct request *again = request_new(shard, &operation, &request->origin, request->partition);
     again->agreement.waiter.on_end = on_term;
     leader_await_round(shard, leader_find(shard, request->partition), NEEDS_ACCEPT, &again->agreement.waiter);

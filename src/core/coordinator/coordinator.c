@@ -464,9 +464,7 @@ static void retry_behind_orphans(struct shard *shard) {
     list_init(&waiting);
     list_append(&waiting, &shard->coordinator->behind_orphans);
     LIST_DRAIN (struct request, request, waiting, &waiting) {
-        struct operation operation = request->operation;
-        operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
-        operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+        const struct operation operation = request_remaining_operation(shard, request);
         coordinator_begin(shard, &operation, &request->origin, request->partition);
         request_leave(shard, request);
     }

@@ -347,8 +347,7 @@ static bool returns_to_router(struct shard *shard, struct request *request, cons
     if (!is_redirect(result) || !request_is_local(request) || request->origin.kind == ORIGIN_NOBODY) {
         return false;
     }
-    struct operation again = request->operation;
-    again.deadline_ms = request_left_ms(shard, request, again.deadline_ms);
+    const struct operation again = request_remaining_operation(shard, request);
     shard->up.route_again(shard, &again, &request->origin, request->partition);
     return true;
 }

@@ -23,6 +23,19 @@ uint32_t request_left_ms(const struct shard *shard, const struct request *reques
     return spent_ms < limit_ms ? limit_ms - (uint32_t)spent_ms : limit_ms == 0 ? 0 : 1;
 }
 
+/* The time so far counts towards the operation's limit (coordinator/rerouting.h). That limit is not meant for a blocked
+ * client, and could not be computed from the rest of a longer deadline. */
+struct operation request_remaining_operation(const struct shard *shard, const struct request *request) {
+    struct operation operation = request->operation;
+    if (operation.first_try.ns == 0 && !operation_is(&operation, TRAIT_SLEEPS) &&
+        operation.deadline_ms <= shard->options.deadline_ms) {
+        operation.first_try = request->begun;
+    }
+    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
+    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
+    return operation;
+}
+
 /* The deadline of a commit or of a table's write is several usual ones already, so it is not multiplied again. */
 uint64_t request_limit_ms(const struct shard *shard, const struct request *request) {
     const uint64_t deadline_ms = request->operation.deadline_ms;

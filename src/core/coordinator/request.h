@@ -257,6 +257,8 @@ void request_set_deadline(struct shard *shard, struct request *request, uint32_t
 void request_schedule_progress_check(struct shard *shard, struct request *request);
 /* What is left of a time limit that began with the request. A limit of 0 means none, so an expired one becomes 1. */
 uint32_t request_left_ms(const struct shard *shard, const struct request *request, uint32_t limit_ms);
+/* The request's operation with the rest of its time, for the request or relay that takes it over. */
+struct operation request_remaining_operation(const struct shard *shard, const struct request *request);
 /* How long the request may take in all, however much progress it makes (links/progress.h). */
 uint64_t request_limit_ms(const struct shard *shard, const struct request *request);
 /* Makes the request use the replicas of another ring. */

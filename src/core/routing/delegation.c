@@ -117,10 +117,8 @@ static bool forward(struct shard *shard, struct delegation *delegation, struct r
         request_leave(shard, request);
         return true;
     }
-    struct operation operation = request->operation;
+    struct operation operation = request_remaining_operation(shard, request);
     operation.flags |= OPERATION_DELEGATED;
-    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
-    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
     /* A session's id names a blocked client only within its node, but the delegate sees them all come from this one. */
     const struct lane *lane = request->origin.source.lane;
     if (operation_is(&request->operation, TRAIT_SLEEPS) && lane != NULL) {

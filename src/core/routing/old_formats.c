@@ -10,13 +10,6 @@ static bool needs_only_record(const struct request *request) {
     return request->operation.kind == OPERATION_READ && request->operation.value.size == 0;
 }
 
-static struct operation remaining_operation(const struct shard *shard, const struct request *request) {
-    struct operation operation = request->operation;
-    operation.deadline_ms = request_left_ms(shard, request, operation.deadline_ms);
-    operation.stamp_ms = request_left_ms(shard, request, operation.stamp_ms);
-    return operation;
-}
-
 /* Any replica coordinates a read or a plain SET, but only the first one can start the conversion. */
 static void await_conversion(struct shard *shard, struct request *request) {
     if (request_reads_before_writing(request) || request_has(request, OPERATION_AT_FIRST) ||
@@ -25,7 +18,7 @@ static void await_conversion(struct shard *shard, struct request *request) {
         request_refuse_because(shard, request, REASON_BEING_CONVERTED, VIEW(OLD_FORMAT_BEING_CONVERTED));
         return;
     }
-    struct operation operation = remaining_operation(shard, request);
+    struct operation operation = request_remaining_operation(shard, request);
     operation.flags |= OPERATION_AT_FIRST;
     router_route(shard, &operation, &request->origin);
     request_leave(shard, request);
