@@ -1,5 +1,7 @@
 /* Requests that wait for one key and are written as one put (coordinator/batch.h): who goes with whom, what
  * each is told, and that all end alike. */
+#include "coordinator/coordinator_state.h"
+#include "coordinator/request.h"
 #include "core_harness.h"
 
 /* The first INCR has the key to itself, and the others come while it is being written. */
@@ -40,6 +42,30 @@ static void when_the_put_is_in_doubt_so_are_all(void **state) {
     disk_fails(rig);
     answer(rig, 'B', "failed");
     says(rig, "client 1: -INDOUBT...", "client 2: -INDOUBT...", "client 3: -INDOUBT...");
+    rig_free(rig);
+}
+
+static void a_batch_ends_at_the_time_limit_of_a_retried_follower(void **state) {
+    (void)state;
+    struct rig *rig = rig_new((struct rig_options){0});
+    rig_key(rig, "j", "ABC");
+    pass_ms(rig, 10000);
+    client_of(rig, 1, "INCR k");
+    answer(rig, 'B', "absent");
+    client_of(rig, 2, "INCR k");
+    client_of(rig, 3, "INCR k");
+    struct request *last = CONTAINER_OF(rig->shard->coordinator->active.head.previous, struct request, active);
+    last->operation.first_try.ns = shard_now(rig->shard).ns - 6500 * NS_PER_MS;
+    disk_done(rig);
+    answer(rig, 'B', "stored");
+    answer(rig, 'B', "same");
+    client_of(rig, 0, "SET j v");
+    pass_ms(rig, 900);
+    disk_done_first(rig);
+    answer_nth(rig, 'B', 4, "stored"); /* B makes progress with j, so the batch would go on waiting for it */
+    rig_forget(rig);
+    pass_ms(rig, 200);
+    assert_true(was_said(rig, "client 3: -INDOUBT"));
     rig_free(rig);
 }
 
@@ -267,6 +293,7 @@ int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(additions_that_wait_are_one_put_and_have_an_answer_each),
         cmocka_unit_test(when_the_put_is_in_doubt_so_are_all),
+        cmocka_unit_test(a_batch_ends_at_the_time_limit_of_a_retried_follower),
         cmocka_unit_test(when_nothing_can_be_written_nothing_was_done_for_any),
         cmocka_unit_test(who_comes_while_the_leader_reads_waits_for_the_next_reading),
         cmocka_unit_test(reads_are_passed_over_and_see_what_was_written),

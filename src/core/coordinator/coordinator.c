@@ -375,6 +375,15 @@ static bool phase_makes_progress(struct shard *shard, const struct request *requ
     return makes_progress;
 }
 
+/* The followers of a batch have no timers, and end with its leader. */
+static bool has_reached_limit_of_retries(const struct shard *shard, const struct request *request) {
+    uint64_t limit_ns = rerouting_limit(shard, &request->operation).ns;
+    LIST_FOR_EACH (const struct request, follower, waiting, &request->write.followers) {
+        limit_ns = min_u64(limit_ns, rerouting_limit(shard, &follower->operation).ns);
+    }
+    return shard_now(shard).ns >= limit_ns;
+}
+
 /* A request outlives its deadline while what it waits for makes progress (links/progress.h). */
 static bool may_outlive_deadline(struct shard *shard, const struct request *request) {
     uint64_t since_ms = (shard_now(shard).ns - request->begun.ns) / NS_PER_MS;
@@ -386,7 +395,7 @@ static bool may_outlive_deadline(struct shard *shard, const struct request *requ
         return true;
     }
     if (since_ms >= request_limit_ms(shard, request) ||
-        (request->write.task_ms == 0 && shard_now(shard).ns >= rerouting_limit(shard, &request->operation).ns)) {
+        (request->write.task_ms == 0 && has_reached_limit_of_retries(shard, request))) {
         return false;
     }
     switch (request->state) {
