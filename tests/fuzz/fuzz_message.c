@@ -398,7 +398,7 @@ static void check_demand(struct view body) {
 
 static void check_operation(struct view body) {
     check_commit_poll(body);
-    struct message_operation message;
+    struct message_operation message = {0};
     check_script_report(body);
     struct shipping_poll poll;
     if (shipping_poll_decode(body, &poll)) {
