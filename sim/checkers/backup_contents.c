@@ -116,7 +116,7 @@ static struct orset *merge_copies(const struct backup_contents *contents, struct
         }
         const bool is_valid = object_decode(bytes, arena, &copy) && part_as_update(&copy, arena, &update);
         ENSURE(is_valid);
-        (void)orset_merge(elements, &update, (struct view){0});
+        orset_merge_without_pauses(elements, &update);
         copy.collection = NULL;
         values = object_merge(&values, &copy, CONFLICT_SIBLINGS, arena);
     }

@@ -155,6 +155,14 @@ struct merge_result orset_merge(struct orset *set, const struct update *update, 
     return merging.result;
 }
 
+void orset_merge_without_pauses(struct orset *set, const struct update *update) {
+    struct view from = {0};
+    do {
+        set->work_bytes = 0;
+        from = orset_merge(set, update, from).paused_at;
+    } while (from.size > 0);
+}
+
 bool orset_has_applied(const struct orset *set, const struct orset_state *other) {
     return dot_set_covers(set->header.state.context, other->context);
 }

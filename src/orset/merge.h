@@ -26,6 +26,9 @@ struct merge_result {
  * command on many elements is atomic. */
 struct merge_result orset_merge(struct orset *set, const struct update *update, struct view from);
 
+/* For a set in memory, which needs no commits between steps. A step is also full after many ranges of any size. */
+void orset_merge_without_pauses(struct orset *set, const struct update *update);
+
 /* Whether the replica has all writes that the other has applied in full. A quorum read waits for this. */
 bool orset_has_applied(const struct orset *set, const struct orset_state *other);
 

@@ -91,11 +91,7 @@ static struct orset *merge_copies(struct restore_collection *collection, struct 
             repair(source, set);
             return NULL;
         }
-        struct view from = {0};
-        do {
-            merged->work_bytes = 0;
-            from = orset_merge(merged, &update, from).paused_at;
-        } while (from.size > 0);
+        orset_merge_without_pauses(merged, &update);
         *ret_context = dot_set_union(*ret_context, update.state.context, arena);
     }
     do {
@@ -474,7 +470,7 @@ static struct orset *open_latest(struct restore_collection *collection) {
     collection->memory_env =
         (struct part_env){.limits = {NODE_BYTES, NODE_BYTES, NODE_BYTES}, .step_bytes = SIZE_MAX / 2};
     struct orset *set = part_open(&nothing, &collection->memory_env, &collection->scratch);
-    (void)orset_merge(set, &collection->latest, (struct view){0});
+    orset_merge_without_pauses(set, &collection->latest);
     (void)orset_prepare(set, collection->now);
     return set;
 }
