@@ -61,10 +61,32 @@ static void test_a_write_that_missed_the_ttl_leaves_it(void **state) {
     arena_release(&arena);
 }
 
+static void test_an_update_of_many_ranges_is_merged_whole(void **state) {
+    struct arena arena = {0};
+    (void)state;
+    const struct object nothing = object_empty();
+    const struct object hash = with_field(nothing, VIEW("last"), stamp_at(1, 1000), &arena);
+    const struct update whole = update_of_values(&hash, &arena);
+    struct update split = {.state = whole.state};
+    struct piece rest = whole.pieces[0];
+    for (uint8_t i = 1; i <= 200; i++) {
+        const struct view end = arena_copy(&arena, view_of((const uint8_t[]){0, 0, i}, 3));
+        update_add_piece(&split, (struct piece){.range = {rest.range.first, end}}, &arena);
+        rest.range.first = end;
+    }
+    update_add_piece(&split, rest, &arena);
+    struct part_env env = {.limits = FOREST_DEFAULT_LIMITS, .step_bytes = SIZE_MAX / 2};
+    struct orset *set = part_open(&nothing, &env, &arena);
+    orset_merge_without_pauses(set, &split);
+    assert_int_equal(orset_header_count(&set->header), 1);
+    arena_release(&arena);
+}
+
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_replica_that_missed_a_deletion_does_not_bring_back_the_ttl),
         cmocka_unit_test(test_a_write_that_missed_the_ttl_leaves_it),
+        cmocka_unit_test(test_an_update_of_many_ranges_is_merged_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
