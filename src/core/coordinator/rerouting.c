@@ -120,10 +120,12 @@ uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distan
     return distance_ms - (uint32_t)min_u64(distance_ms, shard->options.deadline_ms);
 }
 
-static uint32_t distance_of_try_ms(const struct shard *shard, const struct operation *operation) {
-    const struct partition partition = ring_partition_of_key(shard->ring, operation->key);
-    return region_round_trip_ms(shard, region_serving(region_choose(shard, operation)), partition) +
-           write_scope_delay_ms(shard, operation);
+uint32_t rerouting_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,
+                               struct partition partition) {
+    const uint64_t limit_ms =
+        max_u64((DEADLINES_MOST - 1) * (uint64_t)shard->options.deadline_ms, DISTANCE_LIMIT_MIN_MS);
+    return (uint32_t)min_u64(region_round_trip_ms(shard, region, partition) + write_scope_delay_ms(shard, operation),
+                             limit_ms);
 }
 
 static void route_again(struct shard *shard, struct alarm *alarm) {
@@ -145,8 +147,10 @@ bool rerouting_takes_failure(struct shard *shard, const struct operation *operat
         return false;
     }
     struct operation again = *operation;
-    const uint32_t excess_ms = rerouting_excess_distance_ms(shard, distance_of_try_ms(shard, operation));
-    if (!rerouting_renew(shard, &again, began, PAUSE_MS + excess_ms, 0)) {
+    const uint32_t distance_ms =
+        rerouting_distance_ms(shard, operation, region_serving(region_choose(shard, operation)),
+                              ring_partition_of_key(shard->ring, operation->key));
+    if (!rerouting_renew(shard, &again, began, PAUSE_MS + rerouting_excess_distance_ms(shard, distance_ms), 0)) {
         return false;
     }
     const struct blob memory = blob_take(&shard->blobs, sizeof(struct rerouted));

@@ -8,6 +8,7 @@
 #ifndef GRAMME_CORE_COORDINATOR_REROUTING_H
 #define GRAMME_CORE_COORDINATOR_REROUTING_H
 
+#include "ring/regions.h"
 #include "shared/origin.h"
 
 #define LOCK_TIMEOUT_ERROR                                                                                             \
@@ -28,6 +29,9 @@ struct instant rerouting_end(const struct shard *shard, const struct operation *
 /* That last deadline also covers the round trip to another region. Returns the part of the round trip that it does not
  * cover, which leaves less time for tries and inquiries. */
 uint32_t rerouting_excess_distance_ms(const struct shard *shard, uint32_t distance_ms);
+/* The round trips between regions that a try in `region` takes, as far as the time limit of a request permits. */
+uint32_t rerouting_distance_ms(const struct shard *shard, const struct operation *operation, struct region region,
+                               struct partition partition);
 
 bool rerouting_takes_failure(struct shard *shard, const struct operation *operation, const struct origin *origin,
                              const struct result *result, struct instant began);

@@ -136,14 +136,15 @@ static uint64_t hold_limit_ms(const struct shard *shard, const struct request *r
 /* The wait for receipts is part of the request, and so of its time limit. A forwarded request has only the rest of its
  * deadline, so the node that forwarded it keeps the limit. */
 static struct instant end_of_hold(const struct shard *shard, const struct request *request, bool is_pop) {
-    struct instant end = instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop));
+    uint64_t limit_ns = request->write.task_ms == 0 ? rerouting_end(shard, &request->operation).ns : UINT64_MAX;
     if (request->origin.kind != ORIGIN_MESSAGE) {
-        end.ns = min_u64(end.ns, instant_after_ms(request->begun, request_limit_ms(shard, request)).ns);
+        limit_ns = min_u64(limit_ns, instant_after_ms(request->begun, request_limit_ms(shard, request)).ns);
     }
-    if (request->write.task_ms == 0) {
-        end.ns = min_u64(end.ns, rerouting_end(shard, &request->operation).ns);
-    }
-    return end;
+    const struct instant first_try =
+        request->operation.first_try.ns != 0 ? request->operation.first_try : request->begun;
+    limit_ns = max_u64(limit_ns, instant_after_ms(first_try, shard->options.deadline_ms + DISTANCE_LIMIT_MIN_MS).ns);
+    return (struct instant){
+        min_u64(instant_after_ms(shard_now(shard), hold_limit_ms(shard, request, is_pop)).ns, limit_ns)};
 }
 
 void write_scope_hold(struct shard *shard, const struct request *request, const struct result *result) {

@@ -35,6 +35,9 @@ enum {
     PROGRESS_LOOK_MS = 50,          /* past its deadline a request is looked at so often */
     PROGRESS_TELL_MS = 200,         /* answers have waited for the disk so long: others are told that it moves */
     DEADLINES_MOST = 8,
+    /* The limit of a request leaves at least this much for round trips to other regions, so that a short deadline does
+     * not make a distant region unusable. It covers the two round trips of a forwarded write to all regions. */
+    DISTANCE_LIMIT_MIN_MS = 2000,
 };
 
 struct progress {

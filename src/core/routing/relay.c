@@ -65,12 +65,9 @@ struct relay *relay_new(struct shard *shard, const struct operation *operation, 
     return relay;
 }
 
-/* A coordinator cannot see the least delay of a link in a message's age, so the sender allows for it, as far as the
- * time limit of a request permits (links/progress.h). */
+/* A coordinator cannot see the least delay of a link in a message's age, so the sender allows for it. */
 static void relay_allow_for_distance(const struct shard *shard, struct relay *relay, struct region region) {
-    const uint32_t distance_ms =
-        region_round_trip_ms(shard, region, relay->partition) + write_scope_delay_ms(shard, &relay->operation);
-    relay->distance_ms = (uint32_t)min_u64(distance_ms, (DEADLINES_MOST - 1) * (uint64_t)shard->options.deadline_ms);
+    relay->distance_ms = rerouting_distance_ms(shard, &relay->operation, region, relay->partition);
     relay->deadline = instant_after_ms(relay->deadline, relay->distance_ms);
 }
 
