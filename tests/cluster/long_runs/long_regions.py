@@ -112,12 +112,13 @@ def regions_separated():
             check_shop(node, old_items, *sides)
 
 
-def write_and_wait(node, prefix, counted):
-    """Writes until the node is gone, and collects the keys for which WAIT has counted a remote copy."""
+def write_and_wait(node, prefix, written, counted):
+    """Writes until the node is gone, and collects its keys, and those for which WAIT has counted a remote copy."""
     try:
         with node.connect() as connection:
             for number in itertools.count():
                 connection.command("SET", f"{prefix}:{number}", "counted")
+                written.append(f"{prefix}:{number}")
                 if connection.command("WAIT", 2, 200) >= 2:
                     counted.append(f"{prefix}:{number}")
     except (OSError, ReplyError):
@@ -135,21 +136,23 @@ def region_added_and_lost():
     rng = random.Random(1)
     values = {f"key:{number}": rng.randbytes(size) for number in range(count)}
     with RegionCluster({"east": 3}, declared=False, room=3, settings=DEFAULTS) as cluster:
-        east, counted = cluster.regions["east"], []
+        east, written, counted = cluster.regions["east"], [], []
         run(east[0], [("SET", *pair) for pair in values.items()])
         change_region(east[0], "name", "east")
         west = cluster.start_newcomers("west", 3, east)
         wait_for_newcomers(east, west)
-        writers = [threading.Thread(target=write_and_wait, args=(node, f"writer-{number}", counted), daemon=True)
+        writers = [threading.Thread(target=write_and_wait, args=(node, f"writer-{number}", written, counted),
+                                    daemon=True)
                    for number, node in enumerate(east * 4)]
         for writer in writers:
             writer.start()
         took = change_region(east[0], "add", "west", "3")
         shipped = sum(int(node.info()["gramme_region_objects_synced"]) for node in cluster.nodes)
+        keys = count + len(written)  # the writers' keys have to cross too
         times = cluster.bytes_between_regions() / sum(len(key) + size for key in values)
-        print(f"the region was filled in {took} s; {shipped} objects crossed for {count} keys, and {times:.2f} times "
+        print(f"the region was filled in {took} s; {shipped} objects crossed for {keys} keys, and {times:.2f} times "
               "the bytes of the keys and values", flush=True)
-        assert shipped < 1.05 * count and times < 1.5
+        assert shipped < 1.05 * keys and times < 1.5
         eventually(lambda: len(counted) > 2000, 120, "WAIT counts remote copies")
         cluster.separate()
         time.sleep(2)  # the writes of these seconds are lost, and WAIT must not count them
