@@ -112,7 +112,7 @@ def test_an_export_reads_the_live_table_when_space_runs_short():
     with new_machine() as machine:
         machine.add_table()
         with machine.slow_export() as export:
-            machine.disk_does("free 20000")
+            machine.disk_does("free 20000 slow")  # a fast copy could end before the node measures its disk
             output = export.stdout.read()
             export.wait()
         assert export.returncode == 0 and "Not enough disk space" in output and f"{COUNT} items of" in output, output

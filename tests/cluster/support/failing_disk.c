@@ -11,6 +11,7 @@
  *      free N mount ... and no link or rename leads into an unfinished backup, as if that were on another mount
  *      slow         fsync and fdatasync take 50 ms longer
  *      crawl        ... and half a second
+ *      free N slow  it is slow, and says that N KiB are free
  *
  * Anything else, or no file: it works. */
 #define _GNU_SOURCE
@@ -81,7 +82,9 @@ static int sync_by(int (*sync)(int), int file) {
         errno = EIO;
         return -1;
     }
-    if (disk_is("slow")) {
+    char state[STATE_BYTES];
+    read_state(state);
+    if (disk_is("slow") || (disk_is("free ") && strstr(state, " slow") != NULL)) {
         nanosleep(&(struct timespec){.tv_nsec = SLOW_NS}, NULL);
     }
     if (disk_is("crawl")) {
