@@ -18,7 +18,8 @@
  *
  * So a request is answered as soon as its outcome is certain; at its deadline, where those who should answer are gone
  * or a disk hangs; and whatever happens after DEADLINES_MOST deadlines, and what its bytes may take. Waiting for a turn
- * may take as long again, and ends with BUSY.
+ * may take as long again, and ends with BUSY. A request that needs another region may take DISTANCE_LIMIT_MIN_MS and
+ * one deadline, if that is longer.
  *
  * Nobody else is told of a longer deadline: a coordinator that was asked by another node stamps nothing after the time
  * that it was given (routing/router.h), however much moves. */
