@@ -43,9 +43,7 @@ static void read_state(char state[STATE_BYTES]) {
     }
 }
 
-static bool disk_is(const char *how) {
-    char state[STATE_BYTES];
-    read_state(state);
+static bool starts_with(const char *state, const char *how) {
     return strncmp(state, how, strlen(how)) == 0;
 }
 
@@ -78,16 +76,16 @@ static int write_error(int file) {
 }
 
 static int sync_by(int (*sync)(int), int file) {
-    if (disk_is("eio")) {
+    char state[STATE_BYTES];
+    read_state(state);
+    if (starts_with(state, "eio")) {
         errno = EIO;
         return -1;
     }
-    char state[STATE_BYTES];
-    read_state(state);
-    if (disk_is("slow") || (disk_is("free ") && strstr(state, " slow") != NULL)) {
+    if (starts_with(state, "slow") || (starts_with(state, "free ") && strstr(state, " slow") != NULL)) {
         nanosleep(&(struct timespec){.tv_nsec = SLOW_NS}, NULL);
     }
-    if (disk_is("crawl")) {
+    if (starts_with(state, "crawl")) {
         nanosleep(&(struct timespec){.tv_nsec = CRAWL_NS}, NULL);
     }
     return sync(file);
@@ -144,12 +142,12 @@ int statvfs(const char *path, struct statvfs *disk) {
     int status = REAL(statvfs)(path, disk);
     char state[STATE_BYTES];
     read_state(state);
-    if (status == 0 && disk_is("full")) {
+    if (status == 0 && starts_with(state, "full")) {
         disk->f_bavail = 0;
-    } else if (status == 0 && disk_is("tight")) {
+    } else if (status == 0 && starts_with(state, "tight")) {
         disk->f_bavail = disk->f_bfree = (1UL << 30) / disk->f_frsize;
         disk->f_blocks = 10 * disk->f_bfree;
-    } else if (status == 0 && strncmp(state, "free ", strlen("free ")) == 0) {
+    } else if (status == 0 && starts_with(state, "free ")) {
         disk->f_bavail = disk->f_bfree = (strtoul(state + strlen("free "), NULL, 10) << 10) / disk->f_frsize;
         disk->f_blocks = (10UL << 30) / disk->f_frsize;
     }
