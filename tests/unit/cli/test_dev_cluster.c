@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "cli/command.h"
+#include "cli/setup/ports.h"
 
 static struct dev_cluster cluster;
 static struct dev_cluster other;
@@ -24,16 +25,18 @@ static void remove_folder(const char *folder) {
     assert_int_equal(system(command), 0);
 }
 
-/* Ports that nobody has now; the cluster is never started. */
+/* Other tests run at the same time, so this checks every port that three nodes need. The cluster is never started. */
 static uint32_t free_port(void) {
-    for (uint32_t port = 20000;; port += 10) {
-        int descriptor = socket(AF_INET, SOCK_STREAM, 0);
-        struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
-        address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-        bool taken = bind(descriptor, (const struct sockaddr *)&address, sizeof(address)) != 0;
-        close(descriptor);
-        if (!taken) {
-            return port;
+    static const uint16_t steps[] = {0, DEV_DYNAMODB_PORT_STEP, DEV_MOVED_PORT_STEP, DEV_PEER_PORT_STEP};
+    for (uint16_t base = 20000;; base += 10) {
+        bool is_free = true;
+        for (uint16_t node = 0; node < 3; node++) {
+            for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+                is_free = is_free && port_is_free("127.0.0.1", (uint16_t)(base + node + steps[i]));
+            }
+        }
+        if (is_free) {
+            return base;
         }
     }
 }
