@@ -23,29 +23,29 @@ RECORDED = Path(__file__).with_name("recorded.json")
 # A count below this doubles by chance, so it is treated as if this had been recorded.
 RECORDED_MIN = 20
 # For --long: how many times as many seeds each batch gets.
-LONG_FACTOR = 5
+LONG_FACTOR = 10
 # The number of seeds for each set of options. --combined covers caches, events, field TTLs and functions.
 BATCHES = {
-    "--time 10s --nodes 3 --hashes --upgrade": 10,
-    "--time 10s --read-one": 6,
-    "--time 10s --scenarios all": 12,
-    "--time 10s --regions --clients 4 --rate 30": 20,
-    "--time 60s": 12,
-    "--time 2s --serial reads,multi-key,transactions,watch,scripts,blocking,pubsub,pipelines": 40,
-    "--time 10s --planned --serial all": 40,
-    "--time 10s --planned": 10,
-    "--time 10s --linearizable": 40,
-    "--time 10s --linearizable --combined --clients 4 --rate 30": 6,
-    "--time 2s --linearizable --serial all": 10,
-    "--time 10s --dynamodb": 15,
-    "--time 10s --recovery": 8,
-    "--time 10s --global-tables": 6,
-    "--time 2s --nodes 3 --shards 1 --bad-machines": 14,
-    "--time 10s --small-disks": 16,
-    "--time 2s --nodes 3 --shards 1 --overload": 2,
+    "--time 10s --nodes 3 --hashes --upgrade": 5,
+    "--time 10s --read-one": 3,
+    "--time 10s --scenarios all": 6,
+    "--time 10s --regions --clients 4 --rate 30": 10,
+    "--time 60s": 6,
+    "--time 2s --serial reads,multi-key,transactions,watch,scripts,blocking,pubsub,pipelines": 20,
+    "--time 10s --planned --serial all": 20,
+    "--time 10s --planned": 5,
+    "--time 10s --linearizable": 20,
+    "--time 10s --linearizable --combined --clients 4 --rate 30": 3,
+    "--time 2s --linearizable --serial all": 5,
+    "--time 10s --dynamodb": 8,
+    "--time 10s --recovery": 4,
+    "--time 10s --global-tables": 3,
+    "--time 2s --nodes 3 --shards 1 --bad-machines": 7,
+    "--time 10s --small-disks": 8,
+    "--time 2s --nodes 3 --shards 1 --overload": 1,
     "--time 6s --nodes 3 --shards 1 --peaks": 1,
-    "--time 6s --nodes 3 --peaks --linearizable": 2,
-    "--time 10s --combined --clients 4 --rate 30": 50,
+    "--time 6s --nodes 3 --peaks --linearizable": 1,
+    "--time 10s --combined --clients 4 --rate 30": 25,
 }
 
 
