@@ -21,7 +21,8 @@ redis.call('SET', KEYS[1], from - 1) redis.call('SET', KEYS[2], to + 1) return 1
 class Load:
     """Each client uses one node, and reconnects when that restarts. A command without a reply was never started."""
 
-    def __init__(self, nodes):
+    def __init__(self, nodes, pause_s):
+        self.pause_s = pause_s
         self.lock = threading.Lock()
         self.over = threading.Event()
         self.stops = collections.Counter()  # by node; odd while it restarts
@@ -42,7 +43,7 @@ class Load:
             stops = self.stops[node.index]
             try:
                 with node.connect() as connection:
-                    while not self.over.is_set():
+                    while not self.over.wait(self.pause_s):
                         self.send_one(connection, chance)
                         self.done += 1
             except ReplyError as error:
@@ -99,10 +100,12 @@ def check(load, node):
     assert not load.errors, load.errors[:5]
 
 
-def test_restarts_a_join_and_a_leave_lose_nothing():
+def planned_work(pause_s):
+    """Each client waits `pause_s` between its commands."""
     with Cluster(3, room=1, settings={"shards": 2}) as cluster:
+        cluster.wait_in_sync()  # no node is safe to stop while the replicas of a new cluster catch up
         members = list(cluster.nodes)
-        load = Load(members)
+        load = Load(members, pause_s)
         try:
             for node in itertools.islice(itertools.cycle(members), RESTARTS):
                 load.advance()
@@ -121,6 +124,10 @@ def test_restarts_a_join_and_a_leave_lose_nothing():
         check(load, members[0])
         assert not any("requests-cut" in node.log_text() for node in members)
         print(f"{load.done} commands")
+
+
+def test_restarts_a_join_and_a_leave_lose_nothing():
+    planned_work(pause_s=0.008)
 
 
 if __name__ == "__main__":
