@@ -4,6 +4,7 @@ import json
 import os
 import re
 import sys
+import time
 
 import boto3
 
@@ -101,14 +102,14 @@ def test_separated_regions_write_and_their_backups_are_merged_like_the_replicas(
     cluster.separate()
     wait_until(lambda: not any(all(member["reachable"] for member in told(node)["members"])
                                for node in cluster.nodes), "the regions notice")
-    for earlier, later, name in (east, west, "loaded1"), (west, east, "loaded2"):
-        put(earlier, name, "earlier")
-        put(later, name, "later")
-    for earlier, later, name in (east, west, "loaded3"), (west, east, "loaded4"):
-        put(earlier, name, "earlier")
-        delete(later, name)
+    for client, name in (east, "loaded1"), (west, "loaded2"), (east, "loaded3"), (west, "loaded4"):
+        put(client, name, "earlier")
     delete(east, "loaded5")
-    put(west, "loaded5", "later")
+    time.sleep(0.002)  # writes in the same millisecond tie
+    for client, name in (west, "loaded1"), (east, "loaded2"), (west, "loaded5"):
+        put(client, name, "later")
+    delete(west, "loaded3")
+    delete(east, "loaded4")
     put(east, "third", "east")
     put(west, "fourth", "west")
     assert west.list_tables()["TableNames"] == ["carts"] and replicas(west) == {"east": "ACTIVE"}
