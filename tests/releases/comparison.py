@@ -8,7 +8,7 @@ from typing import Any, Callable, NamedTuple
 
 from harness import BINARY, PATIENT, Cluster
 
-RELEASES = ("0.4.0", "0.5.0")
+RELEASES = ("0.4.0", "0.5.0", "0.6.0")
 SETTINGS = {"storage": "memory", "partitions": 16, "shards": 1, "answers-for": "cluster", "moved-port-offset": 4}
 FIRST_SEED = int(os.environ.get("GRAMME_TEST_SEED", 1))
 SHOWN_MAX = 20
