@@ -21,6 +21,8 @@ VARYING = re.compile(r"H?P?(TTL|EXPIRETIME)|SPOP|.RAND.*|RANDOMKEY|XADD|XPENDING
 # These describe one process, so only the types and the names in their replies are compared.
 OF_PROCESS = re.compile(r"hello|time|client (id|list|info)|slowlog|memory|acl (genpass|log)|object idle|"
                         r"cluster (?!keyslot|count|getkeys)|sentinel|gramme\.(members|explain|h?get|put|del|hset)")
+# These rank the recent load of one process. Their counts decay, so the number of entries depends on timing too.
+RANKINGS = re.compile(r"hotkeys get|gramme\.load")
 # inventory() compares these lists, and a histogram depends on timing. The last two reach outside the cluster.
 LEFT_OUT = re.compile(r"command$|command (list|count)|config get|info|latency hist|gramme\.backup|gramme\.members seek")
 
@@ -55,7 +57,7 @@ def compare(comparison, label, commands, get_replies):
 
 
 def from_empty(node, protocol, commands):
-    before = [["HELLO", str(protocol)], ["FLUSHALL"], ["FUNCTION", "FLUSH"]]
+    before = [["HELLO", str(protocol)], ["FLUSHALL"], ["FUNCTION", "FLUSH"], ["SLOWLOG", "RESET"]]
     return wait_until(lambda: ask_unless_refused(node.port, before + commands), "it is served")[len(before):]
 
 
@@ -78,6 +80,18 @@ def outline(reply):
     return reply if isinstance(reply, ReplyError) else type(reply).__name__
 
 
+def first_entries(outlined):
+    if isinstance(outlined, dict):
+        return {name: first_entries(value) for name, value in outlined.items()}
+    return outlined[:1] if isinstance(outlined, list) else outlined
+
+
+def comparable_part(text, reply):
+    if RANKINGS.match(text):
+        return first_entries(outline(reply))
+    return outline(reply) if OF_PROCESS.match(text) else reply
+
+
 def test_an_example_of_every_command():
     values = [["SET", "1"], ["HSET", "m", "1"], ["SADD", "m"], ["ZADD", "1", "m"], ["RPUSH", "m"],
               ["XADD", "1-1", "m", "v"]]
@@ -89,10 +103,9 @@ def test_an_example_of_every_command():
     with Comparison(changes.OF_EXAMPLES) as comparison:
         for commands in examples:
             text = " ".join(commands[-1])
-            shown = outline if OF_PROCESS.match(text) else lambda reply: reply
             protocol = 2 if "subscribe" in str(commands).lower() else 3
             compare(comparison, f"after {commands[0][0]}", commands[-1:],
-                    lambda cluster: [shown(from_empty(cluster.nodes[0], protocol, commands)[-1])])
+                    lambda cluster: [comparable_part(text, from_empty(cluster.nodes[0], protocol, commands)[-1])])
 
 
 def inventory(cluster):
