@@ -325,9 +325,8 @@ def opens_whole(name):
 
 
 def test_what_older_versions_stored_opens_whole():
-    names = sorted(set(os.listdir(FOLDER)) - {CACHE_ARCHIVE, CLOCKS_ARCHIVE, TABLES_ARCHIVE})
-    assert names
-    for name in names:
+    for name in ("0.1.0.tar.xz", "protocol-6.tar.xz", "protocol-7.tar.xz", "0.2.0.tar.xz", "0.2.0-histories.tar.xz",
+                 "0.3.0-ttls.tar.xz"):
         opens_whole(name)
 
 

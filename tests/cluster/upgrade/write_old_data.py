@@ -1,0 +1,260 @@
+"""Makes the archives of a release in old_data/ and old_backups/. GRAMME names the program of that release:
+
+    GRAMME=PROGRAM scripts/run-script tests/cluster/upgrade/write_old_data.py killed regions backups
+
+killed    Five nodes. One was killed early, so the others have hints for it. Those were killed in the middle of commits.
+regions   Two regions of two nodes. Each was killed with writes that the other lacks.
+backups   Backups that were made on the nodes, collected, and archived with restic.
+"""
+
+import argparse
+import collections
+import contextlib
+import itertools
+import json
+import os
+import random
+import shutil
+import signal
+import subprocess
+import tarfile
+import threading
+import time
+
+from backup.test_archives import Archive
+from harness import BINARY, ReplyError, wait_until
+from support.dynamodb_client import ApiError, Client, canonical
+from support.members import address
+from upgrade.old_contents import (BACKUPS_FOLDER, LINEARIZABLE_PREFIX, Carts, Contents, MissedWrites, has, new_cluster,
+                                  scan)
+from upgrade.old_transactions import ItemWriter, KeyWriter, create_ledger
+from upgrade.test_old_data import archive_folders, back_up, gramme, is_met
+from upgrade.wal_reader import COMMIT_RECORD, PREPARED, Wal
+
+WRITERS_OF_A_KIND = 5
+TRANSACTIONS_MAX = 120  # of an attempt, to keep the archive small
+ATTEMPTS_MAX = 100
+TABLE_KEY_PREFIX = bytes.fromhex("fddb1e9a04c68fff")
+
+
+def pack(cluster, name, release, regions=(), **facts):
+    path = os.path.join(cluster.folder, "facts.json")
+    with open(path, "w", encoding="ascii") as file:
+        json.dump({"release": release, "time_ms": int(time.time() * 1000), "regions": regions, **facts}, file)
+    archive_folders(cluster, name, path)
+    print(f"wrote old_data/{name}")
+
+
+def wait_equal(nodes):
+    wait_until(lambda: all(map(is_met, nodes)), "the replicas are equal")
+
+
+def kill_all(nodes):
+    for node in nodes:
+        node.kill()
+
+
+# ---- killed ----
+
+def new_writers(cluster, release):
+    """The keys of the `healthy` writers have no replica on the last node. Their commits can therefore take one step
+    while that node is down, and those of the `degraded` writers take two."""
+    tags = collections.defaultdict(list)
+    for tag in range(200):
+        tags["degraded" if cluster.nodes[-1] in cluster.replicas_and_others(f"{{{tag}}}")[0] else "healthy"].append(tag)
+    if has(release, "linearizable keys"):
+        tags[LINEARIZABLE_PREFIX] = range(200)
+    numbers = range(WRITERS_OF_A_KIND)
+    writers = [KeyWriter(f"{kind}{number}", random.sample(tags[kind], 4)) for kind in tags for number in numbers]
+    if has(release, "tables"):
+        create_ledger(cluster.nodes[0])
+        writers += [ItemWriter(f"account{number}") for number in numbers]
+    for writer in writers:
+        writer.prepare(cluster.nodes[0])
+    return writers
+
+
+def count_unfinished(nodes, writers):
+    """Counts what the nodes' folders hold. A transaction is *torn* if some of its markers are stored and others are
+    stored nowhere, so that only its redo record or its intents can make it whole."""
+    wals = [Wal(node) for node in nodes]
+    stored = set().union(*(wal.keys | wal.hints for wal in wals))
+    pieces = [piece for wal in wals for piece in wal.redo_pieces]
+    intents = [intent for wal in wals for intent in wal.intents]
+    committed = {intent.transaction for intent in intents if intent.kind == COMMIT_RECORD}
+    prepared = [intent for intent in intents if intent.kind == PREPARED]
+    counts = collections.Counter({
+        "hints": sum(len(wal.hints) for wal in wals), "redo records": len(pieces), "commit records": len(committed),
+        "prepared intents with a commit record": sum(intent.transaction in committed for intent in prepared),
+        "prepared intents without a commit record": sum(intent.transaction not in committed for intent in prepared),
+        "prepared intents of tables": sum(any(key.startswith(TABLE_KEY_PREFIX) for key in intent.keys)
+                                          for intent in prepared)})
+    for writer in (writer for writer in writers if isinstance(writer, KeyWriter)):
+        for markers in map(set, map(writer.markers, (writer.acknowledged, writer.acknowledged + 1))):
+            if markers & stored and markers - stored:
+                keepers = sum(not markers.isdisjoint(piece.keys) for piece in pieces)
+                kind = ("intents" if writer.name.startswith(LINEARIZABLE_PREFIX) else
+                        f"a redo record on {('no node', 'one node', 'several nodes')[min(keepers, 2)]}")
+                counts[f"torn transactions with {kind}"] += 1
+    return counts
+
+
+def wanted_counts(release):
+    wanted = ["hints", "redo records", "torn transactions with a redo record on several nodes"]
+    if has(release, "linearizable keys"):
+        wanted += ["commit records", "prepared intents with a commit record", "prepared intents of tables",
+                   "prepared intents without a commit record", "torn transactions with intents"]
+    if has(release, "commits in one step"):
+        wanted += ["torn transactions with a redo record on one node"]
+    return wanted
+
+
+def keep_committing(writer, node):
+    with contextlib.suppress(OSError, ReplyError, ApiError):  # the transaction stays in doubt
+        while True:
+            writer.commit_next(node)
+
+
+def interrupt_commits(nodes, writers, wanted):
+    """Lets one node at a time run for a moment, until the folders hold all that is wanted. Then kills all nodes."""
+    for writer in writers:
+        writer.commit_next(nodes[0])
+    for node in nodes:
+        node.pause()
+    threads = [threading.Thread(target=keep_committing, args=pair) for pair in zip(writers, itertools.cycle(nodes))]
+    for thread in threads:
+        thread.start()
+    while sum(writer.acknowledged for writer in writers) < TRANSACTIONS_MAX and all(map(threading.Thread.is_alive,
+                                                                                        threads)):
+        node = random.choice(nodes)
+        node.resume()
+        time.sleep(random.uniform(0, 0.003))
+        node.signal(signal.SIGSTOP)
+        while not set(node.thread_states()) <= {"T", "t"}:
+            os.sched_yield()
+        counts = count_unfinished(nodes, writers)
+        if all(counts[name] for name in wanted):
+            break
+    kill_all(nodes)
+    for thread in threads:
+        thread.join()
+
+
+def write_killed(release, first_program):
+    """The contents are in tables. All that follows is in the WAL, which each attempt begins again."""
+    first_release = release_of(first_program)
+    contents = Contents(first_release)
+    with new_cluster(first_release, 5) as cluster:
+        *present, absent = nodes = cluster.nodes
+        for node in nodes:
+            node.binary = first_program
+        cluster.start()
+        wait_equal(nodes)
+        contents.write_first(absent)
+        contents.write_second(absent)
+        contents.check(absent)
+        MissedWrites.prepare(absent)
+        writers = new_writers(cluster, first_release)
+        wait_equal(nodes)
+        for node in nodes:
+            assert node.stop() == 0
+            node.binary = BINARY
+            shutil.copytree(node.folder, node.folder + ".before")
+        for _ in range(ATTEMPTS_MAX):
+            for node in nodes:
+                shutil.rmtree(node.folder)
+                shutil.copytree(node.folder + ".before", node.folder)
+            for writer in writers:
+                writer.acknowledged = 0
+            cluster.start()
+            wait_equal(nodes)
+            cluster_version = absent.info().get("gramme_cluster_version")
+            cluster.kill(absent)
+            MissedWrites.write(present[0])
+            interrupt_commits(present, writers, wanted_counts(release))
+            counts = count_unfinished(present, writers)
+            if not (missing := [name for name in wanted_counts(release) if not counts[name]]):
+                print(f"cluster version {cluster_version}, {dict(counts)}")
+                name = release if release == first_release else f"{first_release}-to-{release}"
+                pack(cluster, f"{name}-killed.tar.xz", first_release, counts=counts, cluster_version=cluster_version,
+                     writers=list(map(vars, writers)))
+                return
+            print(f"another attempt, because there are no {', no '.join(missing)}", flush=True)
+        raise AssertionError("no attempt has left all that is wanted")
+
+
+# ---- regions ----
+
+def start_alone(nodes):
+    for node in nodes:
+        node.start()
+    nodes[0].cluster.wait_ready(nodes=nodes)
+
+
+def write_regions(release):
+    regions = ("east", "west")
+    with new_cluster(release, 4, regions) as cluster:
+        east, west = cluster.nodes[:2], cluster.nodes[2:]
+        cluster.start()
+        cluster.wait_in_sync()
+        Carts.prepare(east[0], release)
+        if has(release, "global tables"):
+            wait_until(lambda: all(Carts.is_active(nodes[0], name) for nodes, name in zip((east, west), regions)),
+                       "both replicas are active")
+        gramme("cluster", "wait-healthy", address(east[0]))
+        cluster.kill(*west)
+        Carts.write(east[0], release, "east")
+        kill_all(east)
+        start_alone(west)
+        assert west[0].ask("GET", "visits") == b"100", "the west lacks the writes of the east"
+        if has(release, "global tables"):
+            assert scan(Client(west[0], region="west"), "carts") == canonical(Carts.FIRST)
+        Carts.write(west[0], release, "west")
+        kill_all(west)
+        pack(cluster, f"{release}-regions.tar.xz", release, regions)
+
+
+# ---- backups ----
+
+def write_backups(release):
+    """The second collected backup is an increment of the first."""
+    contents = Contents(release)
+    with new_cluster(release, 2) as cluster:
+        node, folder = cluster.nodes[0], os.path.join(cluster.folder, "backups")
+        os.mkdir(folder)
+        archive = Archive(folder) if has(release, "archives") else None
+        cluster.start()
+        wait_equal(cluster.nodes)
+        for write in contents.write_first, contents.write_second:
+            write(node)
+            if archive:
+                archive.run("backup", address(node), "--to", "collected")
+            elif has(release, "collected backups"):
+                gramme("backup", address(node), "--to", f"{folder}/collected")
+        contents.check(node)
+        back_up(cluster.nodes, f"{folder}/nodes")
+        with tarfile.open(os.path.join(BACKUPS_FOLDER, f"{release}.tar.xz"), "w:xz", preset=9) as packed:
+            for name in sorted({"nodes", "collected", "archive"} & set(os.listdir(folder))):
+                packed.add(os.path.join(folder, name), name)
+        print(f"wrote old_backups/{release}.tar.xz")
+
+
+def release_of(program):
+    return subprocess.check_output([program, "version"], text=True).split()[1]
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("kinds", nargs="+", choices=("killed", "regions", "backups"))
+    parser.add_argument("--upgraded-from", metavar="PROGRAM", default=BINARY,
+                        help="the killed cluster begins with this older program, and never finishes its upgrade")
+    options = parser.parse_args()
+    release = release_of(BINARY)
+    writers = {"killed": lambda: write_killed(release, options.upgraded_from),
+               "regions": lambda: write_regions(release), "backups": lambda: write_backups(release)}
+    for kind in options.kinds:
+        writers[kind]()
+
+
+if __name__ == "__main__":
+    main()
