@@ -46,12 +46,10 @@ groups:
           summary: "Every replica of some partitions has lost its data"
           description: "Restore a backup or accept the loss, then run 'gramme cluster acknowledge-loss'."
 
-      # max_over_time keeps a finding that comes and goes from restarting the wait. Here and in GrammeTrouble, `unless`
-      # leaves a finding to alerts-0.2.0.yml, if that file is loaded and has a rule for it.
+      # max_over_time keeps a finding that comes and goes from restarting the wait.
       - alert: GrammeClientsAffected
         expr: >
           max by (job, name, member, peer) (max_over_time(gramme_finding{severity="critical",name!="data-lost"}[2m]))
-          unless on (job, name) ALERTS{naming="0.2.0"}
         for: 3m
         labels: {severity: page}
         annotations:
@@ -69,7 +67,6 @@ groups:
       - alert: GrammeTrouble
         expr: >
           max by (job, name, member, peer) (max_over_time(gramme_finding{severity="warning",name!~"region-(behind|unreachable)|backup-overdue"}[2m]))
-          unless on (job, name) ALERTS{naming="0.2.0"}
         for: 10m
         labels: {severity: ticket}
         annotations:

@@ -15,7 +15,7 @@ static void check_command(struct view command, struct arena *arena) {
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
-    static const enum profile_spelling spellings[] = {SPELLING_CREDENTIALS, SPELLING_CONFIG, SPELLING_ANY};
+    static const enum profile_spelling spellings[] = {SPELLING_CREDENTIALS, SPELLING_CONFIG};
     struct arena arena = {0};
     for (size_t i = 0; i < sizeof(spellings) / sizeof(spellings[0]); i++) {
         const struct aws_profile profile = aws_profile_read(view_of(data, size), VIEW("shop"), spellings[i], &arena);

@@ -347,16 +347,15 @@ static bool compare_shape(struct dev_cluster *cluster, const struct config *conf
            compare_text(cluster, "redis-mode", shape->redis_mode, redis_mode_names[config->redis_mode]);
 }
 
-/* A cluster from a release without the API has no such setting, and gets the usual port. */
 static void load_dynamodb_port(struct dev_cluster *cluster, struct dev_node *node, const struct config *config,
                                const struct dev_shape *shape) {
     if (config_has_setting(config, "listen-dynamodb")) {
         return; /* the user has chosen an address, and the node reports any problem with it */
     }
     node->configured_dynamodb_port = (uint16_t)config->dynamodb_port;
-    node->dynamodb_port = config_has_setting(config, "dynamodb-port") && !shape->has_dynamodb_port
-                              ? node->configured_dynamodb_port
-                              : wanted_dynamodb_port(cluster, shape, (uint32_t)(node - cluster->nodes));
+    node->dynamodb_port = shape->has_dynamodb_port
+                              ? wanted_dynamodb_port(cluster, shape, (uint32_t)(node - cluster->nodes))
+                              : node->configured_dynamodb_port;
 }
 
 /* The files may have been edited; what they say is taken, if it still is a cluster of this folder. */

@@ -92,15 +92,7 @@ static bool is_config_section(struct view header, struct view name, struct arena
 }
 
 static bool is_section_of(struct view header, struct view name, enum profile_spelling spelling, struct arena *arena) {
-    if (spelling == SPELLING_CONFIG) {
-        return is_config_section(header, name, arena);
-    }
-    if (spelling == SPELLING_ANY) {
-        header = view_trimmed(header);
-        header = view_starts_with(header, VIEW("profile ")) ? view_from(header, strlen("profile ")) : header;
-        header = text_contains(header, "\"") ? text_after(header, "\"", '"') : view_trimmed(header);
-    }
-    return view_equal(header, name);
+    return spelling == SPELLING_CONFIG ? is_config_section(header, name, arena) : view_equal(header, name);
 }
 
 void aws_profile_fill(struct aws_profile *profile, const struct aws_profile *other) {
@@ -127,8 +119,7 @@ struct aws_profile aws_profile_read(struct view text, struct view name, enum pro
         section = view_equal(header, VIEW("DEFAULT")) ? &inherited : &ignored;
         if (is_section_of(header, name, spelling, arena)) {
             /* Of [default] and [profile default], the AWS CLI takes only the later one. */
-            const bool replaces = spelling == SPELLING_CONFIG && !view_equal(header, found_header);
-            profile = replaces ? (struct aws_profile){0} : profile;
+            profile = view_equal(header, found_header) ? profile : (struct aws_profile){0};
             found_header = header;
             section = &profile;
         }

@@ -23,7 +23,6 @@ enum profile_setting {
 enum profile_spelling {
     SPELLING_CREDENTIALS, /* [NAME] */
     SPELLING_CONFIG,      /* [profile NAME] and [default] */
-    SPELLING_ANY,         /* either, also with blanks and quotes that the AWS CLI does not take */
 };
 
 struct aws_profile {

@@ -71,23 +71,13 @@ static enum profile_setting first_source(const struct profiles *profiles) {
     return has(&profiles->config, PROFILE_KEY_ID) ? PROFILE_KEY_ID : PROFILE_SETTING_COUNT;
 }
 
-static struct profiles merged(struct aws_profile credentials, struct aws_profile config) {
-    struct profiles profiles = {credentials, config, credentials};
-    aws_profile_fill(&profiles.both, &config);
-    return profiles;
-}
-
-/* Release 0.5.0 took sections that the AWS CLI ignores. They still count if the others have no credentials. */
 static struct profiles read_profiles(struct view credentials, struct view config, struct view name,
                                      struct arena *arena) {
-    struct profiles strict = merged(aws_profile_read(credentials, name, SPELLING_CREDENTIALS, arena),
-                                    aws_profile_read(config, name, SPELLING_CONFIG, arena));
-    const struct profiles lenient = merged(aws_profile_read(credentials, name, SPELLING_ANY, arena),
-                                           aws_profile_read(config, name, SPELLING_ANY, arena));
-    const struct view region = (has(&strict.both, PROFILE_REGION) ? strict : lenient).both.values[PROFILE_REGION];
-    struct profiles chosen = first_source(&strict) != PROFILE_SETTING_COUNT ? strict : lenient;
-    chosen.both.values[PROFILE_REGION] = region;
-    return chosen;
+    struct profiles profiles = {.credentials = aws_profile_read(credentials, name, SPELLING_CREDENTIALS, arena),
+                                .config = aws_profile_read(config, name, SPELLING_CONFIG, arena)};
+    profiles.both = profiles.credentials;
+    aws_profile_fill(&profiles.both, &profiles.config);
+    return profiles;
 }
 
 static struct aws_keys keys_of(const struct aws_profile *profile, struct arena *arena) {
@@ -143,7 +133,8 @@ const char *aws_settings_read(const char *url, struct arena *arena, struct aws_s
     if (settings.process.size == 0 && (keys->id[0] == '\0' || keys->secret[0] == '\0')) {
         return arena_printf(arena,
                             "no credentials for the source: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give "
-                            "the profile %s both keys or a credential_process in %s or %s",
+                            "the profile %s both keys or a credential_process, under [NAME] in %s or under "
+                            "[profile NAME] in %s",
                             quote(name).text, credentials_path, config_path);
     }
     if (strpbrk(arena_printf(arena, "%s%s%s%s", settings.region, keys->id, keys->secret, keys->token), "\r\n") !=

@@ -305,11 +305,6 @@ void run_config_rewrite(struct call *call) {
     struct buffer *text = &front->encoding;
     buffer_clear(text);
     for (unsigned i = 0; i < LATENCY_SETTINGS; i++) {
-        if ((i == LATENCY_SCRIPT_MS && !front->latency.script_ms_was_set) ||
-            (i == LATENCY_TRACKED_KEYS && !front->latency.tracked_keys_was_set) ||
-            (i == LATENCY_BOOTSTRAP_RATE && !front->latency.bootstrap_rate_was_set)) {
-            continue; /* an older release does not know it, and would refuse the file after a downgrade */
-        }
         uint8_t number[1 + DECIMAL_BYTES_MOST];
         const uint8_t *end = decimal_store_signed(number, latency_get(front, i));
         buffer_append_view(text, view_of_string(latency_settings[i].name));

@@ -151,13 +151,10 @@ void latency_set(struct front *front, enum latency_setting setting, int64_t numb
         latency->threshold_ms = (uint32_t)number;
     } else if (setting == LATENCY_SCRIPT_MS) {
         latency->script_ms = (uint32_t)number;
-        latency->script_ms_was_set = true;
     } else if (setting == LATENCY_TRACKED_KEYS) {
         latency->tracked_keys = (uint32_t)number;
-        latency->tracked_keys_was_set = true;
     } else if (setting == LATENCY_BOOTSTRAP_RATE) {
         latency->bootstrap_rate = number;
-        latency->bootstrap_rate_was_set = true;
     }
     front_share_time_limits(front);
 }

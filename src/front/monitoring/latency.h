@@ -71,12 +71,9 @@ struct latency {
     struct latency_sample samples[LATENCY_SAMPLES];
     uint32_t sample_count; /* all time */
     uint32_t longest_ms;
-    uint32_t tracked_keys; /* tracking-table-max-keys */
-    bool tracked_keys_was_set;
+    uint32_t tracked_keys;  /* tracking-table-max-keys */
     int64_t bootstrap_rate; /* bootstrap-rate-limit */
-    bool bootstrap_rate_was_set;
     uint32_t script_ms;     /* busy-reply-threshold */
-    bool script_ms_was_set; /* by CONFIG SET */
 };
 
 /* What CONFIG SET can set while a node runs, in each of its threads, within these bounds. */

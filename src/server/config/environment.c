@@ -125,7 +125,7 @@ bool environment_expand(struct parser *parser, struct view *word) {
     return is_valid;
 }
 
-/* Releases up to 0.2.0 took passwords literally, and a generated one can contain anything. */
+/* A generated password can contain anything, so it is expanded only if all of it is a reference. */
 bool environment_expand_password(struct parser *parser, struct view *word, size_t prefix_size) {
     struct view password = view_from(*word, prefix_size);
     password = view_starts_with(password, VIEW("$$")) ? view_from(password, 1) : password;

@@ -477,7 +477,7 @@ static struct view value_of(struct parser *parser) {
     return value;
 }
 
-/* Releases up to 0.2.0 took `${NAME}` literally, so a folder with that in its name may hold a node's data. */
+/* A folder with `${NAME}` in its name may hold a node's data, so a path that exists is not expanded. */
 static bool is_existing_path(const struct setting *setting, struct view written) {
     char path[CONFIG_PATH_SIZE];
     struct stat about;

@@ -241,7 +241,6 @@ def test_dev():
         config = pathlib.Path(desk.path("dev", "node1", "gramme.conf"))
         text = config.read_text()
         assert f"\ndynamodb-port {usual}\ndynamodb-secret " in text
-        config.write_text(text.replace("\ndynamodb-", "\n# dynamodb-"))  # as release 0.3.0 left it
         assert f"http://127.0.0.1:{usual}\n" in run_dev(desk)
 
 

@@ -12,20 +12,16 @@ from harness import ROOT, run_tests
 from monitoring.test_metrics import promtool
 
 ALERTS = Path(ROOT, "examples/monitoring/alerts.yml")
-ALERTS_OF_0_2_0 = ALERTS.with_name("alerts-0.2.0.yml")
 
 # Operators' routes and silences use these names, so none of them may disappear. Add the names of each new release.
-KEPT_FROM_0_2_0 = {"GrammeNodeDown", "GrammeNodeNotReady", "GrammeTrouble", "GrammeWritesInDoubt"}
-ADDED_IN_0_3_0 = {"GrammeClientsAffected", "GrammeDataLost", "GrammeRegionBehind"}
-ADDED_IN_0_4_0 = {"GrammeClusterDown", "GrammeElectionsFailing", "GrammeIndexBacklog", "GrammeKeyspaceSwitching",
-                  "GrammeTransactionsStuck"}
-# The other names of 0.2.0, and the finding that each one reports.
-ONLY_IN_0_2_0 = {"GrammeCertificateEnds": "certificate-expiring", "GrammeClientsTurnedAway": "clients-full",
-                 "GrammeFenceWaits": "purge-stuck", "GrammeHintsOld": "hints-old",
-                 "GrammeMemberOutOfReach": "unreachable", "GrammeMoveStuck": "change-stuck",
-                 "GrammePartitionsUninformed": "catch-up-slow", "GrammeReadsRefused": "no-read-quorum",
-                 "GrammeSlow": "requests-slow", "GrammeUsersDiffer": "users-differ",
-                 "GrammeWritesRefused": "no-write-quorum"}
+RELEASED_NAMES = {"GrammeBackupOverdue", "GrammeClientsAffected", "GrammeClusterDown", "GrammeDataLost",
+                  "GrammeDiskFilling", "GrammeElectionsFailing", "GrammeIndexBacklog", "GrammeKeyspaceSwitching",
+                  "GrammeNodeDown", "GrammeNodeNotReady", "GrammeRegionBehind", "GrammeTransactionsStuck",
+                  "GrammeTrouble", "GrammeWritesInDoubt"}
+# Findings that have no rule of their own.
+GENERAL_FINDINGS = ("catch-up-slow", "certificate-expiring", "change-stuck", "clients-full", "disk-slow", "hints-old",
+                    "no-read-quorum", "no-write-quorum", "overloaded", "purge-stuck", "requests-slow", "unreachable",
+                    "users-differ")
 # The rule of alerts.yml that reports the findings of each severity.
 GENERAL_ALERTS = {"critical": "GrammeClientsAffected", "warning": "GrammeTrouble"}
 
@@ -44,10 +40,10 @@ def case(nodes, pages):
     return {"interval": "1m", "input_series": series, "promql_expr_test": [query]}
 
 
-def check(cases: list[dict[str, object]], files: tuple[Path, ...] = (ALERTS,)) -> None:
+def check(cases: list[dict[str, object]]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "test.yml")
-        path.write_text(json.dumps({"rule_files": [str(file) for file in files], "tests": cases}))
+        path.write_text(json.dumps({"rule_files": [str(ALERTS)], "tests": cases}))
         code, output = promtool("test", "rules", path)
     assert code == 0, output
 
@@ -113,19 +109,8 @@ def severity_of(finding: str) -> str:
 
 
 def test_no_released_name_disappears() -> None:
-    missing = (KEPT_FROM_0_2_0 | ADDED_IN_0_3_0 | ADDED_IN_0_4_0) - rules_of(ALERTS).keys()
-    missing |= ONLY_IN_0_2_0.keys() - rules_of(ALERTS_OF_0_2_0).keys()
+    missing = RELEASED_NAMES - rules_of(ALERTS).keys()
     assert not missing, missing
-
-
-def test_the_names_of_0_2_0_have_the_rules_of_the_main_file() -> None:
-    general_rules = rules_of(ALERTS)
-    for alert, rule in rules_of(ALERTS_OF_0_2_0).items():
-        finding = ONLY_IN_0_2_0[alert]
-        general = general_rules[GENERAL_ALERTS[severity_of(finding)]]
-        query = re.sub(r"\{.*\}", f'{{name="{finding}"}}', general["expr"].partition(" unless ")[0])
-        expected = general | {"alert": alert, "expr": query, "labels": general["labels"] | {"naming": "0.2.0"}}
-        assert rule == expected, (rule, expected)
 
 
 def finding_case(alerts: dict[str, str]) -> dict[str, object]:
@@ -139,12 +124,9 @@ def finding_case(alerts: dict[str, str]) -> dict[str, object]:
 
 
 def test_a_finding_fires_under_one_name() -> None:
-    general = {finding: GENERAL_ALERTS[severity_of(finding)]
-               for finding in (*ONLY_IN_0_2_0.values(), "overloaded", "disk-slow")}
+    general = {finding: GENERAL_ALERTS[severity_of(finding)] for finding in GENERAL_FINDINGS}
     general["backup-overdue"] = "GrammeBackupOverdue"
-    renamed = {finding: alert for alert, finding in ONLY_IN_0_2_0.items()}
     check([finding_case(general)])
-    check([finding_case(general | renamed)], (ALERTS, ALERTS_OF_0_2_0))
 
 
 if __name__ == "__main__":

@@ -118,10 +118,10 @@ static void test_profile_files_are_read_as_the_aws_cli_reads_them(void **state) 
         {"", "[profile shop]\n  region = r\n  Credential_Process = a b=c:d #e \r\n", "region=r; process=a b=c:d #e;"},
         {"", "[profile shop]\ncredential_process = a\n # note\n\n region=b\nregion=r",
          "region=r; process=a\nregion=b;"},
-        /* The AWS CLI ignores these sections, which release 0.5.0 has taken. */
+        /* The AWS CLI ignores these sections. */
         {"[profile shop]\n" KEYS("A"), "[profile shop]\n" PROCESS, "process=tool;"},
-        {"[profile shop]\n" KEYS("A"), "", "id=A;"},
-        {"", "[ shop ]\nregion = r\n  " KEYS("B"), "id=B; token=; region=r;"},
+        {"[profile shop]\n" KEYS("A"), "", "under [NAME] in"},
+        {"", "[ shop ]\nregion = r\n  " KEYS("B"), "under [profile NAME] in"},
     };
     clearenv();
     check_cases(&(struct profile_case){"", "[default]\n" SSO "[profile default]\n" KEYS("B"), "id=B;"}, 1);

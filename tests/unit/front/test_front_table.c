@@ -200,7 +200,8 @@ static void test_config(void **state) {
         "*4\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n$15\r\nslowlog-max-len\r\n$1\r\n5\r\n");
     ask(world, "CONFIG REWRITE", "+OK\r\n");
     assert_true(view_equal(buffer_view(&world->scratch),
-                           VIEW("slowlog-log-slower-than -1\nslowlog-max-len 5\nlatency-monitor-threshold 0\n")));
+                           VIEW("slowlog-log-slower-than -1\nslowlog-max-len 5\nlatency-monitor-threshold 0\n"
+                                "busy-reply-threshold 0\ntracking-table-max-keys 0\nbootstrap-rate-limit 0\n")));
     ask(world, "CONFIG RESETSTAT", "+OK\r\n");
     struct front_statistics statistics;
     front_statistics(world->front, &statistics);

@@ -186,7 +186,7 @@ static void an_error_does_not_quote_a_password(void **state) {
     }
 }
 
-static void a_password_of_an_old_release_may_contain_a_reference(void **state) {
+static void a_password_may_contain_a_reference(void **state) {
     (void)state;
     set("WORD", "new");
     accepts(NODE "requirepass x${q7}$${WORD}\nuser shop on >${WORD}!\n");
@@ -196,7 +196,7 @@ static void a_password_of_an_old_release_may_contain_a_reference(void **state) {
     assert_last_rule(&config.password, ">${WORD}");
 }
 
-static void a_folder_that_an_old_release_named_literally_is_kept(void **state) {
+static void a_path_that_exists_is_not_expanded(void **state) {
     (void)state;
     set("WORD", "new");
     assert_true(folder_make("data-${WORD}"));
@@ -266,8 +266,8 @@ int main(void) {
         cmocka_unit_test_teardown(a_reference_becomes_one_word, reset),
         cmocka_unit_test_teardown(a_reference_is_never_taken_literally, reset),
         cmocka_unit_test_teardown(an_error_does_not_quote_a_password, reset),
-        cmocka_unit_test_teardown(a_password_of_an_old_release_may_contain_a_reference, reset),
-        cmocka_unit_test_teardown(a_folder_that_an_old_release_named_literally_is_kept, reset),
+        cmocka_unit_test_teardown(a_password_may_contain_a_reference, reset),
+        cmocka_unit_test_teardown(a_path_that_exists_is_not_expanded, reset),
         cmocka_unit_test_teardown(only_a_misspelt_variable_is_reported, reset),
         cmocka_unit_test_teardown(discovery_derives_the_same_ids_everywhere, reset),
         cmocka_unit_test_teardown(discovery_names_what_is_wrong, reset),
