@@ -16,7 +16,6 @@ static void begin_backup(struct player *player, struct view *line) {
 
 static void await_backup(struct player *player, struct view *line) {
     static const char *const verdicts[] = {[CUT_INCONSISTENT] = "inconsistent",
-                                           [CUT_UNCHECKED] = "unchecked",
                                            [CUT_REGION_UNREACHABLE] = "region-unreachable",
                                            [CUT_REGION_BEHIND] = "region-behind",
                                            [CUT_CONSISTENT] = "consistent"};

@@ -31,7 +31,7 @@ struct place {
     uint32_t database;
 };
 
-/* Nodes of before there were several know no other than the first, which nobody has to choose. */
+/* Database 0 needs no SELECT, and so no permission for it. */
 static bool ask(struct client *client, const struct place *place, const char *key, const struct resp_reply **reply) {
     char number[4];
     int size = snprintf(number, sizeof(number), "%u", place->database);

@@ -1,13 +1,18 @@
 #include "cli/login.h"
 
+#include "cli/remote/reply.h"
 #include "cli/setup/service.h"
 #include "server/config.h"
 #include "server/config/encoding.h"
 
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
+
+#define OLDEST_RELEASE "0.6.0"
 
 enum { HOST, PORT, SOCKET, CONFIG, USER, PASSWORD_FILE, CA, CERT, KEY };
 
@@ -16,6 +21,7 @@ static struct {
     char password[LOGIN_PASSWORD_SIZE];
     struct config_tls node; /* of --config: with a member's certificate nobody needs a password */
     struct client_login login;
+    atomic_bool is_release_checked;
 } held;
 
 void login_take_flag(int *argc, char **argv) {
@@ -26,9 +32,35 @@ const struct client_login *login_of_options(void) {
     return &held.login;
 }
 
+/* Commands rely on fields and requests that older nodes lack, and would give incomplete results there. The first node
+ * stands for its cluster. A server that names no release is left to the command, which reports its own problem. */
+static bool check_release(struct client *client, const struct address *address, int timeout_ms) {
+    const struct view request[] = {VIEW("INFO"), VIEW("server")};
+    const struct resp_reply *info;
+    char release[32];
+    if (!client_ask(client, request, 2, timeout_ms, &info)) {
+        return false;
+    }
+    const struct view reported = reply_info(info, "gramme_version");
+    (void)snprintf(release, sizeof(release), "%.*s", (int)reported.size, (const char *)reported.data);
+    if (reported.size > 0 && strverscmp(release, OLDEST_RELEASE) < 0) {
+        client_release(client);
+        client_init(client);
+        (void)snprintf(client->error, sizeof(client->error),
+                       "%.200s runs a release before " OLDEST_RELEASE
+                       ": use the gramme program of that release until all nodes are upgraded",
+                       address->text);
+        return false;
+    }
+    held.is_release_checked = true;
+    /* A node that has too many clients closes the connection after its error, which the command must see too. */
+    return !reply_is_error(info) || client_connect(client, address->host, address->port, timeout_ms);
+}
+
 bool login_connect(struct client *client, const struct address *address, int timeout_ms) {
     client->login = &held.login;
-    return client_connect(client, address->host, address->port, timeout_ms);
+    return client_connect(client, address->host, address->port, timeout_ms) &&
+           (held.is_release_checked || check_release(client, address, timeout_ms));
 }
 
 /* --- Where ------------------------------------------------------------------------------------------------------- */

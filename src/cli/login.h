@@ -46,7 +46,7 @@ int login_read_password(const struct command *command, const char *path, char re
 /* What login_read() has found. */
 const struct client_login *login_of_options(void);
 
-/* client_connect() in that way. */
+/* client_connect() in that way. Also fails if the first node that it reaches runs a release that is too old. */
 bool login_connect(struct client *client, const struct address *address, int timeout_ms);
 
 #endif

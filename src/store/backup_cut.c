@@ -39,7 +39,7 @@ static void drain(struct backup_cut *cut, const struct commit_summary *summary, 
     cut->before.nodes = (struct view){0};
     const bool is_drained =
         !summary->local.is_committing && (cut->has_remote_writes || !awaits_other_regions(cut, summary));
-    if (is_drained || summary->has_old_member || (cut->attempt == 0 && cut->polls > 1)) {
+    if (is_drained || (cut->attempt == 0 && cut->polls > 1)) {
         cut->state = CUT_SNAPSHOTTING;
     } else if (times.answered_ms - cut->began_ms > summary->pause_ms / 2) {
         begin_checking(cut);
@@ -49,9 +49,6 @@ static void drain(struct backup_cut *cut, const struct commit_summary *summary, 
 }
 
 static enum cut_verdict judge(const struct backup_cut *cut, const struct commit_summary *after) {
-    if (cut->before.has_old_member) {
-        return CUT_UNCHECKED;
-    }
     if (!stayed_idle(cut->before.local, after->local)) {
         return CUT_INCONSISTENT;
     }

@@ -21,7 +21,6 @@ enum cut_state { CUT_DRAINING, CUT_SNAPSHOTTING, CUT_CHECKING, CUT_DONE };
 
 enum cut_verdict {
     CUT_INCONSISTENT,
-    CUT_UNCHECKED,          /* a member runs a release without commit polls */
     CUT_REGION_UNREACHABLE, /* a transaction of that other region may have arrived in part */
     CUT_REGION_BEHIND,      /* likewise; a cut of all regions does not depend on their lag */
     CUT_CONSISTENT,

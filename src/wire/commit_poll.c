@@ -52,7 +52,7 @@ void commit_summary_encode(struct buffer *buffer, const struct commit_summary *s
     write_u32(buffer, summary->pause_ms);
     write_u8(buffer, summary->owes_hints);
     write_u8(buffer, summary->has_other_regions);
-    write_u8(buffer, summary->has_old_member);
+    write_u8(buffer, 0); /* reserved */
     write_u8(buffer, summary->lacks_local_quorum);
     write_u8(buffer, summary->lacks_remote_quorum);
     write_sized(buffer, summary->nodes);
@@ -66,7 +66,7 @@ bool commit_summary_decode(struct view bytes, struct commit_summary *ret_summary
     ret_summary->pause_ms = read_u32(&reader);
     ret_summary->owes_hints = read_u8(&reader) != 0;
     ret_summary->has_other_regions = read_u8(&reader) != 0;
-    ret_summary->has_old_member = read_u8(&reader) != 0;
+    (void)read_u8(&reader); /* reserved */
     ret_summary->lacks_local_quorum = read_u8(&reader) != 0;
     ret_summary->lacks_remote_quorum = read_u8(&reader) != 0;
     ret_summary->nodes = read_sized(&reader);
@@ -85,7 +85,6 @@ void commit_summary_add(struct commit_summary *sum, const struct commit_summary 
     sum->pause_ms = summary->pause_ms > sum->pause_ms ? summary->pause_ms : sum->pause_ms;
     sum->owes_hints |= summary->owes_hints;
     sum->has_other_regions |= summary->has_other_regions;
-    sum->has_old_member |= summary->has_old_member;
     sum->lacks_local_quorum |= summary->lacks_local_quorum;
     sum->lacks_remote_quorum |= summary->lacks_remote_quorum;
 }

@@ -41,7 +41,6 @@ struct commit_summary {
     uint32_t pause_ms;             /* for how long transactions wait at most */
     bool owes_hints;
     bool has_other_regions;
-    bool has_old_member; /* runs release 0.3.0, which cannot be polled; only release 0.4.0 reports one */
     /* So many members of one region have not answered that they could acknowledge writes on their own. */
     bool lacks_local_quorum;
     bool lacks_remote_quorum;

@@ -1,22 +1,9 @@
 #include "wire/release.h"
 
-enum { PROTOCOL_OF_0_1_0 = 2, PROTOCOL_OF_0_2_0 = 9 };
-
 _Static_assert(sizeof(GRAMME_VERSION) <= RELEASE_BYTES + 1, "the version must fit into a handshake");
 
 struct release release_of_this_build(void) {
     return (struct release){GRAMME_VERSION};
-}
-
-struct release release_of_protocol(uint16_t protocol) {
-    switch (protocol) {
-    case PROTOCOL_OF_0_1_0:
-        return (struct release){"0.1.0"};
-    case PROTOCOL_OF_0_2_0:
-        return (struct release){"0.2.0"};
-    default:
-        return (struct release){""};
-    }
 }
 
 const char *release_name(const struct release *release) {

@@ -14,9 +14,6 @@ struct release {
 };
 
 struct release release_of_this_build(void);
-/* Releases before 0.3.0 do not send their name, and 0.2.0 calls itself 0.1.0. The latest protocol version that a node
- * supports identifies them. Any other protocol version gives an unknown release. */
-struct release release_of_protocol(uint16_t protocol);
 /* Returns "unknown" for an unknown release. */
 const char *release_name(const struct release *release);
 

@@ -15,7 +15,7 @@ void backup_announce(struct job *job, const struct address *address, struct view
     backup_report_encode(&report, (struct backup_report){outcome, (uint64_t)(clock_now_ms() - cut_at_ms)});
     if (!is_connected || !client_ask(&client, WORDS(command, buffer_view(&report)), REMOTE_REPLY_MS, &reply)) {
         command_complain(job->command, "%s: %s", warning, client.error);
-    } else if (reply_is_error(reply) && !reply_has_code(reply, "ERR")) { /* ERR: its release keeps no such record */
+    } else if (reply_is_error(reply)) {
         command_complain(job->command, "%s: %s", warning, quote(reply->text).text);
     }
     buffer_release(&report);

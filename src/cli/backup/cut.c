@@ -23,8 +23,6 @@ static void poll_through(const struct cut_plan *plan, struct cut_node *node, enu
             plan->nodes[i]->is_polled |= commit_summary_covers(&summary, plan->nodes[i]->id);
         }
         node->is_polled |= node_id_equal(node->id, (struct node_id){{0}});
-    } else {
-        sum->has_old_member |= reply_has_code(reply, "ERR");
     }
 }
 
@@ -121,9 +119,6 @@ enum cut_verdict cut_take(const struct cut_plan *plan) {
 /* ---- the verdict ---- */
 
 unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions) {
-    if (verdict == CUT_UNCHECKED) {
-        return 0; /* the backup must serve for a rollback */
-    }
     /* While another region is down, no backup can be better than this one, and a restore must not prefer an older one.
      */
     const bool is_complete = verdict == CUT_CONSISTENT || (verdict == CUT_REGION_UNREACHABLE && !copies_all_regions);
@@ -134,7 +129,6 @@ unsigned cut_marks(enum cut_verdict verdict, bool copies_all_regions) {
 void cut_explain(struct restore_report *report, enum cut_verdict verdict) {
     static const char *const reasons[CUT_CONSISTENT] = {
         [CUT_INCONSISTENT] = "commits did not end or the nodes were too slow; try again on a healthy cluster",
-        [CUT_UNCHECKED] = "a node runs release 0.3.0 or earlier",
         [CUT_REGION_UNREACHABLE] = "another region is unreachable; add --regions if this machine can reach it",
         [CUT_REGION_BEHIND] = "the writes of another region did not arrive in time; add --regions",
     };

@@ -5,7 +5,7 @@
  * part of the base. Only a mirror with 48 layers, or with more replaced than live bytes, is compacted.
  *
  * A node's folder that has layers above its base keeps the base's RocksDB manifest in `base/`. The tables of the base
- * are among its own, so no backup depends on another. Releases up to 0.5.0 ignore that folder. */
+ * are among its own, so no backup depends on another. */
 #ifndef GRAMME_CLI_BACKUP_LAYERS_H
 #define GRAMME_CLI_BACKUP_LAYERS_H
 

@@ -43,9 +43,6 @@ static bool fail_to_write(struct transfer *transfer, const char *reason) {
 }
 
 static bool fail_as_refused(struct transfer *transfer, struct view error) {
-    if (view_starts_with(error, VIEW("ERR unknown command"))) {
-        return fail(transfer, "it runs a release before 0.3.0; use 'gramme backup --cluster' until it is upgraded");
-    }
     return fail(transfer, "it %s", trouble_of_error(error).text);
 }
 

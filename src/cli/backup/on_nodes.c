@@ -76,17 +76,16 @@ static bool copy_connect(struct copy *copy, struct view checkpoint) {
     return copy->cut.state == CUT_NODE_READY;
 }
 
-/* A node of release 0.3.0 or earlier has staged nothing, and makes its checkpoint now. */
-static void copy_ask(struct copy *copy, struct view checkpoint, enum cut_verdict verdict, unsigned marks) {
+static void copy_ask(struct copy *copy, struct view checkpoint, unsigned marks) {
     const char digit = (char)('0' + marks);
     const struct view words[] = {VIEW("GRAMME.BACKUP"), view_of_string(copy->path), VIEW("FROM"), checkpoint,
                                  view_of(&digit, 1)};
     struct cut_node *cut = &copy->cut;
-    if (cut->state == CUT_NODE_REFUSED && verdict != CUT_UNCHECKED) {
+    if (cut->state == CUT_NODE_REFUSED) {
         take_refusal(copy, buffer_view(&cut->reply));
-    } else if (cut->state != CUT_NODE_DISCONNECTED) {
+    } else if (cut->state == CUT_NODE_READY) {
         buffer_clear(&cut->request);
-        resp_write_command(&cut->request, words, cut->state == CUT_NODE_READY ? 5 : 2);
+        resp_write_command(&cut->request, words, sizeof(words) / sizeof(words[0]));
         copy->is_asked = client_send(&copy->client, buffer_view(&cut->request), ASK_MS);
     }
 }
@@ -127,7 +126,7 @@ static bool make_copies(struct job *job, struct copies *copies, enum member_scop
     const enum cut_verdict verdict = cut_take(&plan);
     copies->marks = cut_marks(verdict, plan.copies_all_regions);
     for (size_t i = 0; i < copies->count; i++) {
-        copy_ask(&copies->items[i], view_of_string(checkpoint), verdict, copies->marks);
+        copy_ask(&copies->items[i], view_of_string(checkpoint), copies->marks);
     }
     for (size_t i = 0; i < copies->count; i++) {
         copy_await(&copies->items[i], job->timeout_s);

@@ -58,15 +58,13 @@ static void add_own_finding(struct check *check, const char *name, const char *m
 
 /* A gossiped report of a broken link can be out of date, so check_links() uses each member's own view instead. */
 static void merge(struct check *check, const json_t *status) {
-    json_t *list = findings_of_status(status);
-    FOR_EACH(finding, list) {
+    FOR_EACH(finding, json_object_get(status, "findings")) {
         bool is_link = finding_is(finding, FINDING_LINK_DOWN) ||
                        (status != check->asked->status && finding_is(finding, FINDING_UNREACHABLE));
         if (!is_link) {
             take_finding(check, json_incref(finding));
         }
     }
-    json_decref(list);
 }
 
 static void check_links(struct check *check, const json_t *status, const char *member) {
@@ -84,7 +82,7 @@ static void compare(struct check *check, const json_t *status, const char *membe
         const json_t *expected = json_object_get(check->asked->status, fields[i]);
         const json_t *found = json_object_get(status, fields[i]);
         bool may_differ = strcmp(fields[i], "replicas") == 0 && json_object_get(status, "region") != NULL;
-        if (!may_differ && expected != NULL && found != NULL && !json_equal(expected, found)) {
+        if (!may_differ && !json_equal(expected, found)) {
             char values[2][64] = {"", ""};
             char problem[CLUSTER_PROBLEM_SIZE];
             (void)json_dumpb(found, values[0], sizeof(values[0]) - 1, JSON_ENCODE_ANY);

@@ -17,7 +17,7 @@ struct inquiry {
     char problem[CLUSTER_PROBLEM_SIZE]; /* the first one */
 };
 
-/* Takes the request. Returns NULL after a failure, and if the table is gone or the node's release has no tables. */
+/* Takes the request. Returns NULL after a failure, and if the table is gone. */
 static json_t *ask(struct inquiry *inquiry, const char *operation, json_t *request) {
     char *text = json_dumps(request, JSON_COMPACT);
     const struct resp_reply *reply = NULL;
@@ -32,8 +32,7 @@ static json_t *ask(struct inquiry *inquiry, const char *operation, json_t *reque
     if (is_answered && reply_item(reply, 0)->integer == 200) {
         return json_loadb((const char *)body.data, body.size, 0, NULL);
     }
-    const bool is_absent = text_contains(body, "#ResourceNotFoundException") ||
-                           text_contains(body, "#UnknownOperationException") || text_contains(body, "unknown command");
+    const bool is_absent = text_contains(body, "#ResourceNotFoundException");
     if (view_starts_with(body, VIEW("NOPERM")) || text_contains(body, "#AccessDeniedException")) {
         inquiry->is_denied = true;
     } else if (!is_absent && inquiry->problem[0] == '\0') {

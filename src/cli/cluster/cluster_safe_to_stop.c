@@ -1,17 +1,16 @@
 /* `gramme cluster safe-to-stop`: waits until the asked node reports that it may be stopped (admin/stop_check.h). */
 #include "cli/cluster/cluster_call.h"
 #include "cli/cluster/troubles.h"
-#include "cli/cluster/wait_healthy.h"
 #include "server/clock.h"
 
 #include <stdio.h>
 #include <time.h>
 
-enum { POLL_MS = 250 };
+enum { POLL_MS = 250, REASON_SIZE = 1024 };
 
 struct answer {
     int code;
-    char reason[HEALTH_PROBLEM_SIZE];
+    char reason[REASON_SIZE];
 };
 
 static struct answer ask(const struct cluster_call *call) {
@@ -20,13 +19,9 @@ static struct answer ask(const struct cluster_call *call) {
     cluster_state_init(&state, call->command, &call->address);
     if (cluster_state_read(&state, true) != EXIT_CODE_OK) {
         (void)snprintf(answer.reason, sizeof(answer.reason), "the node %s", state.problem);
-    } else if (json_object_get(state.status, "safe-to-stop") != NULL) {
+    } else {
         answer.code = cluster_is(state.status, "safe-to-stop") ? EXIT_CODE_OK : EXIT_CODE_FAILURE;
         (void)snprintf(answer.reason, sizeof(answer.reason), "%s", cluster_text(state.status, "stop-reason"));
-    } else if (cluster_is_healthy(&call->address, answer.reason)) { /* a node of release 0.5.0 has no verdict */
-        answer = (struct answer){.code = EXIT_CODE_OK};
-    } else {
-        answer.code = EXIT_CODE_FAILURE;
     }
     cluster_state_release(&state);
     return answer;

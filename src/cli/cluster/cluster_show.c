@@ -4,7 +4,6 @@
 #include "cli/cluster/troubles.h"
 #include "cli/units.h"
 #include "cli/cluster/picture.h"
-#include "wire/release.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -36,37 +35,6 @@ static int add_verdicts(struct cluster_state *state) {
         }
     }
     return EXIT_CODE_OK;
-}
-
-/* ---- versions ---- */
-
-/* Returns the release that the member reports for itself, or an unknown one if it does not answer. */
-static struct release ask_release(const json_t *member) {
-    struct release release = {""};
-    char *text = member_information(member, "members", PROBE_TIMEOUT_MS).text;
-    char *at = text;
-    for (const char *line; at != NULL && (line = information_next_member(&at)) != NULL;) {
-        if (strcmp(information_field(line, "id").text, cluster_text(member, "id")) != 0) {
-            continue;
-        }
-        (void)snprintf(release.text, sizeof(release.text), "%.*s", RELEASE_BYTES,
-                       information_field(line, "version").text);
-        if (release.text[0] == '\0') {
-            release = release_of_protocol((uint16_t)strtoul(information_field(line, "protocol").text, NULL, 10));
-        }
-    }
-    free(text);
-    return release;
-}
-
-/* A node older than 0.3.0 does not report the versions of the members, so each reachable member is asked directly. */
-static void add_missing_versions(struct cluster_state *state) {
-    FOR_EACH(member, cluster_list(state, "members")) {
-        if (json_object_get(member, "version") == NULL) {
-            struct release release = cluster_is(member, "reachable") ? ask_release(member) : (struct release){""};
-            json_object_set_new(member, "version", json_string(release_name(&release)));
-        }
-    }
 }
 
 /* ---- troubles ---- */
@@ -200,15 +168,12 @@ static void print_waiting(const struct cluster_state *state, const json_t *node)
     }
 }
 
-/* A node of release 0.5.0 reports no cluster version. */
 static void print_cluster_version(const struct cluster_state *state) {
     const unsigned long long version = cluster_number(state->status, "cluster-version");
-    if (version != 0) {
-        printf("cluster version: %llu%s\n", version,
-               version < cluster_number(state->status, "protocol")
-                   ? " (a rollback is possible until you run 'gramme cluster finish-upgrade')"
-                   : "");
-    }
+    printf("cluster version: %llu%s\n", version,
+           version < cluster_number(state->status, "protocol")
+               ? " (a rollback is possible until you run 'gramme cluster finish-upgrade')"
+               : "");
 }
 
 static void print_prepared(const struct cluster_state *state) {
@@ -246,9 +211,7 @@ int cluster_status(const struct cluster_call *call) {
     if (code != EXIT_CODE_OK) {
         return code;
     }
-    add_missing_versions(state);
     add_problems(state);
-    json_object_set_new(state->status, "findings", findings_of_status(state->status));
     if (call->json) {
         cluster_print_json(json_incref(state->status));
     } else {

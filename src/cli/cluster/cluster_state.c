@@ -209,12 +209,9 @@ struct ring *cluster_region_ring(struct ring *ring, struct region region) {
 
 /* ---- rings ---- */
 
-/* Nodes of versions in which N could not be changed tell of one number only. */
 struct ring_options cluster_shape(const struct cluster_state *state) {
-    bool tells_of_birth = json_object_get(state->status, "replicas-at-birth") != NULL;
-    uint64_t replicas = cluster_number(state->status, tells_of_birth ? "replicas-at-birth" : "replicas");
     return (struct ring_options){.partition_count = (uint32_t)cluster_number(state->status, "partitions"),
-                                 .replica_count = (uint32_t)replicas};
+                                 .replica_count = (uint32_t)cluster_number(state->status, "replicas-at-birth")};
 }
 
 int cluster_read_log(struct cluster_state *state) {

@@ -6,11 +6,6 @@
 int cluster_finish_upgrade(const struct cluster_call *call) {
     const struct view words[] = {VIEW("GRAMME.MEMBERS"), VIEW("FINISH-UPGRADE")};
     const unsigned long long version = cluster_number(call->state->status, "protocol");
-    if (version == 0) {
-        (void)fprintf(stderr, "gramme cluster: %s runs an older release; upgrade and restart every member first\n",
-                      call->state->address.text);
-        return EXIT_CODE_FAILURE;
-    }
     const int code = cluster_state_ask(call->state, words, sizeof(words) / sizeof(words[0]), NULL);
     if (code == EXIT_CODE_OK && call->json) {
         printf("{\"cluster-version\":%llu}\n", version);

@@ -7,10 +7,6 @@
 
 #include <jansson.h>
 
-/* Returns a new reference to the findings in a reply to GRAMME.MEMBERS. A node older than 0.3.0 lists none, so they are
- * derived from the rest of its reply. */
-json_t *findings_of_status(const json_t *status);
-
 /* Returns a new reference. */
 json_t *finding_to_json(enum finding_kind kind, const char *member, const char *peer, const char *detail);
 bool finding_is(const json_t *finding, enum finding_kind kind);

@@ -48,11 +48,9 @@ static void judge(struct waiting *waiting, const char *node, const char *text) {
     uint64_t in_doubt = information_number(text, "gramme_health_trees_in_doubt", 0);
     uint64_t uncounted = information_number(text, "gramme_health_hints_uncounted", 0);
     uint64_t hints = information_number(text, "gramme_health_hints_held", 0);
-    uint64_t ready = information_number(text, "gramme_health_ready", UINT64_MAX);
+    uint64_t ready = information_number(text, "gramme_health_ready", 0);
     const char *trouble = trouble_in_health(text);
-    if (ready == UINT64_MAX) {
-        waits(waiting, node, "does not report its health: check that it runs this release of Gramme");
-    } else if (information_number(text, "gramme_health_loading", 0) != 0) {
+    if (information_number(text, "gramme_health_loading", 0) != 0) {
         waits(waiting, node, "%s", trouble_of_error(VIEW("LOADING")).text);
     } else if (trouble != NULL) {
         waits(waiting, node, "%s", trouble_sentence(trouble).text);

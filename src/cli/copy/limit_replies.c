@@ -8,15 +8,11 @@ enum { SEARCHED_BYTES_MAX = 1024 };
 /* Parts of the errors that report a limit. */
 static const char *const phrases[] = {
     "the reply would be longer than",
-    "the reply is longer than a value may be",
     "the script's reply is too large",
     "needs more memory than memory-limit allows",
     "needs more memory than script-memory-limit allows",
     "longer than busy-reply-threshold allows",
-    "commands read and write more than",
-    "the transaction takes too long",
     "more than 4096 keys",
-    "the script ran for too long",
     "The arguments of the command are too large",
     "the key is longer than 655",
     "the value is longer than 16777216 bytes",
@@ -24,10 +20,8 @@ static const char *const phrases[] = {
     "the values together are longer than 64 MiB",
     "together are larger than",
     "the values are too long for LCS",
-    "the collection would be larger than 1 MiB",
     "the collection is larger than",
     "collection is too large for this command",
-    "a collection of this size can't be used", /* how 0.2.0 words the error above */
     "the key's history is too long",
     "pattern is too complex",
     "SORT with patterns and STORE can read",

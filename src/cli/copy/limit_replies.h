@@ -1,4 +1,4 @@
-/* Recognises the errors with which a Gramme server of any release reports that a command has exceeded a limit. */
+/* Recognises the errors with which a node reports that a command has exceeded a limit. */
 #ifndef GRAMME_CLI_COPY_LIMIT_REPLIES_H
 #define GRAMME_CLI_COPY_LIMIT_REPLIES_H
 

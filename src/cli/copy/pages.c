@@ -92,7 +92,6 @@ static const struct resp_reply *ask_page(struct pager *pager, uint64_t count) {
     }
 }
 
-/* Release 0.2.0 has no field TTLs, and does not know the command. */
 static const struct resp_reply *ask_expiry_times(struct pager *pager, const struct resp_reply *pairs, size_t count) {
     const struct view head[] = {VIEW("HPEXPIRETIME"), pager->key, VIEW("FIELDS"),
                                 pipeline_number(&pager->scratch, count)};
@@ -102,11 +101,7 @@ static const struct resp_reply *ask_expiry_times(struct pager *pager, const stru
     for (size_t i = 0; i < count; i++) {
         words[head_count + i] = pairs[2 * i].text;
     }
-    const struct resp_reply *reply = ask(pager, words, head_count + count);
-    bool is_unknown = reply_is_error(reply) &&
-                      (text_contains(reply->text, "unknown command") || text_contains(reply->text, "not supported") ||
-                       text_contains(reply->text, "does not know"));
-    return is_unknown ? &reply_null : checked(pager, reply);
+    return checked(pager, ask(pager, words, head_count + count));
 }
 
 static void visit_fields(struct pager *pager, const struct resp_reply *reply) {

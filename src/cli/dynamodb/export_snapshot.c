@@ -26,7 +26,7 @@ static struct table_request describe(struct export_snapshot *snapshot, struct ar
     return table_request_run(snapshot->remote, "DescribeBackup", request_end(&json, arena), arena);
 }
 
-/* Release 0.5.0 knows no lease, and keeps the backup for the given days. */
+/* Only a backup that expires can have a lease, which then replaces the given days. */
 static struct table_request create(struct export_snapshot *snapshot) {
     enum { KEEP_DAYS = 2 };
     struct buffer body = {0};
@@ -69,7 +69,7 @@ static struct table_request create_and_await(struct export_snapshot *snapshot) {
     return request;
 }
 
-/* A user who may only read, or a cluster that lacks space or runs release 0.4.0, can still export the live table. */
+/* A user who may only read, or a cluster that lacks space, can still export the live table. */
 bool export_snapshot_take(struct export_snapshot *snapshot) {
     struct job *job = snapshot->remote->job;
     const char *problem = "the cluster has deleted the temporary backup twice, as it does when disk space runs low";

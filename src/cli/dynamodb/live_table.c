@@ -55,9 +55,7 @@ static bool succeeds(struct live_table *live, const char *problem) {
 
 /* ---- the two tables ---- */
 
-/* Only a table of Gramme has a layout, and the fixed middle of its id tells it apart. Releases up to 0.5.0 do not
- * report the layout. It follows from the tag, or else a table is taken to be fixed unless it lists other than 64
- * buckets. A user who may not list the tags can still import. */
+/* Only a table of Gramme has a layout, and the fixed middle of its id tells it apart. */
 static void copy_layout(struct live_table *live, const struct json_value *description) {
     struct arena *arena = &live->arena;
     if (!text_contains(member_text(description, "TableId"), "-0000-4000-8000-")) {
@@ -66,20 +64,10 @@ static void copy_layout(struct live_table *live, const struct json_value *descri
     struct table_request request =
         table_request_run(&live->source, "DescribeTable",
                           FORMAT(arena, "{\"TableName\":\"%\",\"GrammeBuckets\":true}", live->original.name), arena);
-    const struct json_value *table = member(request.reply, "Table");
-    if (!table_request_expect(&request, live->job, arena) ||
-        table_set_layout(&live->copy, member_text(table, "GrammeLayout"))) {
-        return;
-    }
-    const struct json_value *buckets = member(table, "GrammeBuckets");
-    live->copy.bucket_count = BUCKETS_DEFAULT;
-    live->copy.grows = buckets != NULL && buckets->count != BUCKETS_DEFAULT;
-    request = table_request_run(&live->source, "ListTagsOfResource",
-                                FORMAT(arena, "{\"ResourceArn\":\"%\"}", member_text(table, "TableArn")), arena);
-    for (const struct json_value *tag = member_first(request.reply, "Tags"); tag != NULL; tag = tag->next) {
-        if (view_equal(member_text(tag, "Key"), BUCKETS_TAG)) {
-            (void)table_set_layout(&live->copy, member_text(tag, "Value"));
-        }
+    if (table_request_expect(&request, live->job, arena) &&
+        !table_set_layout(&live->copy, member_text(member(request.reply, "Table"), "GrammeLayout"))) {
+        job_fail(live->job, "the source is a Gramme cluster that does not report the table's layout; upgrade it, or "
+                            "export the table with its own release and import that export");
     }
 }
 

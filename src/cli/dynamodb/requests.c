@@ -64,7 +64,7 @@ static bool only_reads(const struct table_request *request) {
     return text_is_among(view_of_string(request->operation), "Scan BatchGetItem DescribeTable ListTagsOfResource");
 }
 
-/* A restore or an import must not run at the capacity of its table. Older releases ignore the field. */
+/* A restore or an import must not run at the capacity of its table. */
 static struct view without_limits(const struct table_request *request, struct arena *arena) {
     const struct view json = request->json;
     return text_is_among(view_of_string(request->operation), "Scan BatchGetItem BatchWriteItem")

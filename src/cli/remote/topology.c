@@ -76,7 +76,10 @@ bool topology_connect(struct remote *remote, struct remote_node *node) {
     }
     client->login = remote->login;
     node->database = 0;
-    if (!client_connect(client, node->address.host, node->address.port, REMOTE_CONNECT_MS) || !identify(remote, node)) {
+    const bool is_connected = remote->kind == REMOTE_GRAMME
+                                  ? login_connect(client, &node->address, REMOTE_CONNECT_MS)
+                                  : client_connect(client, node->address.host, node->address.port, REMOTE_CONNECT_MS);
+    if (!is_connected || !identify(remote, node)) {
         return topology_note_failure(remote, node);
     }
     client->reader.is_unlimited = true;

@@ -12,15 +12,11 @@ static const struct resp_reply *peek(struct restore_run *run) {
                                                                                                         : &reply_null;
 }
 
-bool barrier_is_supported(struct restore_run *run) {
-    const struct resp_reply *reply = peek(run);
-    struct commit_summary summary;
-    if (reply_has_code(reply, "ERR NOPERM") ||
-        (commit_summary_decode(reply->text, &summary) && summary.has_old_member)) {
-        (void)restore_report_add(&run->report, FINDING_NOTE, "unchecked-writes",
-                                 "the restore could not check for deleted keys and for writes on their way, because %s",
-                                 reply_has_code(reply, "NOPERM") ? "its user lacks +gramme.snapshot"
-                                                                 : "a node runs release 0.3.0 or earlier");
+bool barrier_is_permitted(struct restore_run *run) {
+    if (reply_has_code(peek(run), "NOPERM")) {
+        (void)restore_report_add(
+            &run->report, FINDING_NOTE, "unchecked-writes",
+            "the restore could not check for writes on their way, because its user lacks +gramme.snapshot");
         return false;
     }
     return true;

@@ -5,8 +5,8 @@
 
 #include "cli/restore/run.h"
 
-/* False if a member runs release 0.3.0, or if the user may not send commit polls (wire/commit_poll.h). */
-bool barrier_is_supported(struct restore_run *run);
+/* Returns false and adds a note if the user may not send commit polls (wire/commit_poll.h). */
+bool barrier_is_permitted(struct restore_run *run);
 /* Waits until every write that was acknowledged before the call has reached this region's reachable replicas. Returns
  * false and fails the job if that cannot be confirmed in time. */
 bool barrier_await(struct restore_run *run);

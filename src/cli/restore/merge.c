@@ -259,7 +259,7 @@ static bool send_key(struct merger *merger, const struct backup_key *key) {
     arena_reset(&merger->arena);
     merger->has_part = false;
     merger->partition = key->partition;
-    merger->is_checked = merger->run->is_checked && !page_is(key->name);
+    merger->is_checked = !page_is(key->name);
     if (page_is(key->name)) {
         return send_if_orphan(merger, key, now);
     }

@@ -160,7 +160,7 @@ static void write_string(struct rewriter *rewriter, struct view key, const struc
 
 /* ---- collections ---- */
 
-/* For a cluster that cannot take a list of elements, and for a collection of release 0.2.0 that is too long for one. */
+/* For a collection of release 0.2.0 that is too long for a list of elements. */
 static void write_dump(struct rewriter *rewriter, struct view key, struct collection *elements,
                        struct wall_time expires_at) {
     buffer_clear(&rewriter->payload);
@@ -188,10 +188,6 @@ static bool write_elements(struct rewriter *rewriter, struct view key, struct co
     }
     if (buffer_size(&rewriter->payload) > RESTORE_ELEMENTS_BYTES_MAX || elements->count > RESTORE_ELEMENTS_MAX) {
         return false;
-    }
-    if (!rewriter->run->is_checked) {
-        write_dump(rewriter, key, elements, expires_at);
-        return true;
     }
     const struct view words[] = {VIEW("GRAMME.RESTORE"),
                                  database_strip(key),
@@ -290,7 +286,7 @@ static void begin(struct rewriter *rewriter, struct restore_run *run, uint64_t f
     rewriter->staging =
         (struct staging){.remote = &rewriter->remote, .sender = &run->sender, .replaces = run->options.replaces};
     if (remote_open_gramme(&rewriter->remote, &run->job, &run->options.address) && choose_time(rewriter, flushed_ms) &&
-        (!run->is_checked || run->options.ignores_unseen || barrier_await(run))) {
+        (!run->awaits_barrier || barrier_await(run))) {
         staging_clean_up(&rewriter->remote);
     }
 }

@@ -7,8 +7,7 @@
 
 enum { REFRESH_MS = 200, PAUSE_MS = 20, MILLION = 1000 * 1000 };
 
-/* A member without a disk, or of release 0.5.0, has neither field. If no node answers, the next write finds that out.
- */
+/* A member without a disk has neither field. If no node answers, the next write finds that out. */
 void restore_room_refresh(struct restore *sender) {
     struct restore_room *room = &sender->room;
     const struct resp_reply *info = &reply_null;

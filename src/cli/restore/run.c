@@ -146,7 +146,7 @@ static void choose_method(struct restore_run *run, bool is_same_cluster) {
 
 static bool write_keys(struct restore_run *run, bool is_same_cluster) {
     choose_method(run, is_same_cluster); /* again, because a flush may have made the room that the admission awaited */
-    run->is_checked = barrier_is_supported(run);
+    run->awaits_barrier = !run->options.ignores_unseen && barrier_is_permitted(run);
     bool is_sent = run->rewrites ? restore_by_rewriting(run, run->flushed_ms) : restore_by_merging(run);
     if (!is_sent) {
         (void)restore_report_add(&run->report, FINDING_MISSING, "interrupted",

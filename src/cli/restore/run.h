@@ -36,7 +36,7 @@ struct restore_run {
     uint64_t flushed_ms;        /* the time of the cluster's last flush, or 0 */
     bool rewrites;              /* the keys, instead of merging them */
     bool has_linearizable_keys; /* among those that the options select */
-    bool is_checked;            /* the cluster supports the barrier, and all of wire/restore_message.h */
+    bool awaits_barrier;        /* before it rewrites keys (barrier.h) */
 
     uint64_t keys;     /* that the options select */
     uint64_t left_out; /* deleted or expired in the backup */

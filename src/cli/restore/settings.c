@@ -335,7 +335,7 @@ static void set_keyspace(struct restore *sender, const struct keyspace *keyspace
         make_linearizable(sender, keyspace);
         return;
     } else {
-        /* Release 0.3.0 does not know the option. */
+        /* Naming the consistency would also let this prefix weaken the keys of a shorter, linearizable one. */
         int size = snprintf(text, sizeof(text), "%s", is_linearizable(inherited) ? "consistency eventual " : "");
         size += print_quorum(text + size, "read-quorum", keyspace->read_quorum, inherited, replicas);
         size += print_quorum(text + size, "write-quorum", keyspace->write_quorum, inherited, replicas);

@@ -167,6 +167,17 @@ def test_users_and_keyspaces_come_back_only_on_request():
         assert restore(cluster, folder, "--settings")["notes"] == [] and settings() == before
 
 
+def test_a_user_who_may_not_poll_skips_only_the_wait_for_earlier_writes():
+    with Folder() as folder, Cluster(1, settings=ALONE) as old, Cluster(1, settings=ALONE) as new:
+        run(old.nodes[0], [["SET", "string", "v"], ["HSET", "hash", "f", "v"]])
+        collect(old, folder)
+        node = new.nodes[0]
+        restore(new, folder)
+        run(node, [["DEL", "string", "hash"], ["ACL", "SETUSER", "default", "-gramme.snapshot"]])
+        assert "unchecked-writes" in kinds(restore(new, folder)["notes"])
+        assert run(node, [["GET", "string"], ["HGET", "hash", "f"]]) == [b"v", b"v"]
+
+
 def test_the_log_names_the_client_of_each_flush():
     with Cluster(2, settings={"replicas": 2}) as cluster, cluster.nodes[0].connect() as client:
         node = cluster.nodes[0]

@@ -7,6 +7,7 @@ from backup.test_collected_backups import collect, restore
 from dynamodb.test_dynamodb_data import ALONE, call, create, describe
 from dynamodb.test_live_tables import TARGET, Import
 from harness import Cluster, run_tests, wait_until
+from support.awkward_dynamodb import AwkwardDynamoDB
 
 GROWING = {**TARGET, "dynamodb-tables-grow": "yes"}
 LAYOUTS = {"plain": "64", "untagged": "3", "mistagged": "3", "growing": "auto", "stopped": "1"}
@@ -85,6 +86,17 @@ def test_an_import_from_another_cluster():
     with Cluster(1, settings=ALONE, dynamodb=True) as old:
         create_tables(old.nodes[0])
         check_imports(old.nodes[0], LAYOUTS)
+
+
+class WithoutLayouts(AwkwardDynamoDB):
+    def DescribeTable(self, request):
+        return {"Table": super().DescribeTable(request)["Table"] | {"TableId": "00000001-0000-4000-8000-000000000001"}}
+
+
+def test_an_import_does_not_guess_the_layout_of_a_gramme_table():
+    with WithoutLayouts() as source, Cluster(1, settings=GROWING) as new, Import(source.url, new, "carts") as running:
+        running.ends(1, "does not report the table's layout")
+        assert call(new.nodes[0], "ListTables")["TableNames"] == []
 
 
 if __name__ == "__main__":

@@ -120,7 +120,7 @@ def test_no_pod_is_held_when_the_cluster_is_deleted():
         drain.result(SECONDS)
 
         pods.replicas = 3
-        pods.rules = [{"apiGroups": ["apps"], "resources": ["statefulsets/scale"]}]  # the Role of release 0.5.0
+        pods.rules = [{"apiGroups": ["apps"], "resources": ["statefulsets/scale"]}]  # a Role that hides deletions
         pods.pods[2].run_stop_hook()
 
 
