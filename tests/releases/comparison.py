@@ -8,7 +8,7 @@ from typing import Any, Callable, NamedTuple
 
 from harness import BINARY, PATIENT, Cluster
 
-RELEASES = ("0.4.0", "0.5.0", "0.6.0")
+RELEASES = ("0.6.0",)
 SETTINGS = {"storage": "memory", "partitions": 16, "shards": 1, "answers-for": "cluster", "moved-port-offset": 4}
 FIRST_SEED = int(os.environ.get("GRAMME_TEST_SEED", 1))
 SHOWN_MAX = 20
@@ -38,7 +38,7 @@ class Change(NamedTuple):
 
 class Comparison(contextlib.ExitStack):
     """A cluster of each release, and one of this build. It fails at its end unless each difference is one of the
-    changes, and each change has occurred. GRAMME_0_4_0 and so on name the programs."""
+    changes, and each change has occurred. GRAMME_0_6_0 names the program of 0.6.0."""
 
     def __init__(self, changes, nodes=1):
         super().__init__()

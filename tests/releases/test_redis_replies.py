@@ -13,9 +13,7 @@ from harness import ReplyError, run_tests, wait_until
 from support.command_examples import ON_KEYS, WITHOUT_KEYS
 
 BATCHES = 120
-# The earlier releases lack XDELEX and XACKDEL, the commands of Redis 8.2.
-LATEST_REDIS = types.SimpleNamespace(name="redis", version=(8, 8),
-                                     has=lambda **since: since.get("redis") not in (None, (8, 2)))
+LATEST_REDIS = types.SimpleNamespace(name="redis", version=(8, 8), has=lambda **since: "redis" in since)
 # Only these replies depend on a clock, on chance or on a hash table. They get the allowances of same_replies.py.
 VARYING = re.compile(r"H?P?(TTL|EXPIRETIME)|SPOP|.RAND.*|RANDOMKEY|XADD|XPENDING|DUMP|KEYS|SCAN")
 # These describe one process, so only the types and the names in their replies are compared.
