@@ -64,7 +64,7 @@ def test_installing_starts_and_deletes_nothing():
             with open(os.path.join(folder, "DEBIAN", name), encoding="utf-8") as file:
                 scripts[name] = file.read()
     assert "systemd-sysusers" in scripts["postinst"] and "systemd-tmpfiles" in scripts["postinst"]
-    assert not re.search(r"deb-systemd-invoke|systemctl (re)?start \w", scripts["postinst"].replace("&& systemctl restart", ""))
+    assert not re.search(r"deb-systemd-invoke|systemctl (re)?start \w", scripts["postinst"])
     assert re.search(r'"\$1" = remove.*\n.*deb-systemd-invoke stop', scripts["prerm"]), "a removed program runs no more"
     assert all("rm -" not in script and "deluser" not in script for script in scripts.values())
 
