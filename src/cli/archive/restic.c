@@ -3,15 +3,17 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "cli/archive/environment.h"
-#include "cli/archive/process.h"
 #include "cli/dynamodb/export_files.h"
+#include "cli/process.h"
 #include "cli/remote/reply.h"
 #include "server/clock.h"
 
 #include <errno.h>
+#include <signal.h>
 
 /* restic 0.18 retries each request for 15 minutes, during which no other backup could start. */
 enum { RETRYING_S_MAX = 30, RETRIES_MIN = 3, POLL_MS = 200, MESSAGE_BYTES_MAX = 1200, SILENT_S_MAX = 3600 };
+enum { SIGNAL_EXIT_CODES = 128 };
 
 struct attempt {
     struct archive *archive;
@@ -117,17 +119,16 @@ static const char *advice_for(struct view errors) {
     return NULL;
 }
 
-static const char *explain(struct attempt *attempt, int exit_code, const char *stall) {
+static const char *explain(struct attempt *attempt, const char *stall) {
     struct arena *arena = &attempt->archive->arena;
     const struct view errors = buffer_view(&attempt->errors);
     const char *cause = advice_for(errors) != NULL ? advice_for(errors) : stall;
-    if (cause == NULL && (exit_code == PROCESS_NOT_FOUND || exit_code == PROCESS_CANNOT_RUN)) {
-        cause = "restic is not installed, or cannot be run from PATH; run 'apt install restic'";
-    } else if (cause == NULL && exit_code > PROCESS_SIGNALLED) {
-        cause = arena_printf(arena, "restic was stopped by signal %d; run the command again",
-                             exit_code - PROCESS_SIGNALLED);
-    } else if (cause == NULL) {
-        cause = arena_printf(arena, "restic exited with code %d", exit_code);
+    /* restic exits with 130 after it has cleaned up for SIGINT. */
+    const int exit_code = attempt->process.exit_code;
+    const int number = exit_code > SIGNAL_EXIT_CODES ? exit_code - SIGNAL_EXIT_CODES : attempt->process.signal;
+    if (cause == NULL) {
+        cause = number != 0 ? arena_printf(arena, "restic was stopped by signal %d; run the command again", number)
+                            : arena_printf(arena, "restic exited with code %d", exit_code);
     }
     return errors.size == 0
                ? cause
@@ -137,19 +138,25 @@ static const char *explain(struct attempt *attempt, int exit_code, const char *s
 static enum restic_status run_once(struct archive *archive, const struct restic_command *command) {
     struct attempt attempt = {.archive = archive, .command = command, .progress_at_ms = clock_now_ms()};
     const char *stall = NULL;
-    if (!process_start(&attempt.process, command->arguments, restic_environment(archive->address, &archive->arena),
-                       command->folder)) {
-        archive->problem = arena_printf(&archive->arena, "cannot start restic: %s", strerrordesc_np(errno));
+    const struct process_options options = {.kind = PROCESS_BATCH,
+                                            .program = command->arguments[0],
+                                            .arguments = command->arguments,
+                                            .environment = restic_environment(archive->address, &archive->arena),
+                                            .folder = command->folder};
+    if (!process_start(&attempt.process, &options)) {
+        archive->problem = errno == ENOENT || errno == EACCES
+                               ? "restic is not installed, or cannot be run from PATH; run 'apt install restic'"
+                               : arena_printf(&archive->arena, "cannot start restic: %s", strerrordesc_np(errno));
         return RESTIC_FAILED;
     }
     while (stall == NULL && process_poll(&attempt.process, POLL_MS)) {
         take_output(&attempt);
         stall = attempt.process.has_exited ? NULL : find_stall(&attempt);
     }
-    const int exit_code = process_finish(&attempt.process);
+    process_finish(&attempt.process, SIGINT);
     enum restic_status status = RESTIC_DONE;
-    if (exit_code != 0 || stall != NULL) {
-        archive->problem = explain(&attempt, exit_code, stall);
+    if (attempt.process.exit_code != 0 || stall != NULL) {
+        archive->problem = explain(&attempt, stall);
         status = text_contains(buffer_view(&attempt.errors), "already locked") ? RESTIC_LOCKED : RESTIC_FAILED;
     }
     buffer_release(&attempt.errors);

@@ -43,7 +43,7 @@ static void print_table(const struct dev_nodes *nodes) {
         snprintf(name, sizeof(name), "node%u", i + 1);
         snprintf(clients, sizeof(clients), "127.0.0.1:%u", node->client_port);
         snprintf(peers, sizeof(peers), "127.0.0.1:%u", node->peer_port);
-        printf("%-8s%-24s%-24s%-10d%s\n", name, clients, peers, (int)nodes->processes[i].pid, node->folder);
+        printf("%-8s%-24s%-24s%-10d%s\n", name, clients, peers, (int)nodes->processes[i].child.pid, node->folder);
     }
     printf("\nTry: redis-cli -c -p %u    Stop with Ctrl-C.\n", cluster->nodes[0].client_port);
     if (cluster->nodes[0].http_port != 0) {

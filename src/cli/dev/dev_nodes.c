@@ -8,9 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum { PROBE_TIMEOUT_MS = 1000, LOG_TAIL_BYTES = 2000, LOG_TAIL_LINES = 8 };
@@ -37,49 +34,28 @@ void dev_nodes_init(struct dev_nodes *nodes, const struct dev_cluster *cluster) 
 
 /* --- Starting ---------------------------------------------------------------------------------------------------- */
 
-/* In the child, which says why in the node's log when it can't become the node. */
-_Noreturn static void become_node(const struct dev_nodes *nodes, const struct dev_node *node, int log, pid_t parent) {
-    prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (getppid() != parent) {
-        _exit(EXIT_CODE_FAILURE); /* it died before it could be watched */
-    }
-    setpgid(0, 0);
-    int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    dup2(nothing, STDIN_FILENO);
-    dup2(log, STDOUT_FILENO);
-    dup2(log, STDERR_FILENO);
-    sigprocmask(SIG_UNBLOCK, &nodes->signals, NULL);
-    if (node->dynamodb_port != node->configured_dynamodb_port) {
-        char port[8];
-        (void)snprintf(port, sizeof(port), "%u", node->dynamodb_port);
-        (void)setenv("GRAMME_DYNAMODB_PORT", port, 1);
-    }
-    char *const arguments[] = {(char[]){"gramme"}, (char[]){"server"}, (char[]){"--config"},
-                               (char *)(uintptr_t)node->config_path, NULL};
-    execv("/proc/self/exe", arguments);
-    perror("cannot execute /proc/self/exe");
-    _exit(EXIT_CODE_FAILURE);
-}
-
 static bool start_node(struct dev_nodes *nodes, uint32_t index) {
     const struct dev_node *node = &nodes->cluster->nodes[index];
-    pid_t parent = getpid();
     int log = open(node->log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (log < 0) {
         fprintf(stderr, "gramme dev: cannot open %s: %s\n", node->log_path, strerror(errno));
         return false;
     }
-    pid_t pid = fork();
-    if (pid == 0) {
-        become_node(nodes, node, log, parent);
-    }
-    if (pid < 0) {
+    char port[32];
+    (void)snprintf(port, sizeof(port), "GRAMME_DYNAMODB_PORT=%u", node->dynamodb_port);
+    const struct process_options options = {
+        .kind = PROCESS_SERVICE,
+        .program = "/proc/self/exe",
+        .arguments = (const char *[]){"gramme", "server", "--config", node->config_path, NULL},
+        .variable = node->dynamodb_port != node->configured_dynamodb_port ? port : NULL,
+        .log = log};
+    const bool has_started = process_start(&nodes->processes[index].child, &options);
+    if (!has_started) {
         fprintf(stderr, "gramme dev: cannot start node%u: %s\n", index + 1, strerror(errno));
-    } else {
-        nodes->processes[index] = (struct dev_process){.pid = pid};
+        nodes->processes[index] = (struct dev_process){0};
     }
     close(log);
-    return pid > 0;
+    return has_started;
 }
 
 bool dev_nodes_start(struct dev_nodes *nodes) {
@@ -116,15 +92,16 @@ static void print_log_tail(const char *path) {
     fprintf(stderr, "Last lines of %s:\n%s%s", path, text + from, size > 0 && text[size - 1] != '\n' ? "\n" : "");
 }
 
-static void report_death(const struct dev_nodes *nodes, uint32_t index, int status) {
+static void report_death(const struct dev_nodes *nodes, uint32_t index) {
     const char *log = nodes->cluster->nodes[index].log_path;
-    int pid = (int)nodes->processes[index].pid;
-    if (WIFSIGNALED(status)) {
+    const struct process *child = &nodes->processes[index].child;
+    int pid = (int)child->pid;
+    if (child->signal != 0) {
         fprintf(stderr, "gramme dev: node%u (pid %d) was killed by signal %d (%s); it is not restarted\n", index + 1,
-                pid, WTERMSIG(status), strsignal(WTERMSIG(status)));
+                pid, child->signal, strsignal(child->signal));
     } else {
         fprintf(stderr, "gramme dev: node%u (pid %d) exited with code %d; it is not restarted\n", index + 1, pid,
-                WEXITSTATUS(status));
+                child->exit_code);
     }
     print_log_tail(log);
 }
@@ -133,17 +110,16 @@ static void report_death(const struct dev_nodes *nodes, uint32_t index, int stat
 static uint32_t reap(struct dev_nodes *nodes, bool stopping) {
     uint32_t unexpected = 0;
     for (uint32_t i = 0; i < nodes->cluster->node_count; i++) {
-        struct dev_process *process = &nodes->processes[i];
-        int status;
-        if (process->pid != 0 && waitpid(process->pid, &status, WNOHANG) == process->pid) {
+        struct process *child = &nodes->processes[i].child;
+        if (child->pid != 0 && !process_poll(child, 0)) {
             /* A node that was told to stop before it could listen for that dies of the signal. */
-            bool as_asked = (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CODE_OK) ||
-                            (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM);
+            bool as_asked = child->exit_code == EXIT_CODE_OK || child->signal == SIGTERM;
             if (!stopping || !as_asked) {
-                report_death(nodes, i, status);
+                report_death(nodes, i);
                 unexpected++;
             }
-            *process = (struct dev_process){0};
+            process_finish(child, SIGKILL);
+            nodes->processes[i] = (struct dev_process){0};
         }
     }
     return unexpected;
@@ -158,13 +134,11 @@ enum dev_event dev_nodes_wait(struct dev_nodes *nodes, int timeout_ms) {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
     for (;;) {
         int left_ms = timeout_ms < 0 ? -1 : (int)(deadline_ms - clock_now_ms());
-        if (timeout_ms >= 0 && left_ms <= 0) {
+        /* Starting a node discards a pending SIGCHLD, so the nodes are checked before the wait. */
+        if (reap(nodes, false) > 0 || (timeout_ms >= 0 && left_ms <= 0)) {
             return DEV_EVENT_NONE;
         }
         int number = wait_for_signal(nodes, left_ms);
-        if (number == SIGCHLD && reap(nodes, false) > 0) {
-            return DEV_EVENT_NONE;
-        }
         if (number == SIGINT || number == SIGTERM || number == SIGHUP) {
             return DEV_EVENT_STOP;
         }
@@ -174,7 +148,7 @@ enum dev_event dev_nodes_wait(struct dev_nodes *nodes, int timeout_ms) {
 uint32_t dev_nodes_running(const struct dev_nodes *nodes) {
     uint32_t running = 0;
     for (uint32_t i = 0; i < nodes->cluster->node_count; i++) {
-        running += nodes->processes[i].pid != 0;
+        running += nodes->processes[i].child.pid != 0;
     }
     return running;
 }
@@ -198,7 +172,7 @@ bool dev_nodes_are_ready(struct dev_nodes *nodes) {
     bool all = true;
     for (uint32_t i = 0; i < nodes->cluster->node_count; i++) {
         struct dev_process *process = &nodes->processes[i];
-        process->is_ready = process->is_ready || (process->pid != 0 && node_is_ready(&nodes->cluster->nodes[i]));
+        process->is_ready = process->is_ready || (process->child.pid != 0 && node_is_ready(&nodes->cluster->nodes[i]));
         all = all && process->is_ready;
     }
     return all;
@@ -208,8 +182,8 @@ bool dev_nodes_are_ready(struct dev_nodes *nodes) {
 
 static void send_to_all(const struct dev_nodes *nodes, int number) {
     for (uint32_t i = 0; i < nodes->cluster->node_count; i++) {
-        if (nodes->processes[i].pid != 0) {
-            kill(nodes->processes[i].pid, number);
+        if (nodes->processes[i].child.pid != 0) {
+            kill(nodes->processes[i].child.pid, number);
         }
     }
 }

@@ -4,12 +4,12 @@
 #define GRAMME_CLI_DEV_DEV_NODES_H
 
 #include "cli/dev/dev_cluster.h"
+#include "cli/process.h"
 
 #include <signal.h>
-#include <sys/types.h>
 
 struct dev_process {
-    pid_t pid; /* 0: not running */
+    struct process child; /* its pid is 0 unless it runs */
     bool is_ready;
 };
 

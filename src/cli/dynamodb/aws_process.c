@@ -3,101 +3,43 @@
 #include "base/numbers.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/shell_words.h"
+#include "cli/process.h"
 #include "server/clock.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
-#include <spawn.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 /* The AWS CLI also renews keys 15 minutes before they expire. */
 enum { RENEWAL_LEAD_MS = 15 * 60 * 1000, PAUSE_MS_MIN = 1000, PAUSE_MS_MAX = 60 * 1000 };
-enum { OUTPUT_BYTES_MAX = 1024 * 1024, READ_BYTES = 4096, POLL_MS = 10 };
+enum { OUTPUT_BYTES_MAX = 1024 * 1024, POLL_MS = 10 };
 
-/* ---- running the program ---- */
-
-/* Returns 0 or an errno. The program inherits neither the import's connections nor its ignoring of SIGPIPE. */
-static int spawn(char **words, int output, pid_t *ret_pid) {
-    posix_spawn_file_actions_t actions;
-    posix_spawnattr_t attributes;
-    sigset_t signals;
-    (void)sigemptyset(&signals);
-    (void)sigaddset(&signals, SIGPIPE);
-    (void)posix_spawnattr_init(&attributes);
-    (void)posix_spawnattr_setsigdefault(&attributes, &signals);
-    (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
-    (void)posix_spawn_file_actions_init(&actions);
-    (void)posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
-    (void)posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-    const int error = posix_spawnp(ret_pid, words[0], &actions, &attributes, words, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    (void)posix_spawnattr_destroy(&attributes);
-    return error;
-}
-
-/* Reads what the pipe has now. Closes it at its end, so that poll() ignores it. */
-static void read_output(struct pollfd *pipe_end, struct buffer *output) {
-    while (pipe_end->fd >= 0 && buffer_size(output) <= OUTPUT_BYTES_MAX && poll(pipe_end, 1, 0) > 0) {
-        const ssize_t size = read(pipe_end->fd, buffer_reserve(output, READ_BYTES), READ_BYTES);
-        if (size > 0) {
-            buffer_commit(output, (size_t)size);
-        } else {
-            (void)close(pipe_end->fd);
-            pipe_end->fd = -1;
-        }
-    }
-}
-
-/* Waits for the program's exit, and not for the end of the pipe, which an agent that it has started may keep open.
- * Returns NULL or what went wrong. */
-static const char *collect(pid_t pid, struct pollfd *pipe_end, uint32_t timeout_s, struct buffer *output,
-                           struct arena *arena) {
+/* Returns NULL or what went wrong. */
+static const char *run(const char *const *words, uint32_t timeout_s, struct arena *arena, struct view *ret_output) {
+    const struct process_options options = {.kind = PROCESS_INTERACTIVE, .program = words[0], .arguments = words};
     const int64_t until_ms = clock_now_ms() + (int64_t)timeout_s * 1000;
-    int status = 0;
-    for (bool has_exited = false; !has_exited;) {
-        (void)poll(pipe_end, 1, POLL_MS);
-        has_exited = waitpid(pid, &status, WNOHANG) != 0;
-        read_output(pipe_end, output);
-        const bool is_too_long = buffer_size(output) > OUTPUT_BYTES_MAX;
-        if (!has_exited && (is_too_long || clock_now_ms() >= until_ms)) {
-            (void)kill(pid, SIGKILL);
-            (void)waitpid(pid, &status, 0);
-            return is_too_long ? "printed more than 1 MiB"
-                               : arena_printf(arena, "did not end within %u s (--timeout)", timeout_s);
+    const char *problem = NULL;
+    struct process process;
+    if (!process_start(&process, &options)) {
+        return arena_printf(arena,
+                            "cannot be started: %s. It runs without a shell, so give its whole path, without ~ or "
+                            "variables",
+                            strerror(errno));
+    }
+    while (problem == NULL && process_poll(&process, POLL_MS)) {
+        if (buffer_size(&process.unread[PROCESS_OUTPUT]) > OUTPUT_BYTES_MAX) {
+            problem = "printed more than 1 MiB";
+        } else if (!process.has_exited && clock_now_ms() >= until_ms) {
+            problem = arena_printf(arena, "did not end within %u s (--timeout)", timeout_s);
         }
     }
-    if (WIFSIGNALED(status)) {
-        return arena_printf(arena, "was killed by signal %d", WTERMSIG(status));
+    *ret_output = arena_copy(arena, buffer_view(&process.unread[PROCESS_OUTPUT]));
+    process_finish(&process, SIGKILL);
+    if (problem != NULL || process.exit_code == 0) {
+        return problem;
     }
-    return WEXITSTATUS(status) == 0 ? NULL : arena_printf(arena, "exited with %d", WEXITSTATUS(status));
+    return process.signal != 0 ? arena_printf(arena, "was killed by signal %d", process.signal)
+                               : arena_printf(arena, "exited with %d", process.exit_code);
 }
-
-static const char *run(char **words, uint32_t timeout_s, struct arena *arena, struct view *ret_output) {
-    struct buffer output = {0};
-    int ends[2];
-    pid_t pid;
-    if (pipe2(ends, O_CLOEXEC) != 0) {
-        return arena_printf(arena, "cannot be started: %s", strerror(errno));
-    }
-    const int error = spawn(words, ends[1], &pid);
-    (void)close(ends[1]);
-    struct pollfd pipe_end = {.fd = ends[0], .events = POLLIN};
-    const char *problem = error == 0 ? collect(pid, &pipe_end, timeout_s, &output, arena)
-                                     : arena_printf(arena,
-                                                    "cannot be started: %s. It runs without a shell, so give "
-                                                    "its whole path, without ~ or variables",
-                                                    strerror(error));
-    if (pipe_end.fd >= 0) {
-        (void)close(pipe_end.fd);
-    }
-    *ret_output = arena_adopt(arena, &output);
-    return problem;
-}
-
-/* ---- keys ---- */
 
 static bool have_expired(const struct aws_keys *keys) {
     return keys->id == NULL || (keys->expires_at_ms != 0 && keys->expires_at_ms <= unix_time_ms());
@@ -110,7 +52,7 @@ static const char *fetch(struct view command, uint32_t timeout_s, struct arena *
     if (!shell_words_split(command, arena, &words) || words.count == 0) {
         return "is not a valid command; check its quotes and backslashes";
     }
-    const char *problem = run(words.all, timeout_s, arena, &output);
+    const char *problem = run((const char *const *)words.all, timeout_s, arena, &output);
     if (problem == NULL && (problem = aws_keys_parse(output, arena, ret_keys)) != NULL) {
         problem = arena_printf(arena, "has invalid output: %s", problem);
     } else if (problem == NULL && have_expired(ret_keys)) {
