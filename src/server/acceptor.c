@@ -114,7 +114,7 @@ bool listening_is_unwanted(void) {
  * the name. It does not wait for the optional HTTP port. Returns why the name was not found, or NULL. */
 static const char *listen_on_host(struct listening *listening, const char *host, uint16_t port,
                                   enum listens_for listens_for, int *ret_error) {
-    enum { RETRY_US = 250000 };
+    enum { RETRY_MS = 250 };
     for (;;) {
         struct lookup *lookup = lookup_begin(host, NULL, NULL);
         const char *problem = wait_for_name(lookup);
@@ -127,7 +127,7 @@ static const char *listen_on_host(struct listening *listening, const char *host,
         log_repeated(CONFIG_LOG_WARNING, "waiting-for-name", (struct log_subject){.kind = "name", .name = host},
                      "host=%s why=\"%s\" do=\"if this lasts, correct the name in the configuration or in DNS\"", host,
                      problem != NULL ? problem : "the name has no address of this machine");
-        (void)usleep(RETRY_US);
+        uv_sleep(RETRY_MS);
     }
 }
 

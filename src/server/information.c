@@ -1,6 +1,7 @@
 #include "server/information.h"
 
 #include "core/health.h"
+#include "server/clock.h"
 #include "wire/text.h"
 #include "ring/database.h"
 #include "server/certificates.h"
@@ -31,8 +32,6 @@ static void describe_server(const struct node *node, struct buffer *text) {
     const struct member *self = &node->config->members[node->config->self];
     uint64_t uptime_s = (uv_hrtime() - node->started.ns) / NS_PER_S;
     struct utsname machine;
-    struct timespec now;
-    (void)clock_gettime(CLOCK_REALTIME, &now);
     if (uname(&machine) == 0) {
         buffer_printf(text, "os:%s %s %s\r\n", machine.sysname, machine.release, machine.machine);
     }
@@ -42,7 +41,7 @@ static void describe_server(const struct node *node, struct buffer *text) {
     buffer_printf(text, "tcp_port:%u\r\n", port_of(self->client_address));
     buffer_printf(text, "uptime_in_seconds:%llu\r\n", (unsigned long long)uptime_s);
     buffer_printf(text, "uptime_in_days:%llu\r\n", (unsigned long long)(uptime_s / 86400));
-    buffer_printf(text, "server_time_usec:%lld\r\n", (long long)now.tv_sec * 1000000 + now.tv_nsec / 1000);
+    buffer_printf(text, "server_time_usec:%llu\r\n", (unsigned long long)(clock_ns(CLOCK_REALTIME) / 1000));
     buffer_printf(text, "multiplexing_api:epoll\r\nhz:10\r\nconfigured_hz:10\r\n");
 }
 

@@ -2,15 +2,9 @@
 
 #include "base/numbers.h"
 #include "base/work_window.h"
+#include "server/clock.h"
 
-#include <time.h>
 #include <uv.h>
-
-static uint64_t thread_cpu_ns(void) {
-    struct timespec used = {0};
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
-    return (uint64_t)used.tv_sec * NS_PER_S + (uint64_t)used.tv_nsec;
-}
 
 /* Admitting less would not shorten a turn during which another program had the CPU, so only CPU time counts as work.
  * Reading it takes a system call, so it is read once a millisecond, which is enough to judge every long turn. */
@@ -28,7 +22,7 @@ void turn_meter_end(struct turn_meter *meter, struct shard *shard) {
     }
     uint64_t work_ns = took_ns;
     if (now_ns - meter->sampled_at.ns >= NS_PER_MS) {
-        const uint64_t cpu_ns = thread_cpu_ns();
+        const uint64_t cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
         work_ns = min_u64(took_ns, cpu_ns - meter->sampled_cpu_ns);
         meter->sampled_at.ns = now_ns;
         meter->sampled_cpu_ns = cpu_ns;

@@ -13,9 +13,9 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <uv.h>
 
 enum { BUSY_PAUSE_MS = 100 };
 
@@ -52,7 +52,7 @@ static bool fail_as_refused(struct transfer *transfer, struct view error) {
 static const struct resp_reply *ask(struct transfer *transfer, int timeout_ms, const struct view *words, size_t count) {
     int64_t deadline_ms = clock_now_ms() + timeout_ms;
     const struct resp_reply *reply;
-    for (;; (void)poll(NULL, 0, BUSY_PAUSE_MS)) {
+    for (;; uv_sleep(BUSY_PAUSE_MS)) {
         if (!client_ask(&transfer->client, words, count, timeout_ms, &reply)) {
             fail(transfer, "%s", transfer->client.error);
             return NULL;

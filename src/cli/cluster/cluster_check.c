@@ -5,7 +5,7 @@
 #include "server/clock.h"
 
 #include <stdio.h>
-#include <time.h>
+#include <uv.h>
 
 enum { RETRY_MS = 2000, PAUSE_MS = 400, KEY_SIZE = 3 * MEMBER_ADDRESS_SIZE };
 
@@ -178,7 +178,7 @@ int cluster_check(const struct cluster_call *call) {
             break;
         }
         json_decref(summary);
-        (void)nanosleep(&(struct timespec){.tv_nsec = PAUSE_MS * 1000000L}, NULL);
+        uv_sleep(PAUSE_MS);
         code = cluster_state_read(call->state, false);
     }
     json_decref(check.findings);

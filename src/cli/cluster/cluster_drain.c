@@ -6,7 +6,7 @@
 #include "server/clock.h"
 
 #include <stdio.h>
-#include <time.h>
+#include <uv.h>
 
 enum { POLL_MS = 250, NO_ANSWER_MS = 60000, PROGRESS_SIZE = 1024 };
 
@@ -126,7 +126,7 @@ static int run_to_end(struct drain *drain) {
             cluster_state_release(&drain->observer);
             choose_observer(drain);
         }
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        uv_sleep(POLL_MS);
     }
 }
 

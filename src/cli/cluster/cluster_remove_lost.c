@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <time.h>
+#include <uv.h>
 
 enum { DIGEST_TEXT_SIZE = 17, POLL_MS = 100, WORDS_MAX = 3 + 2 * LIMIT_MEMBERS };
 
@@ -162,7 +162,7 @@ static int declare_dead(struct cluster_state *state, const json_t *lost) {
             return command_fail(state->command, "the remaining members did not all agree in time, but may still do so: "
                                                 "check 'gramme cluster status', and run 'remove-lost' again");
         }
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        uv_sleep(POLL_MS);
         code = cluster_state_read(state, false);
     }
     return code;

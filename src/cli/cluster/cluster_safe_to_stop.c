@@ -4,7 +4,7 @@
 #include "server/clock.h"
 
 #include <stdio.h>
-#include <time.h>
+#include <uv.h>
 
 enum { POLL_MS = 250, REASON_SIZE = 1024 };
 
@@ -31,7 +31,7 @@ int cluster_safe_to_stop(const struct cluster_call *call) {
     const int64_t deadline_ms = clock_now_ms() + (int64_t)call->timeout_s * 1000;
     struct answer answer = ask(call);
     while (answer.code != EXIT_CODE_OK && clock_now_ms() < deadline_ms) {
-        (void)nanosleep(&(struct timespec){.tv_nsec = POLL_MS * 1000000L}, NULL);
+        uv_sleep(POLL_MS);
         answer = ask(call);
     }
     const struct trouble_sentence reason = printable(view_of_string(answer.reason), "");

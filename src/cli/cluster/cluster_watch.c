@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
+#include <uv.h>
 
 enum { LOOK_EACH_MS = 200, PATIENCE_MS = 15000, BAR_WIDTH = 30, LINE_SIZE = 420, SHORT_ID = 8 };
 
@@ -204,7 +204,7 @@ int cluster_watch(const struct cluster_call *call) {
         if (code == EXIT_CODE_OK && is_over(&watching)) {
             break;
         }
-        (void)nanosleep(&(struct timespec){.tv_nsec = LOOK_EACH_MS * 1000000L}, NULL);
+        uv_sleep(LOOK_EACH_MS);
         code = cluster_state_read(call->state, true);
     }
     if (code != EXIT_CODE_OK) {

@@ -7,7 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
+#include <uv.h>
 
 enum { ASK_MS = 2000, PAUSE_MS = 100, WHY_SIZE = 640 };
 
@@ -150,7 +150,6 @@ static void print_json(const struct waiting *waiting, long long waited_ms) {
 
 /* Once all nodes are healthy, the writes from before that moment must still reach the other regions. */
 static struct waiting ask_until(const struct address *address, enum member_scope scope, int64_t deadline_ms) {
-    const struct timespec pause = {.tv_nsec = PAUSE_MS * 1000000L};
     int64_t barrier_ms = clock_now_ms();
     for (;;) {
         struct waiting waiting = ask_all(address, scope);
@@ -166,7 +165,7 @@ static struct waiting ask_until(const struct address *address, enum member_scope
         if (waiting.is_healthy || !has_time) {
             return waiting;
         }
-        (void)nanosleep(&pause, NULL);
+        uv_sleep(PAUSE_MS);
     }
 }
 

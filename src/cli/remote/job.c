@@ -2,10 +2,10 @@
 
 #include "server/clock.h"
 
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <unistd.h>
+#include <uv.h>
 
 static void erase_progress(struct job *job) {
     if (job->has_open_line) {
@@ -74,7 +74,7 @@ void job_tick(struct job *job) {
 void job_sleep(struct job *job, int64_t ms) {
     enum { TICK_MS = 20 };
     for (int64_t until_ms = clock_now_ms() + ms; ms > 0; ms = until_ms - clock_now_ms()) {
-        (void)poll(NULL, 0, ms < TICK_MS ? (int)ms : TICK_MS);
+        uv_sleep(ms < TICK_MS ? (unsigned)ms : TICK_MS);
         job_tick(job);
     }
 }

@@ -7,9 +7,9 @@
 #include "server/clock.h"
 #include "wire/resp_writer.h"
 
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <uv.h>
 
 enum {
     ASK_MS = 30000,
@@ -192,7 +192,7 @@ bool restore_flush(struct restore *restore) {
             return false;
         }
         if (restore->count > 0) {
-            (void)poll(NULL, 0, (int)wait_ms);
+            uv_sleep((unsigned)wait_ms);
             wait_ms = wait_ms * 2 > PAUSE_MOST_MS ? PAUSE_MOST_MS : wait_ms * 2;
         }
     }

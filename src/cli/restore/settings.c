@@ -10,8 +10,8 @@
 #include "users/table.h"
 #include "wire/table_message.h"
 
-#include <poll.h>
 #include <stdio.h>
+#include <uv.h>
 
 /* Returns an empty list if the cluster refuses, so that everything which cannot be checked is reported. */
 static const struct resp_reply *ask_for_list(struct restore *restore, const struct view *words, size_t count) {
@@ -32,7 +32,7 @@ static const struct resp_reply *try_change(struct restore *sender, struct view r
         struct view word = view_take_until(&rest, ' ');
         buffer_append(&words, &word, sizeof(word));
     }
-    for (int i = 0; i < ATTEMPTS; i++, (void)poll(NULL, 0, PAUSE_MS)) {
+    for (int i = 0; i < ATTEMPTS; i++, uv_sleep(PAUSE_MS)) {
         is_answered = restore_ask(sender, (const void *)words.data, count, &reply);
         if (!is_answered || !reply_has_code(reply, "BUSY INDOUBT NOREPLICAS NOQUORUM")) {
             break;

@@ -3,13 +3,13 @@
 #include "base/ensure.h"
 #include "base/numbers.h"
 #include "links/speed.h"
+#include "server/clock.h"
 #include "server/loop.h"
 #include "server/node_leaf.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 /* Members compare the times of their units, so a change of the unit needs a new protocol version. */
@@ -23,12 +23,6 @@ static uint64_t busy_ns(void *self) {
 static uint64_t fsync_ns(void *self) {
     const struct loop *loop = self;
     return node_leaf_sync_delay_ns(loop->node->leaf);
-}
-
-static uint64_t clock_ns(clockid_t clock) {
-    struct timespec time = {0};
-    (void)clock_gettime(clock, &time);
-    return (uint64_t)time.tv_sec * NS_PER_S + (uint64_t)time.tv_nsec;
 }
 
 /* The second number of the file (Linux, Documentation/scheduler/sched-stats.rst). */
