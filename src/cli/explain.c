@@ -1,11 +1,11 @@
 #include "cli/explain.h"
 
 #include "base/limits.h"
+#include "base/time_text.h"
 #include "cli/remote/reply.h"
 #include "server/buffer_printf.h"
 
 #include <stdio.h>
-#include <time.h>
 
 static bool is_list(const struct resp_reply *reply) {
     return reply->kind == RESP_REPLY_ARRAY || reply->kind == RESP_REPLY_MAP;
@@ -57,19 +57,9 @@ static bool field_number(const struct resp_reply *map, const char *name, int64_t
 }
 
 /* "2025-01-31T12:00:00.123Z"; "-" when there is no such time. */
-static struct shown show_time(const struct resp_reply *map, const char *name) {
-    struct shown result = {"-"};
+static struct time_text show_time(const struct resp_reply *map, const char *name) {
     int64_t ms;
-    struct tm parts;
-    if (!field_number(map, name, &ms) || ms <= 0) {
-        return result;
-    }
-    time_t seconds = (time_t)(ms / 1000);
-    if (gmtime_r(&seconds, &parts) != NULL && strftime(result.text, 32, "%Y-%m-%dT%H:%M:%S", &parts) > 0) {
-        size_t used = strlen(result.text);
-        snprintf(result.text + used, sizeof(result.text) - used, ".%03dZ", (int)(ms % 1000));
-    }
-    return result;
+    return field_number(map, name, &ms) && ms > 0 ? time_text_of_ms((uint64_t)ms) : (struct time_text){"-"};
 }
 
 static const char *reach_of(const struct resp_reply *replica) {

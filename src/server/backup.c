@@ -2,6 +2,7 @@
 
 #include "base/ensure.h"
 #include "base/heap.h"
+#include "base/time_text.h"
 #include "rocksdb/backup/pinned_files.h"
 #include "rocksdb/backup/snapshots.h"
 #include "rocksdb/backup/staged_checkpoint.h"
@@ -44,10 +45,6 @@ static void describe(struct backup *backup, time_t began) {
     struct rocksdb_leaf_statistics usage;
     struct node_id cluster;
     char id[NODE_ID_TEXT_SIZE];
-    char when[32];
-    struct tm utc;
-    (void)gmtime_r(&began, &utc);
-    (void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &utc);
     rocksdb_leaf_statistics(node_leaf_engine(node->leaf), &usage);
     buffer_printf(text, BACKUP_FORMAT_PREFIX "%d\n", (int)node_leaf_format(node->leaf));
     buffer_printf(text, "gramme-version %s\n", GRAMME_VERSION);
@@ -57,7 +54,7 @@ static void describe(struct backup *backup, time_t began) {
     node_id_to_text(config->node, id);
     buffer_printf(text, "node-id %s\n", id);
     buffer_printf(text, "store %016llx\n", (unsigned long long)node->store_id);
-    buffer_printf(text, "time %s\n", when);
+    buffer_printf(text, "time %s\n", time_text_of(began).text);
     buffer_printf(text, "ring %016llx%016llx\n", (unsigned long long)ring.high, (unsigned long long)ring.low);
     buffer_printf(text, "ring-version %llu\n", (unsigned long long)ring_version(backup->ring));
     buffer_printf(text, "members %zu\n", ring_present_count(backup->ring));

@@ -1,6 +1,7 @@
 #include "server/log.h"
 
 #include "base/hash.h"
+#include "base/time_text.h"
 #include "server/clock.h"
 #include "server/repeats.h"
 
@@ -13,7 +14,6 @@
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { LINE_BYTES_MOST = 1024 };
@@ -81,15 +81,8 @@ static size_t printed(int result, size_t size) {
 }
 
 static size_t line_begin(char *line, size_t size, enum config_log_level level, const char *event) {
-    struct timespec now;
-    struct tm utc;
-    clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &utc);
-    size_t used = strftime(line, size, "time=%Y-%m-%dT%H:%M:%S", &utc);
-    used += printed(snprintf(line + used, size - used, ".%03ldZ level=%s event=%s", now.tv_nsec / 1000000,
-                             log_level_names[level], event),
-                    size - used);
-    return used;
+    const struct time_text now = time_text_of_ms(unix_time_ms());
+    return printed(snprintf(line, size, "time=%s level=%s event=%s", now.text, log_level_names[level], event), size);
 }
 
 static void write_event(enum config_log_level level, const char *event, const char *pairs, uint32_t left_out) {

@@ -7,7 +7,6 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
-#include <time.h>
 
 static X509 *certificate_of(const struct tls_credentials *credentials) {
     return SSL_CTX_get0_certificate(credentials->contexts[TLS_FOR_CLIENT]);
@@ -40,10 +39,8 @@ int64_t tls_authority_end(const struct tls_credentials *credentials) {
     const STACK_OF(X509) *chain = X509_STORE_CTX_get0_chain(check);
     int64_t end = INT64_MAX;
     for (int i = 1; i < sk_X509_num(chain); i++) {
-        struct tm civil;
-        if (ASN1_TIME_to_tm(X509_get0_notAfter(sk_X509_value(chain, i)), &civil) == 1 && timegm(&civil) < end) {
-            end = timegm(&civil);
-        }
+        const int64_t next = tls_certificate_end(sk_X509_value(chain, i));
+        end = next != 0 && next < end ? next : end;
     }
     X509_STORE_CTX_free(check);
     ERR_clear_error();

@@ -160,15 +160,15 @@ static SSL_CTX *make_context(enum tls_role role, const struct material *material
     return context;
 }
 
-static int64_t seconds_of(const ASN1_TIME *time) {
+int64_t tls_certificate_end(const X509 *certificate) {
     struct tm civil;
-    return ASN1_TIME_to_tm(time, &civil) == 1 ? (int64_t)timegm(&civil) : 0;
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &civil) == 1 ? (int64_t)timegm(&civil) : 0;
 }
 
 static int64_t first_end(const struct material *material) {
-    int64_t end = seconds_of(X509_get0_notAfter(material->certificate));
+    int64_t end = tls_certificate_end(material->certificate);
     for (int i = 0; i < sk_X509_num(material->chain); i++) {
-        int64_t next = seconds_of(X509_get0_notAfter(sk_X509_value(material->chain, i)));
+        int64_t next = tls_certificate_end(sk_X509_value(material->chain, i));
         end = next < end ? next : end;
     }
     return end;

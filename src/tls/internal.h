@@ -24,6 +24,8 @@ int tls_hear_greeting(SSL *ssl, int *ret_alert, void *context);
 /* Of peers: beside what OpenSSL has looked at, the certificate must name a node of this cluster. */
 int tls_judge_peer(int is_good, X509_STORE_CTX *store);
 
+/* When the certificate expires, in seconds since 1970, or 0 if it has no valid time. */
+int64_t tls_certificate_end(const X509 *certificate);
 /* The first that is a node of that cluster. */
 bool tls_find_node(const X509 *certificate, struct cluster_id cluster, struct node_id *ret_node);
 

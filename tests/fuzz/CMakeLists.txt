@@ -58,12 +58,9 @@ foreach(source ${sources})
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
     endif()
-    if(name STREQUAL time_text OR name STREQUAL restic_output)
-        target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/cli/time_text.c)
+    if(name STREQUAL restic_output)
         target_include_directories(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src)
         target_compile_definitions(${target} PRIVATE _GNU_SOURCE)
-    endif()
-    if(name STREQUAL restic_output)
         pkg_check_modules(jansson REQUIRED IMPORTED_TARGET jansson)
         target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/src/cli/archive/retention.c
                                          ${CMAKE_SOURCE_DIR}/src/cli/archive/snapshot.c

@@ -103,6 +103,7 @@ EXTRA_HEADERS = {
     "base/geohash.c": {"math.h"},
     "base/hyperloglog.c": {"math.h"},
     "base/memory_budget.h": {"stdatomic.h"},
+    "base/time_text.c": {"stdio.h", "time.h"},
     "base/poison.h": {"sanitizer/asan_interface.h", "sanitizer/msan_interface.h"},
     "dynamodb/json_value.c": {"yajl/yajl_parse.h"},
     "dynamodb/reply.c": {"zlib.h"},
@@ -145,6 +146,8 @@ EXTRA_SYMBOLS = {
     "base/float_text.c": {"strtold", "strtod", "snprintf"},
     "base/geohash.c": {"sin", "cos", "asin", "sqrt"},
     "base/hyperloglog.c": {"sqrt"},
+    # They convert a given time in UTC, and read no clock. glibc loads the zone file once, for its leap seconds.
+    "base/time_text.c": {"gmtime_r", "timegm", "strftime", "strptime", "snprintf"},
     "base/sort.c": {"bsearch"},
     "base/pattern.c": {"memmem"},  # searches in linear time
     "items/condition.c": {"memmem"},

@@ -89,6 +89,7 @@ PLANTED = [
     ("src/core/core.c", long_function(71), "functions of at most 70 lines", "src/core/core.c:6: core_long has 71 lines"),
     ("src/core/core.c", long_function(70), None, ""),
     ("src/cli/cli.c", "void cli_copy(char *to) {\n    strcpy(to, \"a\");\n}\n", "no banned calls", "src/cli/cli.c:7: strcpy"),
+    ("src/cli/cli.c", "int fork(void);\n", "one way to start a program and to convert a time", "src/cli/cli.c:6: fork"),
     ("src/cli/cli.c", "/* strcpy(a, b) is banned. */\nconst char *cli_text = \"atoi(x)\";\n", None, ""),
     ("src/cli/cli.c", "/* TO" "DO: later */\n", "nothing left unfinished", "src/cli/cli.c:6:"),
     ("src/cli/cli.c", "\tint tab;\n", "no tabs", "src/cli/cli.c:6:"),

@@ -20,6 +20,16 @@ FILE_LINES = 1000
 FUNCTION_LINES = 70
 BANNED = ["strcpy", "strcat", "sprintf", "vsprintf", "gets", "strtok", "atoi", "atol", "atof", "rand", "srand", "alloca"]
 BANNED_CALL = re.compile(r"(?<![\w.>])(" + "|".join(BANNED) + r")\s*\(")
+# In src/ and sim/, only these files may make these calls, so that each job has one implementation.
+RESERVED_CALLS = {
+    # The other two fork without running a program: to test a file as another user, and to survive a failed seed.
+    r"v?fork": ["src/cli/process.c", "src/cli/certificates/certificate_access.c", "sim/campaign.c"],
+    # again.c replaces the running process, and starts no child.
+    r"f?exec[lv]p?e?|posix_spawnp?|uv_spawn|popen|system": ["src/cli/process.c", "src/server/again.c"],
+    r"str[fp]time|(gm|local|asc|c)time(_r)?|mktime|getdate": ["src/base/time_text.c"],
+    # OpenSSL gives the times of a certificate as a struct tm.
+    r"timegm": ["src/base/time_text.c", "src/tls/credentials.c"],
+}
 # Spelled in halves, or this file would be found.
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME)\b")
 
@@ -54,6 +64,15 @@ def banned_calls(root):
             yield f"{os.path.relpath(path, root)}:{line_of(code, match.start())}: {match.group(1)} is banned"
 
 
+def misplaced_calls(root):
+    for path in walk_files(root, ["src", "sim"], C_SUFFIXES):
+        where = os.path.relpath(path, root)
+        code = code_only(read_text(path))
+        for names, homes in RESERVED_CALLS.items():
+            for match in re.finditer(rf"(?<![\w.>])({names})\s*\(", code) if where not in homes else ():
+                yield f"{where}:{line_of(code, match.start())}: {match.group(1)} is banned here; use {homes[0]}"
+
+
 def found_in_lines(root, paths, pattern, message):
     for path in paths:
         for number, line in enumerate(read_text(path).split("\n"), 1):
@@ -82,6 +101,7 @@ def run(root, report):
     report.check(f"files under {FILE_LINES} lines", long_files(root))
     report.check(f"functions of at most {FUNCTION_LINES} lines", long_functions(root))
     report.check("no banned calls", banned_calls(root))
+    report.check("one way to start a program and to convert a time", misplaced_calls(root))
     report.check("nothing left unfinished", found_in_lines(root, text_files(root), UNFINISHED, "left unfinished"))
     report.check("no tabs", found_in_lines(root, text_files(root), re.compile("\t"), "a tab"))
     report.check("no trailing blanks", found_in_lines(root, text_files(root), re.compile(r"[ \t]$"), "trailing blank"))

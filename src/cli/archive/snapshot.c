@@ -1,7 +1,7 @@
 #include "cli/archive/snapshot.h"
 
 #include "base/decimal.h"
-#include "cli/time_text.h"
+#include "base/time_text.h"
 
 #include <jansson.h>
 #include <stdlib.h>

@@ -23,10 +23,8 @@ static uint64_t show_progress(void *self) {
 /* With a parent, restic reads only the new files. A new hard link changes a file's ctime, but not its contents. */
 static enum restic_status save_snapshot(struct upload *upload) {
     const struct archived_backups earlier = upload->earlier;
-    struct time_text time = time_text_of(upload->backup.summary.time_s);
+    const struct time_text time = time_text_as("%F %T", upload->backup.summary.time_s);
     struct buffer tags = {0};
-    time.text[strlen("2027-03-01")] = ' ';
-    time.text[strlen("2027-03-01 09:30:00")] = '\0';
     snapshot_write_tags(&tags, &upload->backup);
     buffer_append_byte(&tags, '\0');
     const char *parent =

@@ -1,5 +1,6 @@
 #include "cli/backup/repository.h"
 
+#include "base/time_text.h"
 #include "server/backup.h"
 #include "server/folder.h"
 
@@ -11,9 +12,6 @@
 #include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
-
-/* Some network file systems do not allow colons. */
-#define TIME_FORMAT "%Y-%m-%dT%H-%M-%SZ"
 
 static const char *const suffixes[] = {
     [BACKUP_COMPLETE] = "", [BACKUP_INCOMPLETE] = ".incomplete", [BACKUP_PARTIAL] = ".partial"};
@@ -44,11 +42,12 @@ static const char **list_folder(const char *folder, struct arena *arena) {
 
 static bool parse_name(const char *path, struct stored_backup *ret_backup) {
     const char *slash = strrchr(path, '/');
-    struct tm utc = {0};
-    const char *suffix = strptime(slash != NULL ? slash + 1 : path, TIME_FORMAT, &utc);
-    for (unsigned state = BACKUP_COMPLETE; suffix != NULL && state <= BACKUP_PARTIAL; state++) {
-        if (strcmp(suffix, suffixes[state]) == 0) {
-            *ret_backup = (struct stored_backup){path, timegm(&utc), (enum backup_state)state};
+    struct view rest = view_of_string(slash != NULL ? slash + 1 : path);
+    int64_t time_s;
+    const bool has_time = time_text_take(&rest, TIME_FORMAT_NAME, &time_s);
+    for (unsigned state = BACKUP_COMPLETE; has_time && state <= BACKUP_PARTIAL; state++) {
+        if (view_equal(rest, view_of_string(suffixes[state]))) {
+            *ret_backup = (struct stored_backup){path, time_s, (enum backup_state)state};
             return true;
         }
     }
@@ -57,9 +56,7 @@ static bool parse_name(const char *path, struct stored_backup *ret_backup) {
 
 static const char *path_for(struct repository *repository, time_t time_s, enum backup_state state) {
     char name[64];
-    struct tm utc;
-    size_t size = strftime(name, sizeof(name), TIME_FORMAT, gmtime_r(&time_s, &utc));
-    (void)snprintf(name + size, sizeof(name) - size, "%s", suffixes[state]);
+    (void)snprintf(name, sizeof(name), "%s%s", time_text_as(TIME_FORMAT_NAME, time_s).text, suffixes[state]);
     return keep_text(&repository->arena, backup_path(repository->path, name).text);
 }
 

@@ -1,26 +1,24 @@
+#include "base/time_text.h"
 #include "cli/copy/export.h"
 #include "cli/dynamodb/transfer.h"
 #include "cli/import/source_url.h"
 #include "cli/remote/topology.h"
-#include "cli/time_text.h"
 #include "rdb/format.h"
 #include "server/clock.h"
 
-#include <time.h>
-
-/* Returns 0 if the text is NULL or invalid. The first form is more lenient than time_text_parse(), and scripts for
- * release 0.5.0 may rely on that. */
-static uint64_t parse_time_s(const char *text) {
-    struct tm civil = {0};
-    struct written_time written = {0};
-    const char *rest = text != NULL ? strptime(text, "%Y-%m-%dT%H:%M:%S%z", &civil) : NULL;
-    const long offset_s = civil.tm_gmtoff;
-    if (rest != NULL && *rest == '\0') {
-        written.ms = (timegm(&civil) - offset_s) * 1000;
-    } else if (text != NULL) {
-        (void)time_text_parse(view_of_string(text), (int64_t)unix_time_ms(), &written);
+/* Leaves 0 without --at. Returns false after a usage error. */
+static bool read_time(const struct command *command, const char *text, const char *table, uint64_t *ret_time_s) {
+    struct written_time time = {0};
+    const char *problem = text != NULL ? time_text_parse(view_of_string(text), (int64_t)unix_time_ms(), &time) : NULL;
+    *ret_time_s = (uint64_t)time.ms / 1000;
+    if (problem != NULL) {
+        command_usage_error(command, "--at '%s' %s", text, problem);
+    } else if (text != NULL && (table == NULL || *ret_time_s == 0)) {
+        command_usage_error(command, "--at needs --table, and a time such as 2027-01-31T09:30:00Z");
+    } else {
+        return true;
     }
-    return written.ms > 0 ? (uint64_t)written.ms / 1000 : 0;
+    return false;
 }
 
 static int run_export(const struct command *command, int argc, char **argv) {
@@ -53,11 +51,9 @@ static int run_export(const struct command *command, int argc, char **argv) {
         return command_usage_error(command, "--replace, --rdb-version and --new-listpacks are for RDB files, and "
                                             "cannot be used with --table");
     }
-    const uint64_t time_s = parse_time_s(options[AT].value);
-    if (options[AT].value != NULL && (table == NULL || time_s == 0)) {
-        return command_usage_error(command, "--at needs --table, and a time such as 2027-01-31T09:30:00Z");
-    }
-    if (!option_is_local(command, words[0], "export to this machine, and upload the result") ||
+    uint64_t time_s;
+    if (!read_time(command, options[AT].value, table, &time_s) ||
+        !option_is_local(command, words[0], "export to this machine, and upload the result") ||
         !option_number(command, &options[VERSION], RDB_VERSION_REDIS_5, RDB_VERSION_VALKEY_9, &export.version) ||
         !option_number(command, &options[TIMEOUT], 1, JOB_TIMEOUT_S_MAX, &job.timeout_s)) {
         return EXIT_CODE_USAGE;

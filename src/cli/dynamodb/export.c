@@ -1,5 +1,6 @@
 /* Makes a temporary backup of a table, and scans its segments concurrently, each into a data file of its own. The
  * summary is written last, so an export without one is unfinished. */
+#include "base/time_text.h"
 #include "cli/dynamodb/export_files.h"
 #include "cli/dynamodb/export_snapshot.h"
 #include "cli/dynamodb/item_reads.h"
@@ -7,7 +8,6 @@
 #include "cli/random_number.h"
 #include "cli/stop_signals.h"
 #include "dynamodb/request/item_json.h"
-#include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "server/clock.h"
 #include "server/folder.h"
@@ -111,7 +111,7 @@ static struct view s3_key(struct table_export *export, const char *name) {
 }
 
 static struct view iso_time(uint64_t ms, struct arena *arena) {
-    return FORMAT(arena, "%Z", text_of_time(ms, arena));
+    return arena_copy(arena, view_of_string(time_text_of_ms(ms).text));
 }
 
 /* Releases the text. */

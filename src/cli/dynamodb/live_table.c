@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/heap.h"
 #include "base/numbers.h"
+#include "base/time_text.h"
 #include "cli/dynamodb/aws_client.h"
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/export_files.h"
@@ -13,7 +14,6 @@
 #include "cli/dynamodb/live_progress.h"
 #include "cli/dynamodb/read_limit.h"
 #include "dynamodb/request/item_json.h"
-#include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "server/clock.h"
 #include "tables/growth.h"
@@ -531,11 +531,11 @@ static void continue_scan(struct live_table *live) {
               plural(checkpoint->item_count));
     if (!checkpoint->follows && job_ok(live->job)) {
         job_notify(live->job,
-                   "warning: %s to those items since %sZ. If the source or the copy has taken writes since then, run "
+                   "warning: %s to those items since %s. If the source or the copy has taken writes since then, run "
                    "the import once more with --replace",
                    live->stream_arn.size > 0 ? "a stream cannot confirm that the import has applied all changes"
                                              : "the source has no stream, so the import misses any changes",
-                   arena_string(&live->arena, text_of_time(checkpoint->began_ms, &live->arena)));
+                   time_text_of_ms(checkpoint->began_ms).text);
     }
 }
 

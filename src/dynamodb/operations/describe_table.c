@@ -1,6 +1,6 @@
+#include "base/time_text.h"
 #include "dynamodb/operations/operations.h"
 #include "dynamodb/operations/backups.h"
-#include "dynamodb/transport/dates.h"
 #include "items/text.h"
 #include "tables/growth.h"
 #include "tables/space.h"
@@ -16,7 +16,8 @@ void write_time(struct api_call *call, struct view name, uint64_t ms) {
 }
 
 struct view stream_label(const struct table *table, struct arena *arena) {
-    return text_of_time(table->stream.began_ms, arena);
+    const struct time_text time = time_text_of_ms(table->stream.began_ms);
+    return arena_copy(arena, view_of(time.text, strlen(time.text) - strlen("Z")));
 }
 
 struct view stream_arn(struct api_call *call, const struct table *table) {

@@ -1,4 +1,5 @@
 /* Point-in-time recovery, and the two operations that restore a table. */
+#include "base/time_text.h"
 #include "dynamodb/operations/backups.h"
 #include "dynamodb/operations/operations.h"
 #include "items/text.h"
@@ -99,18 +100,18 @@ uint64_t read_restore_time(struct api_call *call, const char *field, const struc
     const bool is_too_late = time_us > rounded_up_ms(span.latest_us) * US_PER_MS && time_us > now_us + TOLERANCE_US;
     if (time_us + TOLERANCE_US < span.earliest_us || is_too_late) {
         (void)api_fail(call, API_INVALID_RESTORE_TIME,
-                       FORMAT(call->arena, "The time must be between %Z and %Z, the table's recovery period",
-                              text_of_time(rounded_up_ms(span.earliest_us), call->arena),
-                              text_of_time(rounded_up_ms(span.latest_us), call->arena)));
+                       FORMAT(call->arena, "The time must be between % and %, the table's recovery period",
+                              view_of_string(time_text_of_ms(rounded_up_ms(span.earliest_us)).text),
+                              view_of_string(time_text_of_ms(rounded_up_ms(span.latest_us)).text)));
     }
     if (time_us > span.gap.from_us && time_us < span.gap.until_us) {
         const uint64_t from_us = span.gap.from_us > span.earliest_us ? span.gap.from_us : span.earliest_us;
         (void)api_fail(call, API_INVALID_RESTORE_TIME,
                        FORMAT(call->arena,
-                              "The clocks were set back or data was lost, so times between %Z and %Z cannot be "
+                              "The clocks were set back or data was lost, so times between % and % cannot be "
                               "restored; use another time, or the latest state",
-                              text_of_time(from_us / US_PER_MS, call->arena),
-                              text_of_time(rounded_up_ms(span.gap.until_us), call->arena)));
+                              view_of_string(time_text_of_ms(from_us / US_PER_MS).text),
+                              view_of_string(time_text_of_ms(rounded_up_ms(span.gap.until_us)).text)));
     }
     return time_us < span.earliest_us ? span.earliest_us : time_us > span.latest_us ? span.latest_us : time_us;
 }

@@ -3,7 +3,6 @@
 #define GRAMME_DYNAMODB_OPERATIONS_TABLE_FIELDS_H
 
 #include "dynamodb/request/fields.h"
-#include "dynamodb/transport/dates.h"
 
 enum billing { BILLING_UNCHANGED = -1, BILLING_PROVISIONED, BILLING_BY_REQUEST };
 

@@ -1,6 +1,6 @@
 #include "dynamodb/transport/authenticator.h"
 
-#include "dynamodb/transport/dates.h"
+#include "base/time_text.h"
 #include "users/access_key.h"
 
 void authenticator_set_users(struct authenticator *authenticator, struct view table) {
@@ -100,7 +100,7 @@ static const char *scope_problem(const struct sigv4 *signed_as, const struct req
 }
 
 /* SDKs recognise these messages. */
-static bool is_current(const struct sigv4 *signed_as, uint64_t now_s, struct buffer *message) {
+static bool is_current(const struct sigv4 *signed_as, int64_t now_s, struct buffer *message) {
     const bool has_expired = signed_as->time_s + CLOCK_SKEW_MAX_S < now_s;
     if (!has_expired && signed_as->time_s <= now_s + CLOCK_SKEW_MAX_S) {
         return true;
@@ -108,9 +108,10 @@ static bool is_current(const struct sigv4 *signed_as, uint64_t now_s, struct buf
     buffer_append_view(message, has_expired ? VIEW("Signature expired: ") : VIEW("Signature not yet current: "));
     buffer_append_view(message, signed_as->date);
     buffer_append_view(message, has_expired ? VIEW(" is now earlier than ") : VIEW(" is still later than "));
-    date_write_basic(has_expired ? now_s - CLOCK_SKEW_MAX_S : now_s + CLOCK_SKEW_MAX_S, message);
+    const int64_t limit_s = has_expired ? now_s - CLOCK_SKEW_MAX_S : now_s + CLOCK_SKEW_MAX_S;
+    buffer_append_string(message, time_text_as(SIGV4_TIME_FORMAT, limit_s).text);
     buffer_append_view(message, VIEW(" ("));
-    date_write_basic(now_s, message);
+    buffer_append_string(message, time_text_as(SIGV4_TIME_FORMAT, now_s).text);
     buffer_append_view(message, has_expired ? VIEW(" - 15 min.)") : VIEW(" + 15 min.)"));
     return false;
 }
@@ -144,7 +145,7 @@ enum rejection authenticate_head(struct authenticator *authenticator, struct ide
         buffer_append_view(ret_message, view_of_string(problem));
         return REJECT_INVALID_SIGNATURE;
     }
-    if (!is_current(&identity->signed_as, now_s, ret_message)) {
+    if (!is_current(&identity->signed_as, (int64_t)now_s, ret_message)) {
         return REJECT_INVALID_SIGNATURE;
     }
     begin_hash(authenticator->cryptography, identity);

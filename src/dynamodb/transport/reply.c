@@ -1,8 +1,8 @@
 #include "dynamodb/transport/reply.h"
 
 #include "base/decimal.h"
+#include "base/time_text.h"
 #include "dynamodb/service.h"
-#include "dynamodb/transport/dates.h"
 
 #include <zlib.h>
 
@@ -115,7 +115,7 @@ void http_reply_write(struct buffer *output, const struct reply_options *options
     buffer_append_view(output, view_of_string(reason_of(status)));
     /* SDKs correct their clocks by this header after a signature has expired. */
     buffer_append_view(output, VIEW("\r\nDate: "));
-    date_write_http(options->time_s, output);
+    buffer_append_string(output, time_text_as(TIME_FORMAT_HTTP, (int64_t)options->time_s).text);
     buffer_append_view(output, VIEW("\r\nContent-Type: "));
     buffer_append_view(output, options->is_plain_text ? VIEW("text/plain") : VIEW("application/x-amz-json-1.0"));
     write_number(output, VIEW("\r\nContent-Length: "), body.size);

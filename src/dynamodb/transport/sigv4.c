@@ -1,7 +1,7 @@
 #include "dynamodb/transport/sigv4.h"
 
 #include "base/ascii.h"
-#include "dynamodb/transport/dates.h"
+#include "base/time_text.h"
 #include "users/password.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
@@ -91,7 +91,9 @@ bool sigv4_read(const struct request_head *head, struct sigv4 *ret_signed, struc
     if (!is_complete(ret_signed, ret_problem) || !read_credential(ret_signed, ret_problem)) {
         return false;
     }
-    return date_read_basic(ret_signed->date, &ret_signed->time_s) ||
+    rest = ret_signed->date;
+    return (time_text_take(&rest, SIGV4_TIME_FORMAT, &ret_signed->time_s) && rest.size == 0 &&
+            ret_signed->time_s >= 0) ||
            complain(ret_problem, VIEW("Date must be in ISO-8601 'basic format', such as 20150830T123600Z."));
 }
 

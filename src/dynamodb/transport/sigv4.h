@@ -6,6 +6,8 @@
 #include "dynamodb/transport/cryptography.h"
 #include "dynamodb/transport/head.h"
 
+#define SIGV4_TIME_FORMAT "%Y%m%dT%H%M%SZ"
+
 enum { SIGV4_CREDENTIAL_BYTES_MAX = 512, SIGV4_REGION_BYTES_MAX = 64 };
 
 /* The views point into the request's head. */
@@ -20,7 +22,7 @@ struct sigv4 {
     struct view signed_headers;
     struct view signature;
     struct view date;
-    uint64_t time_s; /* of that date */
+    int64_t time_s; /* of that date */
 };
 
 /* Reads the Authorization and date headers. Returns false, and appends DynamoDB's message, if they are incomplete. */

@@ -1,6 +1,7 @@
 #include "server/monitor/visitor.h"
 
 #include "base/codec.h"
+#include "base/time_text.h"
 #include "server/certificates.h"
 #include "tls/names.h"
 
@@ -96,12 +97,8 @@ enum http_reading visitor_next(struct visitor *visitor, uint16_t *ret_status) {
 /* ---- output ---- */
 
 void visitor_answer(struct visitor *visitor, struct http_response response, int64_t now_ms) {
-    char date[sizeof("Sun, 06 Nov 1994 08:49:37 GMT")];
-    struct tm civil;
-    time_t now = time(NULL);
-    /* The program never leaves the C locale, so days and months have the English names that HTTP requires. */
-    bool has_date = gmtime_r(&now, &civil) != NULL && strftime(date, sizeof(date), "%a, %d %b %Y %T GMT", &civil) > 0;
-    response.date = has_date ? date : NULL;
+    const struct time_text date = time_text_as(TIME_FORMAT_HTTP, time(NULL));
+    response.date = date.text;
     response.is_head = visitor->request.method == HTTP_HEAD;
     response.stays = visitor->request.stays && response.status < 500 && response.status != 405;
     visitor->request.stays = response.stays;

@@ -68,6 +68,8 @@ def test_a_time_chooses_the_backup_before_it():
             assert done.returncode == code and cause in done.stderr, done
         done = gramme("export", folder, "--table", "missing", "--at", "1 hour ago", address(cluster))
         assert done.returncode == 1 and "--at needs" not in done.stderr, done
+        done = gramme("export", folder, "--table", "missing", "--at", "2027-02-30T09:30:00Z", address(cluster))
+        assert done.returncode == 2 and "names a day" in done.stderr, done
 
 
 def metric(node, name):

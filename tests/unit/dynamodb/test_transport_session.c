@@ -1,6 +1,5 @@
 /* The HTTP session, with a service that echoes each body. tests/unit/server/test_signatures.c checks real signatures.
  */
-#include "dynamodb/transport/dates.h"
 #include "dynamodb/transport/session.h"
 
 #include <setjmp.h>
@@ -355,22 +354,6 @@ static void test_the_service_asks_for_the_users_rights(void **state) {
     assert_false(may(&rig.caller, VIEW("DeleteTable"), DYNAMODB_ADMIN, VIEW("a")));
 }
 
-static void test_dates(void **state) {
-    (void)state;
-    static const char *const wrong[] = {"20230229T000000Z", "20241301T000000Z", "20240100T000000Z", "20240101T240000Z",
-                                        "19691231T235959Z", "2024-01-01T0000Z", "20240101T000000"};
-    struct buffer text = {0};
-    uint64_t time_s = 0;
-    assert_true(date_read_basic(VIEW("20240229T235959Z"), &time_s));
-    assert_int_equal(time_s, 1709251199);
-    date_write_basic(time_s + 1, &text);
-    assert_true(view_equal(buffer_view(&text), VIEW("20240301T000000Z")));
-    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
-        assert_false(date_read_basic(view_of_string(wrong[i]), &time_s));
-    }
-    buffer_release(&text);
-}
-
 static bool kill_client(void *count, const struct client_info *client) {
     assert_int_equal(client->commands_in_flight, 1);
     ++*(int *)count;
@@ -410,7 +393,6 @@ int main(void) {
         WITH_RIG(test_a_killed_session_starts_no_more_requests),
         WITH_RIG(test_who_may_act_as_default),
         WITH_RIG(test_the_service_asks_for_the_users_rights),
-        cmocka_unit_test(test_dates),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

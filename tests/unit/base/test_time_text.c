@@ -1,4 +1,4 @@
-#include "cli/time_text.h"
+#include "base/time_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,7 +13,8 @@ static void test_accepted_forms(void **state) {
         "2027-03-01T09:30:00Z",
         "2027-03-01t09:30z",
         " 2027-03-01 09:30:00 UTC ",
-        "2027/3/1 9:30 GMT",
+        "2027-03-01 9:30 GMT",
+        "2027-03-01T09:30:00.000000000+00:00",
         "2027-03-01T10:30:00+01:00",
         "2027-03-01 15:00 +0530",
         "2027-03-01T04:30-05",
@@ -24,6 +25,8 @@ static void test_accepted_forms(void **state) {
         "1803893400",
         "@1803893400",
         "Mon Mar  1 09:30:00 UTC 2027",
+        "Mon Mar 1 09:30:00 UTC 2027",
+        "Mon Mar  1 09:30:00 AM UTC 2027",
         "Mon, 01 Mar 2027 10:30:00 +0100",
         "Mon 2027-03-01 09:30:00 UTC",
         "2 hours ago",
@@ -54,6 +57,14 @@ static void test_refusals_name_their_cause(void **state) {
         {"2027-02-29T09:30Z", "does not exist"},
         {"2027-03-01T24:00Z", "does not exist"},
         {"2027-03-01T09:30:61Z", "does not exist"},
+        {"2027-03-01T09:30:60Z", "does not exist"},
+        {"2027-02-30T09-30-00Z", "does not exist"},
+        {"20270301T0975Z", "does not exist"},
+        {"2027-03-01T09:3Z", "write it as"},
+        {"2027/3/1 9:30 GMT", "write it as"},
+        {"Tue Mar  1 09:30:00 UTC 2027", "write it as"},
+        {"Mon Mar  1 10:30:00 CET 2027", "write it as"},
+        {"2027-03-01T09-30-00Z+01", "write it as"},
         {"1969-12-31T23:59Z", "between the years"},
         {"99999 days ago", "between the years"},
         {"5 ago", "one unit"},
@@ -71,8 +82,33 @@ static void test_refusals_name_their_cause(void **state) {
     }
 }
 
+static void test_printed_forms(void **state) {
+    (void)state;
+    assert_string_equal(time_text_of_ms(HALF_PAST_NINE_MS + 7).text, "2027-03-01T09:30:00.007Z");
+    assert_string_equal(time_text_as(TIME_FORMAT_HTTP, HALF_PAST_NINE_MS / 1000).text, "Mon, 01 Mar 2027 09:30:00 GMT");
+    assert_string_equal(time_text_as(TIME_FORMAT_NAME, HALF_PAST_NINE_MS / 1000).text, "2027-03-01T09-30-00Z");
+}
+
+static void test_a_format_is_read_exactly(void **state) {
+    (void)state;
+    static const char format[] = "%Y%m%dT%H%M%SZ";
+    static const char *const wrong[] = {"20230229T000000Z", "20241301T000000Z", "20240100T000000Z",
+                                        "20240101T240000Z", "2024-01-01T0000Z", "20240101T000000",
+                                        "20240101T0975Z",   " 20240101T000000Z"};
+    struct view text = VIEW("20240229T235959Z.rest");
+    int64_t time_s = 0;
+    assert_true(time_text_take(&text, format, &time_s));
+    assert_true(time_s == 1709251199 && view_equal(text, VIEW(".rest")));
+    assert_string_equal(time_text_as(format, time_s + 1).text, "20240301T000000Z");
+    for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+        text = view_of_string(wrong[i]);
+        assert_false(time_text_take(&text, format, &time_s));
+    }
+}
+
 int main(void) {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_accepted_forms),
-                                       cmocka_unit_test(test_refusals_name_their_cause)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_accepted_forms), cmocka_unit_test(test_refusals_name_their_cause),
+        cmocka_unit_test(test_printed_forms), cmocka_unit_test(test_a_format_is_read_exactly)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
