@@ -1,4 +1,4 @@
-"""The clients whose transactions write_old_data.py interrupts. Each has keys of its own and sends numbered transactions
+"""The transactions that write_old_data.py interrupts. Each *writer* has keys of its own and sends numbered transactions
 one after another, so its keys must show exactly the acknowledged ones, or one more."""
 
 from harness import encode, replies
@@ -104,3 +104,53 @@ def check_ledger(node, writers):
 
 def writer_from(fields):
     return KeyWriter(**fields) if "tags" in fields else ItemWriter(**fields)
+
+
+class LargeRename:
+    """The set is too large for a redo record. The record only deletes the source, if the destination was written."""
+    NAME = "rename"
+    MEMBERS = [b"%02000d" % number for number in range(300)]
+
+    @classmethod
+    def prepare(cls, node):
+        node.ask("SADD", "source", *cls.MEMBERS)
+
+    @staticmethod
+    def commit(node):
+        node.ask("RENAME", "source", "destination")
+
+    @staticmethod
+    def is_torn(written, redo_pieces):
+        has_record = any(each.has_condition for each in redo_pieces)
+        return has_record and b"destination" in written and b"source" not in written
+
+    @classmethod
+    def check(cls, node):
+        assert node.ask("EXISTS", "source") == 0
+        assert sorted(node.ask("SMEMBERS", "destination")) == cls.MEMBERS
+
+
+class LargeMset:
+    """Its redo record has several pieces."""
+    NAME = "mset"
+    VALUES = {b"large:%d" % number: b"%d" % number * 400_000 for number in range(6)}
+
+    @classmethod
+    def prepare(cls, node):
+        node.ask("MSET", *(word for key in cls.VALUES for word in (key, "old")))
+
+    @classmethod
+    def commit(cls, node):
+        node.ask("MSET", *(word for pair in cls.VALUES.items() for word in pair))
+
+    @classmethod
+    def is_torn(cls, written, redo_pieces):
+        return 0 < len(written & set(cls.VALUES)) < len(cls.VALUES) and any(each.count > 1 for each in redo_pieces)
+
+    @classmethod
+    def check(cls, node):
+        wrong = [key for key, value in cls.VALUES.items() if node.ask("GET", key) != value]
+        assert not wrong, wrong
+
+
+LARGE_COMMITS = {kind.NAME: kind for kind in (LargeRename, LargeMset)}

@@ -6,11 +6,13 @@ from harness import run_each, wait_until
 from support.dynamodb_client import Client, canonical, item
 from upgrade.old_contents import (Carts, Contents, MissedWrites, Orders, check_table, has, logged_errors, scan,
                                   unpacked_cluster)
-from upgrade.old_transactions import check_ledger, writer_from
+from upgrade.old_transactions import LARGE_COMMITS, check_ledger, writer_from
 from upgrade.test_old_data import has_counted_hints, is_met, total
 
 KILLED = ("0.3.0-killed.tar.xz", "0.4.0-killed.tar.xz", "0.5.0-killed.tar.xz", "0.5.0-to-0.6.0-killed.tar.xz",
           "0.6.0-killed.tar.xz")
+LARGE = ("0.3.0-rename.tar.xz", "0.4.0-rename.tar.xz", "0.5.0-rename.tar.xz", "0.6.0-rename.tar.xz",
+         "0.3.0-mset.tar.xz", "0.4.0-mset.tar.xz", "0.5.0-mset.tar.xz", "0.6.0-mset.tar.xz")
 REGIONS = ("0.3.0-regions.tar.xz", "0.4.0-regions.tar.xz", "0.5.0-regions.tar.xz", "0.6.0-regions.tar.xz")
 
 
@@ -50,6 +52,16 @@ def interrupted_commits_end_whole(name):
         assert not logged_errors(cluster), logged_errors(cluster)
 
 
+def a_large_commit_is_finished(name):
+    with unpacked_cluster(name) as (cluster, facts):
+        cluster.start()
+        wait_until(lambda: total(cluster.nodes, "gramme_redo_records_held") == 0, "the redo record is replayed")
+        cluster.wait_in_sync()
+        for node in cluster.nodes:
+            LARGE_COMMITS[facts["kind"]].check(node)
+        assert not logged_errors(cluster), logged_errors(cluster)
+
+
 def regions_converge(name):
     with unpacked_cluster(name) as (cluster, facts):
         cluster.start()
@@ -72,5 +84,6 @@ def regions_converge(name):
 
 
 if __name__ == "__main__":
-    tests = {name: interrupted_commits_end_whole for name in KILLED} | {name: regions_converge for name in REGIONS}
+    tests = {**dict.fromkeys(KILLED, interrupted_commits_end_whole), **dict.fromkeys(LARGE, a_large_commit_is_finished),
+             **dict.fromkeys(REGIONS, regions_converge)}
     sys.exit(run_each({name: lambda name=name: tests[name](name) for name in sys.argv[1:] or tests}))

@@ -1,8 +1,9 @@
 """Makes the archives of a release in old_data/ and old_backups/. GRAMME names the program of that release:
 
-    GRAMME=PROGRAM scripts/run-script tests/cluster/upgrade/write_old_data.py killed regions backups
+    GRAMME=PROGRAM scripts/run-script tests/cluster/upgrade/write_old_data.py killed large regions backups
 
 killed    Five nodes. One was killed early, so the others have hints for it. Those were killed in the middle of commits.
+large     Four nodes that were killed during the RENAME of a large set, and four during a large MSET.
 regions   Two regions of two nodes. Each was killed with writes that the other lacks.
 backups   Backups that were made on the nodes, collected, and archived with restic.
 """
@@ -10,6 +11,7 @@ backups   Backups that were made on the nodes, collected, and archived with rest
 import argparse
 import collections
 import contextlib
+import functools
 import itertools
 import json
 import os
@@ -27,7 +29,7 @@ from support.dynamodb_client import ApiError, Client, canonical
 from support.members import address
 from upgrade.old_contents import (BACKUPS_FOLDER, LINEARIZABLE_PREFIX, Carts, Contents, MissedWrites, has, new_cluster,
                                   scan)
-from upgrade.old_transactions import ItemWriter, KeyWriter, create_ledger
+from upgrade.old_transactions import LARGE_COMMITS, ItemWriter, KeyWriter, create_ledger
 from upgrade.test_old_data import archive_folders, back_up, gramme, is_met
 from upgrade.wal_reader import COMMIT_RECORD, PREPARED, Wal
 
@@ -54,6 +56,57 @@ def kill_all(nodes):
         node.kill()
 
 
+def attempts(cluster):
+    """Before each attempt, starts the nodes with GRAMME and with copies of their present folders. A clean stop empties
+    the WAL, so that it will have exactly what the attempt writes."""
+    wait_equal(cluster.nodes)
+    for node in cluster.nodes:
+        assert node.stop() == 0
+        node.binary = BINARY
+        os.rename(node.folder, node.folder + ".before")
+    for _ in range(ATTEMPTS_MAX):
+        for node in cluster.nodes:
+            shutil.rmtree(node.folder, ignore_errors=True)
+            shutil.copytree(node.folder + ".before", node.folder)
+        cluster.start()
+        wait_equal(cluster.nodes)
+        yield
+    raise AssertionError("no attempt has left all that is wanted in the folders")
+
+
+def run_client(client):
+    with contextlib.suppress(OSError, ReplyError, ApiError):  # its transaction stays in doubt
+        client()
+
+
+def pause_quickly(node):
+    node.signal(signal.SIGSTOP)
+    while not set(node.thread_states()) <= {"T", "t"}:
+        os.sched_yield()
+
+
+def kill_when(condition, nodes, clients):
+    """Runs the clients, and lets one node at a time work for a moment. Kills all nodes when the condition holds or a
+    client has ended. The nodes are paused while the condition reads their folders."""
+    for node in nodes:
+        pause_quickly(node)
+    threads = [threading.Thread(target=run_client, args=[client]) for client in clients]
+    for thread in threads:
+        thread.start()
+    while all(thread.is_alive() for thread in threads) and not condition():
+        node = random.choice(nodes)
+        node.resume()
+        time.sleep(random.uniform(0, 0.003))
+        pause_quickly(node)
+    kill_all(nodes)
+    for thread in threads:
+        thread.join()
+
+
+def stored_keys(wals):
+    return set().union(*(wal.keys | wal.hints for wal in wals))
+
+
 # ---- killed ----
 
 def new_writers(cluster, release):
@@ -78,7 +131,7 @@ def count_unfinished(nodes, writers):
     """Counts what the nodes' folders hold. A transaction is *torn* if some of its markers are stored and others are
     stored nowhere, so that only its redo record or its intents can make it whole."""
     wals = [Wal(node) for node in nodes]
-    stored = set().union(*(wal.keys | wal.hints for wal in wals))
+    stored = stored_keys(wals)
     pieces = [piece for wal in wals for piece in wal.redo_pieces]
     intents = [intent for wal in wals for intent in wal.intents]
     committed = {intent.transaction for intent in intents if intent.kind == COMMIT_RECORD}
@@ -110,77 +163,69 @@ def wanted_counts(release):
 
 
 def keep_committing(writer, node):
-    with contextlib.suppress(OSError, ReplyError, ApiError):  # the transaction stays in doubt
-        while True:
-            writer.commit_next(node)
+    while True:
+        writer.commit_next(node)
 
 
-def interrupt_commits(nodes, writers, wanted):
-    """Lets one node at a time run for a moment, until the folders hold all that is wanted. Then kills all nodes."""
-    for writer in writers:
-        writer.commit_next(nodes[0])
-    for node in nodes:
-        node.pause()
-    threads = [threading.Thread(target=keep_committing, args=pair) for pair in zip(writers, itertools.cycle(nodes))]
-    for thread in threads:
-        thread.start()
-    while sum(writer.acknowledged for writer in writers) < TRANSACTIONS_MAX and all(map(threading.Thread.is_alive,
-                                                                                        threads)):
-        node = random.choice(nodes)
-        node.resume()
-        time.sleep(random.uniform(0, 0.003))
-        node.signal(signal.SIGSTOP)
-        while not set(node.thread_states()) <= {"T", "t"}:
-            os.sched_yield()
+def interrupt_writers(nodes, writers, wanted):
+    """Returns the counts of the killed nodes."""
+    def has_enough():
         counts = count_unfinished(nodes, writers)
-        if all(counts[name] for name in wanted):
-            break
-    kill_all(nodes)
-    for thread in threads:
-        thread.join()
+        return all(counts[name] for name in wanted) or sum(each.acknowledged for each in writers) >= TRANSACTIONS_MAX
+
+    for writer in writers:
+        writer.acknowledged = 0
+        writer.commit_next(nodes[0])
+    kill_when(has_enough, nodes, [functools.partial(keep_committing, *pair)
+                                  for pair in zip(writers, itertools.cycle(nodes))])
+    return count_unfinished(nodes, writers)
 
 
 def write_killed(release, first_program):
-    """The contents are in tables. All that follows is in the WAL, which each attempt begins again."""
     first_release = release_of(first_program)
-    contents = Contents(first_release)
+    contents, wanted = Contents(first_release), wanted_counts(release)
     with new_cluster(first_release, 5) as cluster:
-        *present, absent = nodes = cluster.nodes
-        for node in nodes:
+        *present, absent = cluster.nodes
+        for node in cluster.nodes:
             node.binary = first_program
         cluster.start()
-        wait_equal(nodes)
+        wait_equal(cluster.nodes)
         contents.write_first(absent)
         contents.write_second(absent)
         contents.check(absent)
         MissedWrites.prepare(absent)
         writers = new_writers(cluster, first_release)
-        wait_equal(nodes)
-        for node in nodes:
-            assert node.stop() == 0
-            node.binary = BINARY
-            shutil.copytree(node.folder, node.folder + ".before")
-        for _ in range(ATTEMPTS_MAX):
-            for node in nodes:
-                shutil.rmtree(node.folder)
-                shutil.copytree(node.folder + ".before", node.folder)
-            for writer in writers:
-                writer.acknowledged = 0
-            cluster.start()
-            wait_equal(nodes)
+        for _ in attempts(cluster):
             cluster_version = absent.info().get("gramme_cluster_version")
             cluster.kill(absent)
             MissedWrites.write(present[0])
-            interrupt_commits(present, writers, wanted_counts(release))
-            counts = count_unfinished(present, writers)
-            if not (missing := [name for name in wanted_counts(release) if not counts[name]]):
-                print(f"cluster version {cluster_version}, {dict(counts)}")
-                name = release if release == first_release else f"{first_release}-to-{release}"
-                pack(cluster, f"{name}-killed.tar.xz", first_release, counts=counts, cluster_version=cluster_version,
-                     writers=list(map(vars, writers)))
-                return
-            print(f"another attempt, because there are no {', no '.join(missing)}", flush=True)
-        raise AssertionError("no attempt has left all that is wanted")
+            counts = interrupt_writers(present, writers, wanted)
+            if all(counts[name] for name in wanted):
+                break
+        print(f"cluster version {cluster_version}, {dict(counts)}")
+        name = release if release == first_release else f"{first_release}-to-{release}"
+        pack(cluster, f"{name}-killed.tar.xz", first_release, counts=counts, cluster_version=cluster_version,
+             writers=list(map(vars, writers)))
+
+
+# ---- large ----
+
+def write_large(release, kind):
+    with new_cluster(release, 4) as cluster:
+        nodes = cluster.nodes
+        cluster.start()
+        wait_equal(nodes)
+        kind.prepare(nodes[0])
+
+        def is_torn():
+            wals = [Wal(node) for node in nodes]
+            return kind.is_torn(stored_keys(wals), [piece for wal in wals for piece in wal.redo_pieces])
+
+        for _ in attempts(cluster):
+            kill_when(is_torn, nodes, [functools.partial(kind.commit, random.choice(nodes))])
+            if is_torn():
+                break
+        pack(cluster, f"{release}-{kind.NAME}.tar.xz", release, kind=kind.NAME)
 
 
 # ---- regions ----
@@ -245,12 +290,13 @@ def release_of(program):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("kinds", nargs="+", choices=("killed", "regions", "backups"))
+    parser.add_argument("kinds", nargs="+", choices=("killed", "large", "regions", "backups"))
     parser.add_argument("--upgraded-from", metavar="PROGRAM", default=BINARY,
                         help="the killed cluster begins with this older program, and never finishes its upgrade")
     options = parser.parse_args()
     release = release_of(BINARY)
     writers = {"killed": lambda: write_killed(release, options.upgraded_from),
+               "large": lambda: [write_large(release, kind) for kind in LARGE_COMMITS.values()],
                "regions": lambda: write_regions(release), "backups": lambda: write_backups(release)}
     for kind in options.kinds:
         writers[kind]()
