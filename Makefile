@@ -190,7 +190,7 @@ help:
 	@echo "  make soak             run real nodes under random faults, then under all features at once, for SOAK_SECONDS=$(SOAK_SECONDS) each"
 	@echo "  make acceptance       run the long tests on real nodes (over an hour), or those in RUNS='NAME ...'"
 	@echo "  make differential     send COMMANDS=$(COMMANDS) generated commands to Redis and Gramme, and compare the replies"
-	@echo "  make upgrading        build releases 0.2.0 to 0.6.0 from git, and upgrade real clusters from them"
+	@echo "  make upgrading        build release 0.6.0 from git, and upgrade real clusters from it"
 	@echo "  make models-large     model-check the larger scenarios (minutes)"
 	@echo "  make namespaces       test network partitions and encryption in network namespaces (needs root)"
 	@echo "  make archiving        restore 1 GB from an S3 service after a killed upload (needs root and SeaweedFS)"

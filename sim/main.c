@@ -41,7 +41,7 @@ static const char *const usage_text =
     "  --regions        two or three regions of one to four nodes each, in place of --nodes\n"
     "  --region-faults A,B  regions, with only these faults between them: down, link, narrow, relay, late, add,\n"
     "                   remove, lose, wipe. With --no-faults, there are no other faults\n"
-    "  --upgrade        start as an older release, and upgrade the nodes one by one during the faults (1/5)\n"
+    "  --upgrade        upgrade the nodes to the next protocol, one by one, during the faults (1/5)\n"
     "  --long-tasks     run reads, writes and merges of a few elements as long tasks (1/4)\n"
     "\n"
     "Workload:\n"

@@ -79,7 +79,6 @@ static void init_faults(struct run *run, const struct run_options *options) {
 static void init_workload(struct run *run, const struct run_options *options) {
     const struct run_plan *plan = &run->plan;
     struct workload *workload = &run->workload;
-    /* Databases other than the first are not used while a member may speak a protocol without them. */
     plan_add_usual_keys(plan, &run->history);
     uint32_t usual_key_count = run->history.key_count;
     plan_add_transacted_keys(plan, &run->history);
@@ -470,7 +469,7 @@ static void run_workloads(const struct run_options *options, struct run_result *
         pass(run, NS_PER_MS); /* a sole owner is in sync from its first tick, and the core reads instant 0 as never */
     }
     if (run->plan.has_upgrade) {
-        upgrades_prepare(&run->cluster, PROTOCOL_VERSION_LEAST);
+        upgrades_prepare(&run->cluster);
     }
     for (uint32_t index = 0; index < run->cluster.node_count; index++) {
         if (node_takes_part(&run->cluster.nodes[index])) {

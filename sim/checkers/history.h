@@ -201,7 +201,6 @@ struct history {
     uint32_t key_table_size;
     uint32_t flushes_pending;
     struct instant last_fault; /* sim/faults/recent_faults.h */
-    uint64_t ring_version;     /* when `last_fault` was brought up to date */
     uint64_t outcomes[OP_NAMES][4];
     uint64_t granted[EXCUSE_KINDS];
 };

@@ -140,7 +140,6 @@ static void lose_disk(struct nemesis *nemesis, struct node *node, const char *ho
     nemesis->awaits_verdict = false;
     node_crash(node, 0);
     nemesis->node_gone(nemesis->self, node);
-    node->has_trees = false;
     nemesis->node_wiped(nemesis->self, node);
 }
 

@@ -38,15 +38,6 @@ static bool has_fault_now(const struct cluster *cluster) {
     return has_fault;
 }
 
-/* An old node keeps its own bugs (G20), and release 0.5.0 hands partitions over with a time limit. */
-static bool has_old_release(const struct cluster *cluster) {
-    bool has_old = false;
-    for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        has_old = has_old || (node->is_up && node->protocol < PROTOCOL_WITH_CLAIMS);
-    }
-    return has_old;
-}
-
 static struct instant later(struct instant a, struct instant b) {
     return a.ns > b.ns ? a : b;
 }
@@ -54,16 +45,13 @@ static struct instant later(struct instant a, struct instant b) {
 bool faults_are_recent(const struct cluster *cluster, struct history *history) {
     const struct instant now = cluster->world->now;
     struct instant last = history->last_fault;
-    /* A fault or a membership change may begin and end between two calls. */
-    const bool has_moved =
-        ring_phase(cluster->ring) != RING_REST || history->ring_version != ring_version(cluster->ring);
-    if (has_fault_now(cluster) || (has_moved && has_old_release(cluster))) {
+    /* A fault may begin and end between two calls. */
+    if (has_fault_now(cluster)) {
         last = now;
     }
     for (const struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         last = later(later(last, later(node->recovered, node->repaired)), later(node->resumed, node->relieved));
     }
-    history->ring_version = ring_version(cluster->ring);
     history->last_fault = later(last, cluster->network.last_wait);
     return now.ns <= instant_after_ms(history->last_fault, FAULT_RECOVERY_MS).ns;
 }

@@ -244,7 +244,6 @@ static void attend(struct steward *steward, struct node *node) {
         world_trace(steward->world, "the operator empties the folder of node %u, and gives it a seed", node->index);
         node_crash(node, 0);
         steward->node_gone(steward->self, node);
-        node->has_trees = false;
         memory_leaf_wipe(node->leaf);
         start_with_seed(steward, node, log);
     } else if (node->standing == NODE_IN && node->is_up && !node->is_paused && has_gone(node)) {

@@ -20,7 +20,8 @@ static void try_to_finish(struct upgrades *upgrades, struct node *node) {
         node_session_close(&upgrades->session);
     }
     upgrades->session = (struct sim_session){.received = ignore_reply, .ended = ignore_end};
-    if (node_takes_part(node) && node->protocol == PROTOCOL_VERSION && node_session_open(node, 0, &upgrades->session)) {
+    if (node_takes_part(node) && node->protocol == PROTOCOL_VERSION_NEXT &&
+        node_session_open(node, 0, &upgrades->session)) {
         node_session_send(&upgrades->session, VIEW("GRAMME.MEMBERS FINISH-UPGRADE\r\n"));
     }
 }
@@ -32,12 +33,12 @@ static void look(struct world *world, struct world_event *event) {
     bool has_old_nodes = false;
     bool is_finished = false;
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
-        const bool is_old = node_takes_part(node) && node->protocol < PROTOCOL_VERSION;
+        const bool is_old = node_takes_part(node) && node->protocol < PROTOCOL_VERSION_NEXT;
         if (is_old && world->now.ns >= node->upgraded.ns) {
             (void)nemesis_restart(upgrades->nemesis, node);
         }
         has_old_nodes = has_old_nodes || is_old;
-        is_finished = is_finished || (node->is_up && cluster_version_has(node->shards[0].shard, PROTOCOL_VERSION));
+        is_finished = is_finished || (node->is_up && cluster_version_has(node->shards[0].shard, PROTOCOL_VERSION_NEXT));
     }
     if (!is_finished && ++upgrades->looks % LOOKS_PER_ATTEMPT == 0 && world->now.ns < upgrades->ends.ns) {
         try_to_finish(upgrades, &cluster->nodes[upgrades->looks / LOOKS_PER_ATTEMPT % cluster->node_count]);
@@ -49,8 +50,8 @@ static void look(struct world *world, struct world_event *event) {
     }
 }
 
-void upgrades_prepare(struct cluster *cluster, uint16_t old_protocol) {
-    cluster->old_protocol = old_protocol;
+void upgrades_prepare(struct cluster *cluster) {
+    cluster->has_upgrade = true;
     for (uint32_t index = 0; index < cluster->options.node_count; index++) {
         cluster->nodes[index].upgraded.ns = UINT64_MAX;
     }

@@ -51,16 +51,13 @@ static void configure(struct feature_run *run, void *state) {
     run->cluster_options.scan_records = SCAN_RECORDS;
 }
 
-/* Before an upgrade, these two phases would test only the old release. */
 static void before_faults(struct feature_run *run, void *state) {
     struct events *events = state;
     feature_run_pass_s(run, 5);
     event_clients_start(&events->clients, &run->cluster, rng_split(&run->rng));
     events->clients.shares_cluster = run->feature_count > 1;
-    if (!run->options->has_upgrade) {
-        run_calm(events);
-    }
-    if (!run->options->has_upgrade && !run->options->is_quiet_network) {
+    run_calm(events);
+    if (!run->options->is_quiet_network) {
         run_failover(events);
     }
 }

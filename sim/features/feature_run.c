@@ -297,7 +297,7 @@ static void run_without_faults(struct feature_run *run) {
     const struct disk_faults disk = cluster->disk;
     feature_run_pass_s(run, 1); /* the core reads instant 0 as never */
     if (run->options->has_upgrade) {
-        upgrades_prepare(cluster, PROTOCOL_VERSION_LEAST);
+        upgrades_prepare(cluster);
     }
     nemesis_heal(&run->nemesis); /* starts the nodes */
     feature_run_pass_s(run, 3);

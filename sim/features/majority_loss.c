@@ -202,7 +202,6 @@ static void destroy(struct loss *loss, uint32_t victims, enum loss_kind kind) {
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         if ((victims >> node->index & 1) != 0) {
             node_crash(node, 0);
-            node->has_trees = false;
             memory_leaf_wipe(node->leaf);
             node->standing = (loss->dead >> node->index & 1) != 0 ? NODE_OUT : NODE_IN;
         }

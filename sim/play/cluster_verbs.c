@@ -164,7 +164,11 @@ static void create_cluster(struct player *player, struct view *line) {
     cluster->watcher = player;
     take_delays(player, line);
     play_pass_ms(player, 1000); /* the core reads instant 0 as never */
-    upgrades_prepare(cluster, (uint16_t)take_option(player, line, "protocol", PROTOCOL_VERSION));
+    if (take_option(player, line, "upgraded", 0) != 0) {
+        cluster->has_upgrade = true;
+    } else if (take_option(player, line, "upgrading", 0) != 0) {
+        upgrades_prepare(cluster);
+    }
     for (struct node *node = cluster->nodes; node < cluster->nodes + options.node_count; node++) {
         node_start(node);
     }

@@ -42,6 +42,12 @@ static void stop(struct player *player, struct node *node) {
     }
 }
 
+static void downgrade(struct player *player, struct node *node) {
+    stop(player, node);
+    node->upgraded.ns = UINT64_MAX;
+    start(player, node);
+}
+
 static void upgrade(struct player *player, struct node *node) {
     stop(player, node);
     node->upgraded = player->world.now;
@@ -52,7 +58,6 @@ static void wipe(struct player *player, struct node *node) {
     if (node->is_up) {
         crash(player, node);
     }
-    node->has_trees = false;
     memory_leaf_wipe(node->leaf);
 }
 
@@ -288,6 +293,7 @@ const struct verb play_fault_verbs[] = {
     {"crash", .on_node = crash},
     {"stop", .on_node = stop},
     {"upgrade", .on_node = upgrade},
+    {"downgrade", .on_node = downgrade},
     {"wipe", .on_node = wipe},
     {"forget", .on_node = forget},
     {"damage", .on_node = damage},

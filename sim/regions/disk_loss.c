@@ -86,7 +86,6 @@ void disk_loss_strike(struct link_faults *faults, uint32_t region) {
     for (struct node *node = cluster->nodes; node < cluster->nodes + cluster->node_count; node++) {
         if (node->region == region && node_takes_part(node) && rng_chance(&faults->plan->rng, 850000) &&
             nemesis_crash(faults->nemesis, node, DOWN_MS_MAX)) {
-            node->has_trees = false;
             faults->nemesis->node_wiped(faults->nemesis->self, node);
             memory_leaf_wipe(node->leaf);
         }

@@ -107,8 +107,7 @@ struct node {
     uint64_t run;
     uint64_t runs;           /* times it was started */
     uint16_t protocol;       /* the latest that it speaks, since then */
-    struct instant upgraded; /* a start before this time uses `old_protocol` (sim/faults/upgrades.h) */
-    bool has_trees;          /* its disk is marked as holding tree nodes */
+    struct instant upgraded; /* a start before this time does not get the next protocol (sim/faults/upgrades.h) */
     struct memory_leaf *leaf;
     struct disk_watch disk_watch;
     struct sim_shard shards[SIM_SHARDS_MOST];
@@ -166,7 +165,7 @@ struct cluster {
     struct token_secrets secrets;
     struct rng rng;
     struct rng protocol_rng; /* of its own: it came later than others, whose draws it must not move */
-    uint16_t old_protocol;   /* of the nodes that have not been upgraded yet */
+    bool has_upgrade;        /* a node speaks the next protocol from its time `upgraded` on */
     bool mixes_protocols;    /* nodes are upgraded and downgraded as they start */
     bool has_had_far_clock;  /* see clocks_in_use() */
     bool trusts_own_clocks;  /* see struct shard_options */

@@ -581,9 +581,9 @@ static void shard_launch(struct node *node, struct sim_shard *shard, const struc
     world_schedule(node->cluster->world, work_costs_time(node) ? &shard->turn.event : &shard->tick, 0);
 }
 
-/* A cluster whose nodes change their protocol at every start counts as founded by the oldest release. */
+/* A cluster whose nodes change their protocol at every start counts as founded with the lower one. */
 static uint16_t stored_cluster_version(const struct node *node, const struct store_birth *birth) {
-    return node->cluster->mixes_protocols ? 0 : (uint16_t)birth->cluster_version;
+    return node->cluster->mixes_protocols ? PROTOCOL_VERSION : (uint16_t)birth->cluster_version;
 }
 
 static void shard_start(struct node *node, struct sim_shard *shard, const struct start *start) {
@@ -635,7 +635,6 @@ static void shard_start(struct node *node, struct sim_shard *shard, const struct
         .scrub_period_ms = SIM_SCRUB_PERIOD_MS,
         .outline_bytes = cluster->options.outline_bytes,
         .heads_bytes = 16 * 1024, /* too little for all keys of a life */
-        .has_trees = node->has_trees,
         .trusts_own_clock = cluster->trusts_own_clocks,
         .tree_limits = cluster->options.tree_limits,
         .tree_step_bytes = cluster->options.tree_step_bytes,
@@ -664,14 +663,9 @@ static void fsync_each_second(struct world *world, struct world_event *event) {
 
 static uint16_t draw_protocol(const struct node *node) {
     struct cluster *cluster = node->cluster;
-    if (cluster->world->now.ns < node->upgraded.ns) {
-        return cluster->old_protocol;
-    }
-    if (cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000)) {
-        return PROTOCOL_VERSION_NEXT;
-    }
-    bool is_old = cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000);
-    return is_old ? PROTOCOL_VERSION_LEAST : PROTOCOL_VERSION;
+    const bool is_next = cluster->has_upgrade ? cluster->world->now.ns >= node->upgraded.ns
+                                              : cluster->mixes_protocols && rng_chance(&cluster->protocol_rng, 500000);
+    return is_next ? PROTOCOL_VERSION_NEXT : PROTOCOL_VERSION;
 }
 
 void node_start(struct node *node) {
@@ -761,7 +755,6 @@ static void node_end(struct node *node) {
         buffer_release(&shard->record.key);
         buffer_release(&shard->record.bytes);
         shard->record = (struct watched_record){0};
-        node->has_trees = node->has_trees || shard->shard->tree_nodes->has_any;
         assembly_release(&shard->assembly);
         store_free(shard->store);
         shard->shard = NULL;

@@ -133,7 +133,6 @@ struct member_view core_member(const struct shard *shard, struct member_index me
         .is_suspect = verdict == VERDICT_SUSPECT,
         .is_dead = verdict == VERDICT_DEAD,
         .is_entry_candidate = shard->entry_election->is_candidate[member.value],
-        .protocol = shard->peers[member.value].version,
     };
 }
 

@@ -344,7 +344,6 @@ struct member_view {
     bool is_suspect;
     bool is_dead;
     bool is_entry_candidate; /* it could become the entry node */
-    uint16_t protocol;       /* of the last connection to it; 0: there has been none */
 };
 
 /* The node of this region that clients with a single address should use (members/entry_node.h). */
@@ -367,7 +366,7 @@ struct key_counts {
 struct cluster_view core_cluster(const struct shard *shard);
 struct member_view core_member(const struct shard *shard, struct member_index member);
 /* How many more bytes copies may store on the member's disk (base/copy_space.h). It is UINT64_MAX if the member has no
- * disk, is unreachable, runs release 0.5.0, or belongs to a minority with full disks. */
+ * disk, is unreachable, or belongs to a minority with full disks. */
 uint64_t core_copy_room(const struct shard *shard, struct member_index member);
 struct entry_node core_entry_node(const struct shard *shard);
 /* Finds the partition's first reachable replica, and returns false if there is none. */
@@ -375,11 +374,6 @@ bool core_find_coordinator(const struct shard *shard, struct partition partition
 bool core_coordinates(const struct shard *shard, struct partition partition);
 /* Whether this shard, and not another of its node, handles the partition. */
 bool core_is_shard_of(const struct shard *shard, struct partition partition);
-/* Whether every member runs the protocol, and no upgrade to it is unfinished. */
-bool core_has_protocol(const struct shard *shard, uint16_t protocol);
-/* Call this before a request stores anything that needs the protocol. It raises the cluster version if necessary, which
- * rules out a rollback (members/cluster_version.h). Returns NULL, or an error if a member may run an older release. */
-const char *core_require_protocol(struct shard *shard, uint16_t protocol);
 /* When the internal keys last lost a majority of their replicas in their home region, or 0. Each key may then have gone
  * back to an earlier state. Every such loss raises the value, whatever the clocks say. */
 uint64_t core_majority_lost_ms(const struct shard *shard);

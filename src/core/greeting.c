@@ -94,10 +94,6 @@ static const char *stranger_refusal(const struct shard *shard, const struct mess
     if (memcmp(&hello->cluster, &shard->options.secrets.cluster, sizeof(hello->cluster)) != 0) {
         return "the peer belongs to another cluster (cluster-id differs)";
     }
-    if (hello->version < PROTOCOL_VERSION_LEAST) {
-        return "the peer runs a release before 0.5.0: upgrade all nodes to 0.5.0 first, or stop them all and then "
-               "upgrade";
-    }
     if (hello->version < cluster_version_oldest_protocol(shard)) {
         return "the peer's release is older than the cluster version, which cannot be rolled back: upgrade the peer";
     }
@@ -201,7 +197,7 @@ static void link_go_on(struct shard *shard, struct link *link) {
 
 static bool is_of_this_cluster(const struct shard *shard, const struct message_hello *hello) {
     return memcmp(&hello->cluster, &shard->options.secrets.cluster, sizeof(hello->cluster)) == 0 &&
-           hello->version_least <= PROTOCOL_VERSION && hello->version >= PROTOCOL_VERSION_LEAST;
+           hello->version_least <= shard_protocol(shard);
 }
 
 /* Its log goes further than ours: who it is, and whether we may speak, stands there. */
@@ -337,6 +333,7 @@ static bool link_greet(struct shard *shard, struct link *link, const struct mess
     link->version = common_version(shard, hello);
     peer->version = link->version;
     peer->release = hello->release;
+    peer->outdated_until = (struct instant){0};
     cluster_version_adopt(shard, hello->cluster_version);
     flush_hear(shard, hello->flushed);
     if (is_new_run) {
@@ -514,6 +511,18 @@ void shard_link_closed(struct shard *shard, struct link *link, struct moment mom
     link_end(shard, link, "closed");
 }
 
+/* Such a peer answers no handshake of this node, but it keeps dialling or knocking, so this node meets it either way.
+ */
+static void link_refuse_outdated(struct shard *shard, struct link *link, const struct message_hello *hello) {
+    struct member_index member;
+    const bool is_member = ring_find_member(shard->ring, hello->node, &member);
+    if (is_member && proof_refusal(shard, link, hello) == NULL) {
+        shard->peers[member.value].outdated_until = instant_after_ms(shard_now(shard), OUTDATED_MS);
+    }
+    shard_trace_peer(shard, TRACE_OUTDATED_PEER, is_member ? member : shard->self, is_member ? NULL : "unknown");
+    link_abandon(shard, link, "the peer's protocol is not supported");
+}
+
 /* False when the link is gone. */
 static bool link_take_first_frame(struct shard *shard, struct link *link, const struct frame *frame) {
     struct message_hello hello;
@@ -524,6 +533,10 @@ static bool link_take_first_frame(struct shard *shard, struct link *link, const 
     }
     if (frame->kind != MESSAGE_HELLO || !message_decode_hello(frame->body, &hello)) {
         link_refuse(shard, link, shard->self, "the connection did not start with a handshake");
+        return false;
+    }
+    if (is_of_this_cluster(shard, &hello) && hello.version < PROTOCOL_VERSION_LEAST) {
+        link_refuse_outdated(shard, link, &hello);
         return false;
     }
     if (is_of_this_cluster(shard, &hello) && forced_removal_must_expel(shard, &hello)) {

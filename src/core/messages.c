@@ -144,7 +144,6 @@ static const struct message_route routes[UINT8_MAX + 1] = {
     [MESSAGE_STORES_BEFORE] = {.of_several = witness_receive},
     [MESSAGE_CLAIM] = {.of_several = handovers_receive},
     [MESSAGE_ITEM_LEASE] = {.of_several = handovers_receive},
-    [MESSAGE_HANDED_OVER] = {.of_several = handovers_receive},
     [MESSAGE_REVOKE] = {.of_one = revocation_receive},
     [MESSAGE_RENEW_LEASE] = {.of_one = relay_on_lease_renewal},
     [MESSAGE_LEASE_RETURNED] = {.of_one = relay_on_lease_returned},

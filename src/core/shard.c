@@ -283,7 +283,7 @@ static void survey_writes(struct shard *shard) {
 static struct shard_calls calls_up(void) {
     return (struct shard_calls){.send_result = router_send_result,
                                 .still_working = router_send_still_working,
-                                .impairment_changed = handovers_follow_impairments,
+                                .impairment_changed = handovers_review,
                                 .survey_writes = survey_writes,
                                 .admit = coordinator_admit,
                                 .revoke = revocation_begin,

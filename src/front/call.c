@@ -311,22 +311,6 @@ static bool lacks_cluster_support(const struct call *call) {
            (call_is(call, 0, VIEW("cluster")) || call_is(call, 0, VIEW("asking")));
 }
 
-/* A lock holder with release 0.5.0 runs a transaction's commands again at the commit, when it is too late to refuse
- * one. The cluster version is not raised, because the commands store nothing that would prevent a rollback. */
-static bool has_member_with_0_5(const struct shard *core) {
-    if (core == NULL) {
-        return false;
-    }
-    const struct ring *ring = core_cluster(core).ring;
-    for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(ring); member.value++) {
-        const uint16_t protocol = ring_is_awaited(ring, member) ? core_member(core, member).protocol : 0;
-        if (protocol != 0 && protocol < PROTOCOL_WITH_DELTA_BATCHES) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The command that the arguments name, with its subcommand; false, with an error written, when it cannot run. */
 static bool call_resolve(struct call *call) {
     const struct refusal *refusal = NULL;
@@ -363,12 +347,6 @@ static bool call_resolve(struct call *call) {
     }
     if (!command_accepts(call->command, call->count)) {
         call_wrong_arity(call, call->command);
-        batch_abort(call);
-        return false;
-    }
-    if ((call->command->flags & COMMAND_AFTER_0_5) != 0 && has_member_with_0_5(call->front->node_port->core)) {
-        call_error(call,
-                   VIEW("ERR a member runs an older release that does not know this command: upgrade all nodes first"));
         batch_abort(call);
         return false;
     }

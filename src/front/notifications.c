@@ -24,7 +24,7 @@ void notify_setting_change(struct call *call, struct view letters) {
                               "') - Invalid event class character. Use 'Ag$lshzxeKEtmdn'."));
     } else if (flags == 0 && call->front->options.notify_flags == 0 &&
                !shared_setting_find(call->front, VIEW(NOTIFY_SETTING), &stored)) {
-        call_ok(call); /* this needs neither a majority nor a finished upgrade */
+        call_ok(call); /* this needs no majority */
     } else {
         shared_setting_submit(call, VIEW(NOTIFY_SETTING), notify_flags_format(flags, text));
     }

@@ -5,21 +5,6 @@
 #include "front/state.h"
 #include "wire/thread_question.h"
 
-enum { PROTOCOL_WITH_SENTINEL_HOSTS = 13 };
-
-/* Release 0.5.0 reports no hosts, and ignores a report that has one. */
-static bool has_older_sentinel(const struct shard *core) {
-    const uint16_t members = (uint16_t)ring_member_count(core_cluster(core).ring);
-    for (struct member_index member = {0}; member.value < members; member.value++) {
-        const struct member_view state = core_member(core, member);
-        if (state.is_reachable && state.protocol != 0 && state.protocol < PROTOCOL_WITH_SENTINEL_HOSTS &&
-            sentinel_role_of(core, member) != SENTINEL_UNLISTED) {
-            return true;
-        }
-    }
-    return false;
-}
-
 struct view sentinel_client_host(struct view address, const char *node_address) {
     const struct view mapped = VIEW("::ffff:");
     const struct view loopback = VIEW("127.0.0.1");
@@ -60,10 +45,8 @@ void sentinel_clients_write_report(const struct front *front, struct view name, 
     ENSURE(sentinel_name_is_plain(name));
     write_u8(report, THREAD_MASTER_NAME);
     buffer_append_view(report, name);
-    if (!has_older_sentinel(front->port.core)) {
-        buffer_append_byte(report, ' ');
-        buffer_append_view(report, host_of(front->port.core, address));
-    }
+    buffer_append_byte(report, ' ');
+    buffer_append_view(report, host_of(front->port.core, address));
 }
 
 void sentinel_clients_take_report(struct front *front, struct view report) {
@@ -77,6 +60,6 @@ void sentinel_clients_take_report(struct front *front, struct view report) {
 bool sentinel_clients_include(const struct front *front, struct view address) {
     const struct shard *core = front->port.core;
     const struct view hosts = buffer_view(&front->sentinel.asking_hosts);
-    return sentinel_is_in_use(front) && (sentinel_has_configured_names(front) || has_older_sentinel(core) ||
-                                         find_host(hosts, hash64(host_of(core, address), 0)) < hosts.size);
+    return sentinel_is_in_use(front) &&
+           (sentinel_has_configured_names(front) || find_host(hosts, hash64(host_of(core, address), 0)) < hosts.size);
 }

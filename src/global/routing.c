@@ -82,7 +82,7 @@ static struct result read_replica(struct route *route, const struct table *origi
  * also while the home is unreachable. Returns NULL if that replica is not regional, or cannot be read. */
 static struct table *find_by_copy(struct route *route, struct view name) {
     const struct shard *core = route->task->scheduler->core;
-    if (!catalogue_is_elsewhere(core, VIEW("")) || !core_has_protocol(core, PROTOCOL_WITH_GLOBAL_TABLES)) {
+    if (!catalogue_is_elsewhere(core, VIEW(""))) {
         return NULL;
     }
     struct task *task = route->task;

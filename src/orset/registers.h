@@ -4,8 +4,8 @@
  * The TTL is a set of claims (orset/ttl_claims.h). A deadline hides the elements that were born before it. Once all
  * replicas agree on that, they record those elements as `expired`, by their dots and the time, and drop them.
  *
- * Release 0.3.0 has one last-write-wins TTL instead, and the first write that finds it due records the elements as
- * expired. Release 0.4.0 follows that rule too, until it has heard from every member.
+ * A collection that release 0.3.0 or 0.4.0 stored can have one last-write-wins TTL instead. A write that found it due
+ * has recorded the elements as expired.
  *
  * A flush removes the TTL, and each later write passes that on. A replica that has not heard of the flush therefore
  * shows the flushed elements without a TTL until it does. */
@@ -40,7 +40,6 @@ struct registers {
 
 struct registers registers_merge(const struct registers *a, const struct registers *b, struct arena *arena);
 
-/* Whether release 0.3.0 cannot read the registers. */
 static inline bool registers_have_claims(const struct registers *registers) {
     return registers->claims.count > 0 || registers->passed.ms != 0;
 }
@@ -53,7 +52,7 @@ static inline struct wall_time registers_passed(const struct registers *register
 struct ttl_status registers_ttl(const struct registers *registers);
 /* The versions born before this time are hidden (orset/expired.h). */
 struct wall_time registers_hidden_before(const struct registers *registers);
-/* Registers with the same next deadline that release 0.3.0 can read, for a copy without the hidden versions. */
+/* Registers with the same next deadline as a single TTL, for a copy without the hidden versions. */
 struct registers registers_without_claims(const struct registers *registers);
 /* Whether the single TTL is due, by this clock or because a writer has found it so. */
 bool registers_ttl_is_due(const struct registers *registers, struct wall_time now);

@@ -45,14 +45,11 @@ void doubt_encode(struct buffer *buffer, const struct doubt *doubt) {
         write_u8(buffer, doubt->is_total ? ANY_WRITE : ONLY_UNSYNCED);
         return;
     }
-    const bool has_unverified = doubt->unverified.count > 0;
     write_u8(buffer, ANY_WRITE);
-    write_u8(buffer, has_unverified ? FORMAT_WITH_UNVERIFIED : FORMAT_WITH_PARTITIONS);
+    write_u8(buffer, FORMAT_WITH_UNVERIFIED);
     write_u8(buffer, doubt->has_unsynced ? 1 : 0);
-    if (has_unverified) {
-        write_sized(buffer, bitmap_of(&doubt->damaged));
-    }
-    buffer_append_view(buffer, bitmap_of(has_unverified ? &doubt->unverified : &doubt->damaged));
+    write_sized(buffer, bitmap_of(&doubt->damaged));
+    buffer_append_view(buffer, bitmap_of(&doubt->unverified));
 }
 
 static bool is_bitmap(struct view bits) {
@@ -79,7 +76,8 @@ void doubt_merge(struct doubt *doubt, struct view record) {
     const struct view damaged =
         format == FORMAT_WITH_UNVERIFIED ? read_sized(&reader) : read_bytes(&reader, reader_left(&reader));
     const struct view unverified = read_bytes(&reader, reader_left(&reader));
-    const bool has_partitions = format == FORMAT_WITH_PARTITIONS ? damaged.size > 0 : unverified.size > 0;
+    const bool has_partitions =
+        damaged.size + unverified.size > 0 && (format == FORMAT_WITH_PARTITIONS || format == FORMAT_WITH_UNVERIFIED);
     if (extent != ANY_WRITE || !reader_finished(&reader) || !has_partitions || !is_bitmap(damaged) ||
         !is_bitmap(unverified)) {
         doubt->is_total = true;

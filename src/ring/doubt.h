@@ -5,7 +5,7 @@
  *            | u8 1, u8 format (2), u8 unsynced, bitmap    anything in these partitions, lowest bit first
  *            | u8 1, u8 format (3), u8 unsynced, sized bitmap of the damaged partitions, bitmap of the unverified ones
  *
- * Release 0.5.0 reads only the first byte, so it distrusts the whole store where this one distrusts some partitions. */
+ * Format 2 is only read. */
 #ifndef GRAMME_RING_DOUBT_H
 #define GRAMME_RING_DOUBT_H
 

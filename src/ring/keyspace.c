@@ -101,7 +101,7 @@ static bool read_keyspace(struct reader *reader, struct keyspace *ret_keyspace) 
     return true;
 }
 
-/* These follow everything else, and only if they are used, so that older releases can read all other tables. */
+/* These follow everything else, and only if they are used, because the digest of a stored table must not change. */
 static void write_budget(struct buffer *buffer, const struct keyspace *keyspace) {
     write_u8(buffer, (uint8_t)keyspace->policy);
     write_varint(buffer, keyspace->max_bytes);
@@ -142,7 +142,7 @@ static bool has_region_section(const struct keyspace_table *table) {
     return has_region_options(table) || keyspace_table_has_leaders(table);
 }
 
-bool keyspace_table_is_extended(const struct keyspace_table *table) {
+static bool keyspace_table_is_extended(const struct keyspace_table *table) {
     return keyspace_table_limits_memory(table) || has_region_section(table);
 }
 

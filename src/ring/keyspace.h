@@ -81,7 +81,6 @@ static inline bool keyspace_is_cache(const struct keyspace *keyspace) {
 /* Whether a switch of the key's keyspace stops the key. A regional key keeps its home, so it is served meanwhile. */
 bool keyspace_switches_key(const struct keyspace *keyspace, struct view key);
 
-/* Whether it has a setting that releases before 0.3.0 do not know. */
 static inline bool keyspace_limits_memory(const struct keyspace *keyspace) {
     return keyspace_is_cache(keyspace) || keyspace->max_bytes != 0;
 }
@@ -96,10 +95,8 @@ struct keyspace_table {
 void keyspace_table_init(struct keyspace_table *table);
 /* False when the table is full, the prefix is too long or there already. */
 bool keyspace_table_add(struct keyspace_table *table, const struct keyspace *keyspace);
-/* Whether a keyspace is linearizable or switching. Release 0.3.0 cannot decode such a table. */
+/* Whether a keyspace is linearizable or switching. */
 bool keyspace_table_has_leaders(const struct keyspace_table *table);
-/* Whether releases before 0.3.0 cannot decode it. */
-bool keyspace_table_is_extended(const struct keyspace_table *table);
 struct view keyspace_prefix(const struct keyspace *keyspace);
 /* `key` is a stored key, which may name a database or a page; `name` is a key as a client writes it. */
 const struct keyspace *keyspace_of_key(const struct keyspace_table *table, struct view key);

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 enum { WEIGHT_MOST = 1000 };
-/* Encoded in place of MEMBERSHIP_JOIN, so that an older release refuses the log instead of computing another ring. */
+/* Encoded in place of MEMBERSHIP_JOIN if the event `is_within_zone`. */
 enum { ENCODED_JOIN_WITHIN_ZONE = 13 };
 
 /* A Lamport time near the end of its range would leave no room for the events to come. */

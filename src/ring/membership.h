@@ -62,8 +62,6 @@ struct membership_event {
     bool is_within_zone;     /* JOIN: only the members of its zone give up partitions (ring/shares.h) */
 };
 
-enum { PROTOCOL_WITH_JOINS_WITHIN_ZONE = 13 };
-
 /* Starts as zero. */
 struct membership {
     struct membership_event *events; /* sorted by (lamport, issuer, kind, subject) */

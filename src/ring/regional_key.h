@@ -10,8 +10,6 @@
 #include "ring/database.h"
 #include "ring/regions.h"
 
-enum { PROTOCOL_WITH_REGIONAL_KEYS = 13 };
-
 /* How the keys of that region begin. For an empty name, it is the internal mark alone. */
 struct view regional_key_prefix(struct view region, struct arena *arena);
 /* Empty for a key that is not regional. */

@@ -19,9 +19,9 @@
 
 enum { READERS_MOST = 64, SYNCS_REMEMBERED = 4, LARGE_VALUE_BYTES = 64 * 1024 };
 
-/* RocksDB's column families: those of the leaf, the default one that RocksDB insists on, and two marks (JOURNAL_MARK
- * and those of formats in rocksdb_leaf.c). The last four are empty. */
-enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, TREES_FAMILY, TTL_CLAIMS_FAMILY, VERSION_FAMILY, FAMILIES };
+/* RocksDB's column families: those of the leaf, the default one that RocksDB insists on, and the empty marks of
+ * rocksdb_leaf.c, which a database need not have. */
+enum { DEFAULT_FAMILY = LEAF_FAMILY_COUNT, MARK_FAMILY, FORMAT_FAMILY = MARK_FAMILY + 4, FAMILIES };
 
 extern const char *const rocksdb_family_names[FAMILIES];
 
@@ -63,7 +63,6 @@ struct rocksdb_leaf {
     pthread_t readers[READERS_MOST], scanners[READERS_MOST];
     uint32_t reader_count;
 
-    pthread_mutex_t trees_mutex; /* guards the families that mark formats, which are NULL in an older store */
     pthread_mutex_t flush_mutex; /* held while a volume goes into tables, family by family, and while a copy is made */
     pthread_mutex_t sync_mutex;  /* held by whoever syncs */
     /* Keeps RocksDB's memtable empty while a table is ingested, so that sequence numbers in level 0 never overlap. */

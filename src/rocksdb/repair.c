@@ -145,8 +145,8 @@ static char *replace_metadata(struct rocksdb_leaf *leaf, struct view entries) {
     return error == NULL ? rocksdb_leaf_flush_memtable(leaf, family) : error;
 }
 
-/* The tables come first: they are still readable if only Merkle trees are damaged, and an older release writes them
- * without refreshing the copy. */
+/* The tables come first: they are still readable if only Merkle trees are damaged, and an older release may have
+ * written them without refreshing the copy. */
 static char *remove_metadata_tables(struct rocksdb_leaf *leaf, struct tables *tables) {
     struct buffer entries = {0};
     char *error = metadata_copy_collect(leaf, &entries);

@@ -27,19 +27,19 @@ enum {
     OPEN_ATTEMPTS_MAX = 8,
 };
 
-/* A family without records: it is there from the opening to a clean end, as long as the journal may hold any. A version
- * of Gramme that knows no journal refuses to open a database with it, and names it. */
-#define JOURNAL_MARK "a newer Gramme did not end here: start and stop that one first"
-/* This family exists from before the first object with a collection part, and is never dropped. Older releases would
- * discard such an object as damaged. They refuse to open a database with an unknown family, and print its name. */
-#define TREES_MARK "data format 2: this folder needs Gramme 0.3.0 or later"
-/* This family does the same for the first collection with TTL claims. */
-#define TTL_CLAIMS_MARK "data format 3: this folder needs a Gramme later than 0.3.0"
-/* This family keeps release 0.5.0 out once the cluster version excludes it. */
-#define VERSION_MARK "data format 4: this folder needs a Gramme later than 0.5.0"
-
-const char *const rocksdb_family_names[FAMILIES] = {"objects",    "hints",    "metadata",      "default",
-                                                    JOURNAL_MARK, TREES_MARK, TTL_CLAIMS_MARK, VERSION_MARK};
+/* A mark is a family without records. A program refuses to open a database with a family that it does not know, and
+ * prints the family's name. Only the last mark is written; the others can be in a folder of an older release. */
+const char *const rocksdb_family_names[FAMILIES] = {
+    "objects",
+    "hints",
+    "metadata",
+    "default",
+    "a newer Gramme did not end here: start and stop that one first",
+    "data format 2: this folder needs Gramme 0.3.0 or later",
+    "data format 3: this folder needs a Gramme later than 0.3.0",
+    "data format 4: this folder needs a Gramme later than 0.5.0",
+    "data format 5: this folder needs a Gramme later than 0.6.0",
+};
 
 struct rocksdb_leaf_options rocksdb_leaf_defaults(void) {
     return (struct rocksdb_leaf_options){
@@ -169,62 +169,45 @@ static void configure_family(struct rocksdb_leaf *leaf, enum leaf_family family)
     leaf->family_options[family] = options;
 }
 
-/* If the families cannot be listed, the database is new, or opening it reports the same error. */
-static int count_families(const struct rocksdb_leaf *leaf) {
+/* Returns how many families to open: the usual ones, and the marks that the database has. If the families cannot be
+ * listed, the database is new, or opening it reports the same error. */
+static int choose_families(const struct rocksdb_leaf *leaf, int ret_families[FAMILIES]) {
     char *error = NULL;
-    size_t count = 0;
-    int families = TREES_FAMILY;
-    char **names = rocksdb_list_column_families(leaf->database_options, leaf->path, &count, &error);
-    for (size_t i = 0; i < count; i++) {
-        for (int mark = families; mark < FAMILIES; mark++) {
-            families = strcmp(names[i], rocksdb_family_names[mark]) == 0 ? mark + 1 : families;
+    size_t listed = 0;
+    int count = 0;
+    char **names = rocksdb_list_column_families(leaf->database_options, leaf->path, &listed, &error);
+    for (int family = 0; family < FAMILIES; family++) {
+        bool is_wanted = family < MARK_FAMILY;
+        for (size_t i = 0; i < listed; i++) {
+            is_wanted = is_wanted || strcmp(names[i], rocksdb_family_names[family]) == 0;
+        }
+        if (is_wanted) {
+            ret_families[count++] = family;
         }
     }
-    rocksdb_list_column_families_destroy(names, count);
+    rocksdb_list_column_families_destroy(names, listed);
     rocksdb_free(error);
-    return families;
+    return count;
 }
 
-/* A deletion can need a mark, so a mark may use the reserve of a full disk. */
-static bool has_room_for_mark(const struct rocksdb_leaf *leaf) {
-    enum { MARK_BYTES_MAX = 4 * ROOM_MARGIN_BYTES };
-    return !rocksdb_leaf_is_full(leaf) || room_is_available(leaf->path, MARK_BYTES_MAX);
-}
-
-bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format) {
-    const int last = TREES_FAMILY + (int)format - DATA_FORMAT_WITH_TREES;
-    ENSURE(last < FAMILIES);
+static char *open_for_writing(struct rocksdb_leaf *leaf, const rocksdb_options_t *const options[FAMILIES]) {
+    int families[FAMILIES];
+    const char *names[FAMILIES];
+    rocksdb_column_family_handle_t *handles[FAMILIES] = {0};
     char *error = NULL;
-    bool is_marked = true;
-    pthread_mutex_lock(&leaf->trees_mutex);
-    for (int mark = TREES_FAMILY; mark <= last && is_marked; mark++) {
-        if (leaf->families[mark] == NULL && !atomic_load(&leaf->failed) && has_room_for_mark(leaf)) {
-            rocksdb_column_family_handle_t *family = rocksdb_create_column_family(
-                leaf->database, leaf->family_options[LEAF_METADATA], rocksdb_family_names[mark], &error);
-            leaf->families[mark] = error == NULL ? family : NULL;
-            if (error != NULL && family != NULL) {
-                rocksdb_column_family_handle_destroy(family);
-            }
-        }
-        is_marked = leaf->families[mark] != NULL;
+    file_calls_discard_info_log(room_is_scarce(leaf->path));
+    const int count = choose_families(leaf, families);
+    for (int i = 0; i < count; i++) {
+        names[i] = rocksdb_family_names[families[i]];
     }
-    pthread_mutex_unlock(&leaf->trees_mutex);
-    if (error != NULL && !room_is_lacking(leaf->path, error)) {
-        rocksdb_leaf_fail(leaf, error);
-    } else {
-        rocksdb_free(error);
+    /* All marks have the same options, so `options` fits whichever are left out. */
+    leaf->database =
+        rocksdb_open_column_families(leaf->database_options, leaf->path, count, names, options, handles, &error);
+    file_calls_discard_info_log(false);
+    for (int i = 0; i < count; i++) {
+        leaf->families[families[i]] = handles[i];
     }
-    return is_marked;
-}
-
-enum data_format rocksdb_leaf_format(struct rocksdb_leaf *leaf) {
-    enum data_format format = DATA_FORMAT_FIRST;
-    pthread_mutex_lock(&leaf->trees_mutex);
-    for (int mark = TREES_FAMILY; mark < FAMILIES && leaf->families[mark] != NULL; mark++) {
-        format++;
-    }
-    pthread_mutex_unlock(&leaf->trees_mutex);
-    return format;
+    return error;
 }
 
 char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode) {
@@ -237,18 +220,13 @@ char *rocksdb_leaf_open_database(struct rocksdb_leaf *leaf, enum open_mode mode)
     }
     leaf->compactions_are_off[LEAF_OBJECTS] = atomic_load(&leaf->defers_compactions);
     rocksdb_options_set_paranoid_checks(leaf->database_options, mode == OPEN_NORMALLY);
-    char *error = NULL;
     memset((void *)leaf->families, 0, sizeof(leaf->families));
-    if (leaf->options.is_read_only) {
-        leaf->database = rocksdb_open_for_read_only_column_families(
-            leaf->database_options, leaf->path, MARK_FAMILY, rocksdb_family_names, options, leaf->families, 0, &error);
-    } else {
-        file_calls_discard_info_log(room_is_scarce(leaf->path));
-        int count = count_families(leaf);
-        leaf->database = rocksdb_open_column_families(leaf->database_options, leaf->path, count, rocksdb_family_names,
-                                                      options, leaf->families, &error);
-        file_calls_discard_info_log(false);
+    if (!leaf->options.is_read_only) {
+        return open_for_writing(leaf, options);
     }
+    char *error = NULL;
+    leaf->database = rocksdb_open_for_read_only_column_families(
+        leaf->database_options, leaf->path, MARK_FAMILY, rocksdb_family_names, options, leaf->families, 0, &error);
     return error;
 }
 
@@ -274,6 +252,19 @@ static bool succeeded(struct rocksdb_leaf *leaf, char *error, char ret_text[ROCK
     tell(ret_text, error);
     rocksdb_free(error);
     return false;
+}
+
+bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]) {
+    char *error = NULL;
+    if (leaf->families[FORMAT_FAMILY] == NULL) {
+        rocksdb_column_family_handle_t *family = rocksdb_create_column_family(
+            leaf->database, leaf->family_options[LEAF_METADATA], rocksdb_family_names[FORMAT_FAMILY], &error);
+        leaf->families[FORMAT_FAMILY] = error == NULL ? family : NULL;
+        if (error != NULL && family != NULL) {
+            rocksdb_column_family_handle_destroy(family);
+        }
+    }
+    return succeeded(leaf, error, ret_text);
 }
 
 /* Checking every table against its spare takes a while, so a start does that only after a sign of damage. */
@@ -471,7 +462,6 @@ static void free_leaf(struct rocksdb_leaf *leaf) {
     pthread_cond_destroy(&leaf->sync_asked);
     pthread_mutex_destroy(&leaf->due_mutex);
     pthread_mutex_destroy(&leaf->sync_mutex);
-    pthread_mutex_destroy(&leaf->trees_mutex);
     pthread_mutex_destroy(&leaf->space_mutex);
     pthread_mutex_destroy(&leaf->compactions_mutex);
     garbage_release(&leaf->garbage);
@@ -486,7 +476,6 @@ static void init_locks(struct rocksdb_leaf *leaf) {
     pthread_mutex_init(&leaf->due_mutex, NULL);
     rng_init(&leaf->sync_rng, instant_now().ns);
     pthread_mutex_init(&leaf->sync_mutex, NULL);
-    pthread_mutex_init(&leaf->trees_mutex, NULL);
     pthread_mutex_init(&leaf->space_mutex, NULL);
     pthread_mutex_init(&leaf->compactions_mutex, NULL);
     pthread_mutex_init(&leaf->flush_mutex, NULL);
@@ -569,16 +558,11 @@ struct rocksdb_leaf *rocksdb_leaf_open(const char *path, const struct rocksdb_le
 
 /* All that the journal has goes into tables, unless there is no room: then the next start finds it there. */
 static void empty_journal(struct rocksdb_leaf *leaf) {
-    char *error = NULL;
     rocksdb_leaf_end_syncer(leaf);
     pthread_join(leaf->syncer, NULL);
     journal_end_volume(&leaf->journal);
     journal_begin_close(&leaf->journal);
     pthread_join(leaf->flusher, NULL);
-    if (journal_newest(&leaf->journal) == NULL && !atomic_load(&leaf->failed)) {
-        rocksdb_drop_column_family(leaf->database, leaf->families[MARK_FAMILY], &error);
-        rocksdb_free(error);
-    }
 }
 
 bool rocksdb_leaf_close(struct rocksdb_leaf *leaf) {

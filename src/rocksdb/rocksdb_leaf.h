@@ -115,9 +115,9 @@ void rocksdb_leaf_reclaim_space(struct rocksdb_leaf *leaf);
 /* Does nothing unless compactions are deferred. From any thread that may wait for a disk. */
 void rocksdb_leaf_resume_compactions(struct rocksdb_leaf *leaf);
 bool rocksdb_leaf_is_full(const struct rocksdb_leaf *leaf);
-/* Raise and return the store's format (`mark_format` in store/leaf.h). From any thread. */
-bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, enum data_format format);
-enum data_format rocksdb_leaf_format(struct rocksdb_leaf *leaf);
+/* Durably marks the database as having DATA_FORMAT_LATEST, so that older programs refuse to open it. Call it before
+ * storing anything that they could misread, and before other threads use the leaf. */
+bool rocksdb_leaf_mark_format(struct rocksdb_leaf *leaf, char ret_text[ROCKSDB_LEAF_TEXT_BYTES]);
 bool rocksdb_leaf_has_failed(const struct rocksdb_leaf *leaf);
 /* The leaf is to be closed: writes that wait for room fail. */
 void rocksdb_leaf_give_up(struct rocksdb_leaf *leaf);

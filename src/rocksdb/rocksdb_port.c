@@ -317,10 +317,6 @@ static void port_take_summary_log(struct leaf_port *port, struct buffer *log) {
     buffer_release(&port_of(port)->leaf->summary_log);
 }
 
-static bool port_mark_format(struct leaf_port *port, enum data_format format) {
-    return rocksdb_leaf_mark_format(port_of(port)->leaf, format);
-}
-
 static const struct leaf_port_operations operations = {
     .get = port_get,
     .submit = port_submit,
@@ -333,7 +329,6 @@ static const struct leaf_port_operations operations = {
     .scan_some = port_scan_some,
     .expect = port_expect,
     .take_summary_log = port_take_summary_log,
-    .mark_format = port_mark_format,
 };
 
 struct leaf_port *rocksdb_leaf_open_port(struct rocksdb_leaf *leaf, void (*wake)(void *self), void *self) {

@@ -46,7 +46,7 @@ static void describe(struct backup *backup, time_t began) {
     struct node_id cluster;
     char id[NODE_ID_TEXT_SIZE];
     rocksdb_leaf_statistics(node_leaf_engine(node->leaf), &usage);
-    buffer_printf(text, BACKUP_FORMAT_PREFIX "%d\n", (int)node_leaf_format(node->leaf));
+    buffer_printf(text, BACKUP_FORMAT_PREFIX "%d\n", DATA_FORMAT_LATEST);
     buffer_printf(text, "gramme-version %s\n", GRAMME_VERSION);
     memcpy(cluster.bytes, config->secrets.cluster.bytes, sizeof(cluster.bytes));
     node_id_to_text(cluster, id);

@@ -1,11 +1,10 @@
-/* The format number of a backup's manifest, and the lines that need format 3. A backup has the lowest format that can
- * describe it, so an older release restores what it understands and refuses the rest. */
+/* The first line of a backup's manifest, and the lines that mark special backups. */
 #ifndef GRAMME_SERVER_BACKUP_FORMAT_H
 #define GRAMME_SERVER_BACKUP_FORMAT_H
 
 #include "base/buffer.h"
 
-/* At least the store's data format follows, because an older release would skip newer records as damaged. */
+/* The data format follows (store/leaf.h). */
 #define BACKUP_FORMAT_PREFIX "gramme-backup "
 
 /* The values are sent in GRAMME.BACKUP, whose argument is their sum. */
@@ -17,7 +16,7 @@ enum backup_mark {
 #define BACKUP_LINE_ALL_REGIONS  "all-regions"
 #define BACKUP_LINE_INCONSISTENT "inconsistent"
 
-/* Adds a line for each mark, and raises the format if there is one. */
+/* Adds a line for each mark. */
 void backup_manifest_mark(struct buffer *manifest, unsigned marks);
 
 #endif

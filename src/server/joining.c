@@ -8,6 +8,7 @@
 #include "server/log.h"
 #include "server/server.h"
 #include "server/service_manager.h"
+#include "wire/finding.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -41,7 +42,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     char cluster[NODE_ID_TEXT_SIZE];
     char proof[NODE_ID_TEXT_SIZE];
     char id[NODE_ID_TEXT_SIZE];
-    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES "65535")];
+    char users_hash[NODE_ID_TEXT_SIZE + sizeof(SEEK_PROTOCOL_MARK "65535")];
     char weight[16];
     struct node_id bytes;
     members_prove(&secrets->current, &seeker, seeker.proof);
@@ -51,8 +52,10 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
     node_id_to_text(bytes, proof);
     members_hash_users(&secrets->current, users != NULL ? buffer_view(users) : VIEW(""), bytes.bytes);
     node_id_to_text(bytes, users_hash);
-    (void)snprintf(users_hash + NODE_ID_TEXT_SIZE - 1, sizeof(users_hash) - NODE_ID_TEXT_SIZE,
-                   SEEK_WANTS_ADDRESSES "%u", server_protocol());
+    if (!node_id_equal(self->id, MEMBERS_INQUIRY_ID)) {
+        (void)snprintf(users_hash + NODE_ID_TEXT_SIZE - 1, sizeof(users_hash) - (NODE_ID_TEXT_SIZE - 1),
+                       SEEK_PROTOCOL_MARK "%u", server_protocol());
+    }
     node_id_to_text(self->id, id);
     (void)snprintf(weight, sizeof(weight), "%u", self->weight);
     struct view request[] = {
@@ -68,14 +71,7 @@ bool joining_seek(struct client *client, const struct token_secrets *secrets, co
         view_of_string(users_hash),
     };
     const size_t last = sizeof(request) / sizeof(request[0]) - 1;
-    const bool is_answered = client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
-    /* Release 0.5.0 does not take the protocol. */
-    if (is_answered && users != NULL && (*ret_reply)->kind == RESP_REPLY_ERROR &&
-        view_starts_with((*ret_reply)->text, VIEW("ERR a node id, zone or address is too long"))) {
-        request[last].size = NODE_ID_TEXT_SIZE - 1 + strlen(SEEK_WANTS_ADDRESSES);
-        return client_ask(client, request, last + 1, TIMEOUT_MS, ret_reply);
-    }
-    return is_answered;
+    return client_ask(client, request, users != NULL ? last + 1 : last, TIMEOUT_MS, ret_reply);
 }
 
 /* ---- what was answered ---- */
@@ -186,6 +182,9 @@ static bool try_seed(struct joining *joining, const char *seed, enum joining_end
         memcpy(joining->problem, client.error, sizeof(joining->problem));
     } else if (reply->kind == RESP_REPLY_BULK) {
         is_over = take(joining, reply->text, ret_end);
+    } else if (view_equal(reply->text, VIEW(SEEK_MARK_IS_UNKNOWN))) {
+        log_older_peer(seed);
+        (void)snprintf(joining->problem, sizeof(joining->problem), "the seed " OLDER_RELEASE_PROBLEM);
     } else {
         is_over = take_error(joining, reply->text, ret_end);
     }

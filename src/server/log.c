@@ -1,5 +1,6 @@
 #include "server/log.h"
 
+#include "wire/finding.h"
 #include "base/hash.h"
 #include "base/time_text.h"
 #include "server/clock.h"
@@ -166,6 +167,11 @@ static void write_kept(int64_t now_ms) {
         write_pairs((enum config_log_level)line.level, line.event, line.text, left_out);
     }
     pthread_mutex_unlock(&repeats_mutex);
+}
+
+void log_older_peer(const char *address) {
+    log_repeated(CONFIG_LOG_ERROR, "older-peer", (struct log_subject){.kind = "older-peer", .name = address},
+                 "peer=%s why=\"the peer " OLDER_RELEASE_PROBLEM "\" do=\"" OLDER_RELEASE_ADVICE "\"", address);
 }
 
 void log_tick(void) {

@@ -40,6 +40,8 @@ struct log_subject {
 /* The same of what may repeat itself. A line after others that were left out ends with how many: "held_back=17". */
 __attribute__((format(printf, 4, 5))) void log_repeated(enum config_log_level level, const char *event,
                                                         struct log_subject subject, const char *format, ...);
+/* Tells the operator what to do about a node that speaks no protocol of this release. */
+void log_older_peer(const char *address);
 /* Every so often, from one thread: logs what was kept, once its minute is over. */
 void log_tick(void);
 

@@ -272,6 +272,9 @@ static void driver_trace(void *self, const struct trace_record *record) {
     case TRACE_REFUSED:
         log_refused(loop, text);
         break;
+    case TRACE_OUTDATED_PEER:
+        log_older_peer(record->text != NULL ? record->text : address);
+        break;
     case TRACE_ROLLED_BACK:
         log_rolled_back(address, text);
         break;

@@ -178,8 +178,8 @@ struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf) {
     return leaf->rocksdb;
 }
 
-enum data_format node_leaf_format(struct node_leaf *leaf) {
-    return leaf->rocksdb != NULL ? rocksdb_leaf_format(leaf->rocksdb) : DATA_FORMAT_FIRST;
+bool node_leaf_mark_format(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]) {
+    return leaf->rocksdb == NULL || rocksdb_leaf_mark_format(leaf->rocksdb, ret_text);
 }
 
 void node_leaf_failure(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]) {

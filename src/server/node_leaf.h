@@ -47,7 +47,8 @@ enum { NODE_LEAF_TEXT_SIZE = 512 };
 /* NULL with `storage memory`. */
 struct rocksdb_leaf *node_leaf_engine(struct node_leaf *leaf);
 /* The format of the store on disk (store/leaf.h). From any thread. */
-enum data_format node_leaf_format(struct node_leaf *leaf);
+/* See rocksdb_leaf_mark_format(). */
+bool node_leaf_mark_format(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]);
 
 /* What made the leaf fail; empty when nothing did. From any thread. */
 void node_leaf_failure(struct node_leaf *leaf, char ret_text[NODE_LEAF_TEXT_SIZE]);

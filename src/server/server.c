@@ -198,6 +198,19 @@ static enum leaf_status open_store(struct stage *stage, struct store_opening *op
     }
 }
 
+/* The mark comes after the checks that can refuse the folder, so that the program which wrote it can still open it. */
+static bool mark_format(const struct stage *stage) {
+    char problem[NODE_LEAF_TEXT_SIZE];
+    const bool is_marked = node_leaf_mark_format(stage->node.leaf, problem);
+    if (!is_marked) {
+        log_event(CONFIG_LOG_ERROR, "data-unusable",
+                  "data=\"%s\" why=\"cannot mark the folder with its data format: %s\" do=\"check the disk and its "
+                  "free space, and start the node again\"",
+                  stage->config->data, problem);
+    }
+    return is_marked;
+}
+
 static int open_leaf(struct stage *stage) {
     struct node *node = &stage->node;
     const struct config *config = stage->config;
@@ -238,6 +251,8 @@ static int open_leaf(struct stage *stage) {
                   "data=\"%s\" why=\"the data folder is older than what other nodes last saw from this node\" "
                   "do=\"" ROLLED_BACK_ADVICE "\"",
                   config->data);
+        code = EXIT_CODE_FAILURE;
+    } else if (!mark_format(stage)) {
         code = EXIT_CODE_FAILURE;
     }
     if (code != 0) {
@@ -372,7 +387,6 @@ static uint32_t extra_silence_ms(void) {
 
 static void set_sizes(struct shard_options *options, struct stage *stage) {
     options->outline_bytes = OUTLINE_BYTES;
-    options->has_trees = stage->birth.began_with_trees || node_leaf_format(stage->node.leaf) >= DATA_FORMAT_WITH_TREES;
     options->tree_limits = tree_limits(stage->config);
     options->tree_step_bytes = 256 * 1024;
     options->long_write_elements = getenv("GRAMME_TINY_TREE_NODES") != NULL ? 32 : 4096;

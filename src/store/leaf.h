@@ -11,13 +11,8 @@
 /* Of a key in OBJECTS or HINTS: partition and hash, before the key itself. */
 enum { LEAF_PLACE_BYTES = 10 };
 
-enum data_format {
-    DATA_FORMAT_FIRST = 1,
-    DATA_FORMAT_WITH_TREES = 2,           /* from release 0.3.0 on */
-    DATA_FORMAT_WITH_TTL_CLAIMS = 3,      /* after release 0.3.0 */
-    DATA_FORMAT_WITH_CLUSTER_VERSION = 4, /* the cluster version excludes release 0.5.0 */
-    DATA_FORMAT_LATEST = DATA_FORMAT_WITH_CLUSTER_VERSION,
-};
+/* The format of a data folder and of its backups. Every lower one is read too. */
+enum { DATA_FORMAT_FIRST = 1, DATA_FORMAT_LATEST = 5 };
 
 enum leaf_family { LEAF_OBJECTS, LEAF_HINTS, LEAF_METADATA, LEAF_FAMILY_COUNT };
 
@@ -165,9 +160,6 @@ struct leaf_port_operations {
     /* Appends the summary log (store/summary_log.h) as it was when the engine was opened. Only one call need return it.
      */
     void (*take_summary_log)(struct leaf_port *port, struct buffer *log);
-    /* Durably marks the store as having at least that format, which older releases refuse to open. It blocks the first
-     * time. False if the mark cannot be written. NULL: nothing outlives the process. */
-    bool (*mark_format)(struct leaf_port *port, enum data_format format);
 };
 
 struct leaf_port {

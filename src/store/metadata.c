@@ -189,8 +189,6 @@ static bool survey_visit(void *self, struct view key, struct view value) {
         buffer_append_view(&survey->birth.promise, record);
     } else if (view_equal(key, metadata_membership_key(STORAGE_MEMBERSHIP_ROLLED_BACK))) {
         survey->birth.is_rolled_back = true;
-    } else if (view_equal(key, VIEW("collections"))) {
-        survey->birth.began_with_trees = true;
     } else if (view_equal(key, VIEW("runs"))) {
         survey->is_damaged = survey->is_damaged || !lineage_decode(record, &survey->birth.lineage);
     } else if (key.size == METADATA_SHARD_KEY_BYTES && view_starts_with(key, VIEW("hrzns"))) {
@@ -409,8 +407,6 @@ static enum leaf_status make_birth(struct leaf_port *port, struct survey *survey
         const uint64_t undecided = htole64(CLUSTER_VERSION_UNDECIDED);
         put_for_shards(changes, "proto", 1, view_of(&undecided, sizeof(undecided)));
         survey->birth.cluster_version = CLUSTER_VERSION_UNDECIDED;
-        put_sealed(changes, VIEW("collections"), VIEW(""));
-        survey->birth.began_with_trees = true;
     }
     if (survey->birth.is_rolled_back && opening->accepts_older_data) {
         survey->birth.is_rolled_back = false;

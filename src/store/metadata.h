@@ -19,7 +19,7 @@
  *      "tree+" | shard     the shard's last note in the summary log (store/summary_log.h)
  *      "tree" | partition  a Merkle tree that release 0.2.0 saved; a start deletes it
  *      "identity"          whose data this is: format, node, cluster
- *      "collections"       present if release 0.4.0 or later created the store, which may then have collection parts
+ *      "collections"       unused; releases 0.4.0 to 0.6.0 wrote it into a new store
  *      "membership"        the membership log, as the node's first shard knows it, and more (members/roster.h)
  *      "promise"           what the node promised as an acceptor (members/consensus.h)
  *      "exclusion"         the members that the last forced removal was about (admin/forced_removal.h)

@@ -11,7 +11,6 @@
 #include "store/seal.h"
 #include "store/summary_log.h"
 #include "version/object_codec.h"
-#include "wire/cluster_version_message.h"
 
 /* The memtable has a larger record for a while anyway, and a second copy would evict many small ones. */
 enum { WRITE_THROUGH_BYTES_MAX = 64 * 1024 };
@@ -26,10 +25,9 @@ struct store {
     struct bulks bulks;
     struct buffer summary_entries; /* of this turn */
     uint64_t summary_checksum;
-    struct buffer leaf_key;  /* scratch */
-    enum data_format format; /* the engine is known to be marked with it (leaf.h) */
-    uint32_t atomic_depth;   /* of begin_atomic() */
-    bool was_behind;         /* at the outermost begin_atomic() */
+    struct buffer leaf_key; /* scratch */
+    uint32_t atomic_depth;  /* of begin_atomic() */
+    bool was_behind;        /* at the outermost begin_atomic() */
     size_t turn_read_bytes;
     uint64_t hits;
     uint64_t misses;
@@ -41,7 +39,6 @@ struct store *store_new(struct leaf_port *port, struct store_options options) {
     struct store *store = heap_take_zeroed(sizeof(*store));
     store->port = port;
     store->options = options;
-    store->format = port->operations->mark_format != NULL ? DATA_FORMAT_FIRST : DATA_FORMAT_LATEST;
     object_buffer_init(&store->objects);
     record_cache_init(&store->cache, port->synchronous ? 0 : options.buffer_bytes);
     group_commit_init(&store->group, port, options.pacing_bytes);
@@ -237,30 +234,6 @@ static struct object_entry *entry_to_change(struct store *store, const struct re
     return entry != NULL ? entry : object_buffer_add(&store->objects, name);
 }
 
-/* A hint has a format byte, a count and that many node ids in front of its record (replica/hints/hint_record.h). */
-static enum data_format format_of_record(enum storage_family family, struct view bytes) {
-    struct reader reader = reader_of(bytes);
-    struct record record;
-    if (family == STORAGE_HINTS) {
-        (void)read_u8(&reader);
-        (void)read_bytes(&reader, read_u8(&reader) * sizeof(struct node_id));
-    }
-    if (!record_decode(read_bytes(&reader, reader_left(&reader)), &record)) {
-        return DATA_FORMAT_FIRST;
-    }
-    if (object_bytes_have_collection(record.object_bytes)) {
-        return object_bytes_have_ttl_claims(record.object_bytes) ? DATA_FORMAT_WITH_TTL_CLAIMS : DATA_FORMAT_WITH_TREES;
-    }
-    return object_bytes_have_lifetime(record.object_bytes) ? DATA_FORMAT_WITH_TREES : DATA_FORMAT_FIRST;
-}
-
-static bool mark_format(struct store *store, enum data_format format) {
-    if (store->format < format && store->port->operations->mark_format(store->port, format)) {
-        store->format = format;
-    }
-    return store->format >= format;
-}
-
 /* Other records are mostly replaced as a whole, so comparing their versions would be wasted. */
 static bool changes_in_place(struct partition partition, struct view bytes) {
     struct record record;
@@ -281,10 +254,6 @@ static void offer_patch(struct store *store, const struct record_name *name, con
 static enum storage_status write_record(void *self, enum storage_family of, struct partition partition, struct view key,
                                         struct view record, enum durability durability, uint64_t token) {
     struct store *store = self;
-    if (store->format < DATA_FORMAT_WITH_TTL_CLAIMS && storage_holds_keys(partition) &&
-        !mark_format(store, format_of_record(of, record))) {
-        return STORAGE_ERROR;
-    }
     const struct record_name name = name_of(store, of, partition, key);
     struct object_entry *entry = entry_to_change(store, &name);
     if (entry == NULL) {
@@ -363,10 +332,6 @@ static void forget(void *self, enum storage_family of, struct partition partitio
 static bool stage(void *self, struct partition partition, struct view key, struct view record) {
     struct store *store = self;
     const struct record_name name = name_of(store, STORAGE_OBJECTS, partition, key);
-    if (!mark_format(store, storage_holds_keys(partition) ? format_of_record(STORAGE_OBJECTS, record)
-                                                          : DATA_FORMAT_WITH_TREES)) {
-        return false;
-    }
     bulk_stage(&store->bulks, &name, leaf_key_of(store, partition, key, name.hash), record);
     return true;
 }
@@ -448,21 +413,13 @@ static enum storage_status remember_fence(void *self, uint64_t number, uint64_t 
 }
 
 static enum storage_status remember_cluster_version(void *self, uint16_t version, uint64_t token) {
-    if (version >= PROTOCOL_WITH_CLUSTER_VERSION && !mark_format(self, DATA_FORMAT_WITH_CLUSTER_VERSION)) {
-        return STORAGE_ERROR;
-    }
     return remember_aside(self, "proto", version, token);
 }
 
 static enum storage_status remember_keyspaces(void *self, struct view table, uint64_t token) {
     struct store *store = self;
-    struct keyspace_table decoded;
-    bool needs_mark = keyspace_table_decode(table, &decoded) && keyspace_table_is_extended(&decoded);
     if (!stores_metadata(store)) {
         return status_without_write(store);
-    }
-    if (needs_mark && !mark_format(store, DATA_FORMAT_WITH_TREES)) {
-        return STORAGE_ERROR;
     }
     put_for_shard(store, "keysp", table, DURABILITY_NONE);
     return group_commit_ask(&store->group, DURABILITY_SYNC, token);

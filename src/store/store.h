@@ -88,8 +88,7 @@ struct store_birth {
     struct buffer horizon_lists;       /* the horizons by keyspace, as a sized list for each shard; owned */
     uint64_t fence_floor;              /* greatest fence that any shard remembered; 0: none */
     bool is_new;                       /* nothing was ever stored here */
-    bool began_with_trees;             /* release 0.4.0 or later has created the store */
-    uint64_t cluster_version;          /* the greatest that a shard has stored; 0: an older release created the store */
+    uint64_t cluster_version;          /* the greatest that a shard has stored; 0: none has */
     bool was_clean;                    /* the last run stopped cleanly */
     bool doubts_all;                   /* new, or not filled since it was: any record may be missing */
     enum refill_cause refill_cause;    /* of `doubts_all` */

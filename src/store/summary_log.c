@@ -2,7 +2,7 @@
 
 #include "store/seal.h"
 
-/* Release 0.2.0 ignores such keys, and metadata.copy leaves them out. */
+/* metadata.copy leaves such keys out. */
 #define KEY_PREFIX "tree+"
 
 enum {

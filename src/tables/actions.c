@@ -16,9 +16,8 @@
 #include "version/object_codec.h"
 #include "version/shown.h"
 
-/* Only release 0.5.0 reads WANTS_LIMIT, and bounds no memory without it. A token implies that flag,
- * so that the digest of the actions is the same in every release. */
-enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_LIMIT = 4, WANTS_OUTBOX = 8 };
+/* These bits are part of the digest that is stored with a token, so their values must not change. */
+enum { WANTS_OLD = 1, WANTS_NEW = 2, WANTS_OUTBOX = 8 };
 enum { TOKEN_LIFE_MS = 10 * 60 * 1000, ITEMS_PER_READ = ACTIONS_BYTES_MAX / ITEM_BYTES_MAX };
 /* How many copies of its items a run holds in memory, and how many of its writes the node holds until they are stored.
  */
@@ -83,7 +82,7 @@ struct operation actions_operation(struct action *const *actions, size_t count, 
         write_varint(&encoded, schema);
         write_u8(&encoded, (uint8_t)action->kind);
         write_u8(&encoded, (uint8_t)((action->wants_old ? WANTS_OLD : 0) | (action->wants_new ? WANTS_NEW : 0) |
-                                     (token.size == 0 ? WANTS_LIMIT | WANTS_OUTBOX : 0)));
+                                     (token.size == 0 ? WANTS_OUTBOX : 0)));
         attribute_write(&encoded, action->item);
         expression_write(&encoded, action->condition);
         expression_write(&encoded, action->update);

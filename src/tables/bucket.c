@@ -306,12 +306,10 @@ static uint32_t change_index(struct bucket *bucket, const struct table_index *in
         tally_note(&bucket->state.tally, to, VIEW(""), new.bytes);
     }
     if (index->kind == INDEX_GLOBAL && removes) {
-        index_change_write(&draft->changes,
-                           &(struct index_change){index->id, bucket_of_item(table, index, old), from, true});
+        index_change_write(&draft->changes, &(struct index_change){index->id, from, true});
     }
     if (index->kind == INDEX_GLOBAL && puts) {
-        index_change_write(&draft->changes,
-                           &(struct index_change){index->id, bucket_of_item(table, index, new), to, false});
+        index_change_write(&draft->changes, &(struct index_change){index->id, to, false});
         draft->needs_item = true;
     }
     return (removes ? write_units(before) : 0) + (puts ? write_units(after) : 0);

@@ -282,9 +282,8 @@ struct result catalogue_list(struct task *task, struct view region, struct view 
 
 struct result catalogue_is_used(struct task *task, struct view region, bool *ret_is_used) {
     struct row_page page = {0};
-    const bool may_exist = region.size > 0 && core_has_protocol(task->scheduler->core, PROTOCOL_WITH_GLOBAL_TABLES);
     const struct result result =
-        may_exist ? catalogue_list(task, region, VIEW(""), CATALOGUE_END, 1, false, &page) : done;
+        region.size > 0 ? catalogue_list(task, region, VIEW(""), CATALOGUE_END, 1, false, &page) : done;
     *ret_is_used = result.outcome == OUTCOME_DONE && page.count > 0;
     return result;
 }

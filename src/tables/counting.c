@@ -3,10 +3,6 @@
 
 #include "tables/growth.h"
 
-bool buckets_can_count(const struct shard *core) {
-    return core_has_protocol(core, PROTOCOL_WITH_TALLIES);
-}
-
 /* Moves the buckets that need further steps to the front, and returns their number. */
 static size_t run_steps(struct task *task, const struct table *table, const struct table_index *index,
                         uint32_t *buckets, size_t count, bool *has_failed) {

@@ -215,11 +215,11 @@ static const struct known_pivot *find_known_pivot(const struct tables *tables, c
     return is_valid ? known : NULL;
 }
 
-/* An estimate can be far too high, so a bucket that can be counted waits for that. */
+/* An estimate can be far too high, so a bucket waits until it is counted. */
 static bool may_split_by_size(const struct tables *tables, const struct bucket_size *size) {
     const struct known_pivot *known = find_known_pivot(tables, size);
     return (size->has_several_hashes || size->log_bytes > 0) && (known == NULL || known->pivot != 0) &&
-           (size->is_counted || !buckets_can_count(tables->scheduler.core));
+           size->is_counted;
 }
 
 /* The percentages are those of the bucket's leader, and of the node that leads most. */

@@ -112,7 +112,7 @@ void history_add(struct bucket *bucket, struct view item_row, struct attribute o
 
 /* ---- losses ---- */
 
-/* A leader of release 0.5.0 takes the schema that follows a loss without checking its bucket. */
+/* A bucket that release 0.5.0 wrote can have the schema that follows a loss without having been checked. */
 uint64_t history_earliest_us(const struct bucket_state *state, uint64_t version, uint64_t now_us) {
     const uint64_t loss_ms = loss_ms_of_version(version);
     const bool is_checked =

@@ -27,7 +27,6 @@ struct result upkeep_everywhere(struct task *task, const struct table *table, co
  * the outboxes from after the scan. */
 bool backfill_table(struct tables *tables, struct task *task, const struct table *table, struct bucket_state *states);
 
-bool buckets_can_count(const struct shard *core);
 /* Gives the buckets current tallies, and overwrites the array. Returns false after a failure. */
 bool buckets_count(struct task *task, const struct table *table, const struct table_index *index, uint32_t *buckets,
                    size_t count);

@@ -74,10 +74,8 @@ static enum outcome repair_bucket(struct task *task, const struct table *table, 
     return outcome;
 }
 
-/* Release 0.5.0 does not know these steps. */
 struct result local_repair_table(struct task *task, const struct table *table) {
-    const bool is_needed = table_follows_loss(table) && table->index_count > 1 &&
-                           table->indexes[1].kind == INDEX_LOCAL && buckets_can_count(task->scheduler->core);
+    const bool is_needed = table_follows_loss(table) && table->index_count > 1 && table->indexes[1].kind == INDEX_LOCAL;
     struct arena *lasting = task->arena;
     struct arena of_step = {0};
     enum outcome outcome = OUTCOME_DONE;

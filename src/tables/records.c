@@ -23,14 +23,14 @@ struct stream_record stream_record_decode(struct view bytes) {
 
 void index_change_write(struct buffer *changes, const struct index_change *change) {
     write_u64(changes, change->index_id);
-    write_u16(changes, (uint16_t)change->bucket);
+    write_u16(changes, 0); /* unused: the hash in the row decides the bucket */
     write_sized(changes, change->row);
     write_u8(changes, change->removes ? 1 : 0);
 }
 
 bool index_change_read(struct reader *changes, struct index_change *ret_change) {
     ret_change->index_id = read_u64(changes);
-    ret_change->bucket = read_u16(changes);
+    (void)read_u16(changes);
     ret_change->row = read_sized(changes);
     ret_change->removes = read_u8(changes) != 0;
     return !changes->failed;

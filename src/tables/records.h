@@ -26,7 +26,6 @@ struct stream_record stream_record_decode(struct view bytes);
 
 struct index_change {
     uint64_t index_id;
-    uint32_t bucket; /* only for release 0.4.0: the hash in the row decides, because the bucket may split */
     struct view row;
     bool removes; /* otherwise the row gets the projection of the entry's item */
 };

@@ -18,7 +18,7 @@
 #include "base/codec.h"
 #include "base/limits.h"
 
-enum { PROTOCOL_WITH_GLOBAL_TABLES = 13, TABLE_REPLICAS_MAX = 1 + LIMIT_REGIONS };
+enum { TABLE_REPLICAS_MAX = 1 + LIMIT_REGIONS };
 
 /* The values are stored. */
 enum replica_phase { REPLICA_PLANNED, REPLICA_JOINING, REPLICA_SWITCHING, REPLICA_ACTIVE, REPLICA_LEAVING };

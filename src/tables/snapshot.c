@@ -316,7 +316,7 @@ struct result snapshot_verify(struct task *task, struct table *table) {
     uint32_t *buckets = ARENA_ARRAY(task->arena, uint32_t, table_buckets(table));
     struct bucket_state *states = ARENA_ARRAY(task->arena, struct bucket_state, table_buckets(table));
     struct result result = {.outcome = OUTCOME_DONE};
-    if ((needs_proof || (is_new_backup && !table_is_export(table))) && buckets_can_count(task->scheduler->core)) {
+    if (needs_proof || (is_new_backup && !table_is_export(table))) {
         for (uint32_t i = 0; i < table_buckets(table); i++) {
             buckets[i] = i;
         }

@@ -91,23 +91,12 @@ bool space_find_low_member(struct task *task, const struct table *table, struct 
     return false;
 }
 
-static bool all_members_report(const struct shard *core) {
-    for (size_t i = 0; i < ring_member_count(core_cluster(core).ring); i++) {
-        const struct member_view member = core_member(core, (struct member_index){(uint16_t)i});
-        if (member.is_reachable && member.protocol != 0 && member.protocol < PROTOCOL_WITH_SPACE) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* A refused write alone proves little, because one full disk refuses some until another replica leads. It is enough
  * while the snapshot's client still waits for an answer, and can try again. */
 bool space_is_lacking(struct task *task, const struct table *table) {
     const struct shard *core = task->scheduler->core;
     return space_find_low_member(task, table, &(struct member_index){0}) ||
-           (task->lacks_space &&
-            (table->origin.stage == SNAPSHOT_PLANNED || space_refuses_clients(core) || !all_members_report(core)));
+           (task->lacks_space && (table->origin.stage == SNAPSHOT_PLANNED || space_refuses_clients(core)));
 }
 
 bool space_take(struct task *task, struct view key, uint64_t bytes) {

@@ -178,7 +178,7 @@ struct result split_finish(struct tables *tables, struct task *task, struct tabl
     table->plan_index = 0;
     result = catalogue_swap(&tables->catalogue, task, table->name, before, table_encode(table, task->arena));
     /* The next sweep can then split either bucket again. It also repeats a count that has failed. */
-    if (result.outcome == OUTCOME_DONE && !table_is_changing(table) && buckets_can_count(task->scheduler->core)) {
+    if (result.outcome == OUTCOME_DONE && !table_is_changing(table)) {
         uint32_t buckets[] = {directory_find(table, index, step.split.pivot - 1).bucket,
                               directory_find(table, index, step.split.pivot).bucket};
         (void)buckets_count(task, table, index, buckets, 2);

@@ -10,7 +10,7 @@
 #include "version/shown.h"
 #include "wire/listing_message.h"
 
-enum { PROTOCOL_WITH_INTERNAL_LISTINGS = 13, KEYS_PER_PAGE = 1024, TABLES_PER_PAGE = 64 };
+enum { KEYS_PER_PAGE = 1024, TABLES_PER_PAGE = 64 };
 
 struct stored_bucket {
     struct view key;
@@ -34,8 +34,7 @@ bool table_delays_strays(const struct shard *core, const struct table *table) {
 
 bool strays_may_exist(const struct tables *tables, struct view region) {
     const struct shard *core = tables->scheduler.core;
-    return catalogue_lost_ms(core, region) > tables->strays_removed_ms[region.size > 0] &&
-           core_has_protocol(core, PROTOCOL_WITH_INTERNAL_LISTINGS);
+    return catalogue_lost_ms(core, region) > tables->strays_removed_ms[region.size > 0];
 }
 
 static struct result run(struct task *task, struct operation operation) {

@@ -52,10 +52,8 @@ bool sweep_covers(const struct shard *core, struct view key) {
 static bool follow_cluster(struct sweep_schedule *schedule, const struct shard *core) {
     bool has_changed =
         schedule->loss_revision != core_loss_revision(core) || core_moment(core).wall.ms < schedule->wall.ms;
-    has_changed = has_changed || schedule->can_count != buckets_can_count(core);
     has_changed = has_changed || schedule->is_home == catalogue_is_elsewhere(core, VIEW(""));
     schedule->is_home = !catalogue_is_elsewhere(core, VIEW(""));
-    schedule->can_count = buckets_can_count(core);
     schedule->wall = core_moment(core).wall;
     schedule->loss_revision = core_loss_revision(core);
     for (uint32_t i = 0; i < ring_partition_count(core_cluster(core).ring); i++) {
@@ -202,7 +200,7 @@ static bool sweep_index(struct sweep *sweep, const struct table *table, uint32_t
     if (!table_is_backup(table)) {
         growth_consider(sweep->tables, sweep->task, table, place, sizes, sweep->runs, best);
     }
-    return needs_count && buckets_can_count(sweep->task->scheduler->core);
+    return needs_count;
 }
 
 /* A table stays due while a bucket waits for its count or its split. For a split, the next sweep comes earlier by a

@@ -21,7 +21,6 @@ struct sweep_schedule {
     struct wall_time wall;
     bool is_coordinator[PARTITION_COUNT_MOST];
     bool is_home;
-    bool can_count;
     uint64_t loss_revision; /* core_loss_revision() */
 };
 

@@ -2,9 +2,11 @@
 
 #include "items/text.h"
 
-/* It stands for the format of the table's buckets too. Release 0.4.0 reads only format 1, so a definition or a schema
- * has format 2 only while it needs the additional fields. Format 3 is that of a table that grows, and format 4
- * that of one with history or an origin. Format 5 adds replicas and holds. */
+/* Format 2 adds keys of several attributes and retired ids. Format 3 is that of a table that grows, and format 4 that
+ * of one with history or an origin. Format 5 adds replicas and holds.
+ *
+ * A definition always has the lowest format that can describe it. A change encodes the definition that it has read, and
+ * catalogue_swap() compares the result with the stored bytes, so the encoding of a definition must never change. */
 enum table_format {
     TABLE_FORMAT = 1,
     TABLE_FORMAT_EXTENDED,

@@ -17,13 +17,11 @@
  * keep no digest. A bucket with a digest rounds nothing.
  *
  * Invariant: `total` has the sums of all rows from RECOUNTING on, and `counted` has those of the rows before
- * `counted_until` during a count. Release 0.5.0 would not update them, so no count begins before cluster version 13. */
+ * `counted_until` during a count. */
 #ifndef GRAMME_TABLES_TALLY_H
 #define GRAMME_TABLES_TALLY_H
 
 #include "tables/layout.h"
-
-enum { PROTOCOL_WITH_TALLIES = 13 };
 
 /* The recorded time of a loss can be this much later than the first write that followed the loss. */
 enum { LOSS_NEWS_MS = 10 * 1000 };

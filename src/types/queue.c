@@ -6,8 +6,7 @@
  *                                    `shown` is the client's name for the key. A null array if the key is empty
  *      gramme.offer end              leases the item at that end, and returns its position and value. A null array if
  *                                    the list is empty
- *      gramme.take digest position   removes a leased item and returns 1, or returns 0 if its value has changed.
- *                                    Older nodes send no digest, and read only the last argument
+ *      gramme.take digest position   removes a leased item and returns 1, or returns 0 if its value has changed
  *      gramme.leave position         ends the lease and keeps the item
  *      gramme.has member             1 if the set has the member, otherwise 0. A null array if there is no set */
 #include "types/commands.h"
@@ -134,12 +133,15 @@ static void type_offer(struct type_call *call) {
 }
 
 static void type_take(struct type_call *call) {
+    if (call->count != 4) {
+        type_syntax_error(call);
+        return;
+    }
     call->reserved_count = 0; /* the item to take is one of the leased items */
     call->releases = call->arguments[call->count - 1];
     struct collection *queue = type_open(call, VALUE_ITEM);
     const struct item *item = queue == NULL ? NULL : collection_find(queue, call->arguments[call->count - 1]);
-    bool is_taken = item != NULL &&
-                    (call->count < 4 || view_equal(queue_item_digest(item->bytes, call->arena), call->arguments[2]));
+    bool is_taken = item != NULL && view_equal(queue_item_digest(item->bytes, call->arena), call->arguments[2]);
     if (is_taken) {
         collection_remove(queue, item);
     }

@@ -8,7 +8,7 @@
  *      'g', sized group, 'p', id                   a pending entry: varint delivered ms, varint deliveries,
  *                                                  u64 actor and varint n of the entry's dot, consumer
  *
- * A consumer without an 'a' record got a pending entry when it was last seen. Release 0.3.0 ignores those records.
+ * A consumer without an 'a' record got a pending entry when it was last seen.
  *
  * A write of a pending entry always writes its index record too, so both win against the same concurrent removals.
  *

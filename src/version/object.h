@@ -64,7 +64,7 @@ enum part_flag {
     PART_HAS_PAGES = 1 << 3,        /* it has taken over all elements of the object's pages (orset/page_walk.h) */
     PART_HAS_FIELD_TTLS = 1 << 4,   /* `field_expiries` is set */
     PART_ENDS_WITH_FIELDS = 1 << 5, /* it is a hash, and each of its fields has a TTL */
-    PART_HAS_TTL_CLAIMS = 1 << 6,   /* release 0.3.0 cannot read it (orset/ttl_claims.h) */
+    PART_HAS_TTL_CLAIMS = 1 << 6,   /* orset/ttl_claims.h */
     PART_HAS_EXPIRED = 1 << 7,      /* it keeps elements that its TTL has hidden (orset/expired.h) */
 };
 

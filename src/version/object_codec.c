@@ -282,11 +282,6 @@ struct view object_bytes_shared(struct view bytes) {
     return private_bytes < bytes.size ? view_slice(bytes, 0, bytes.size - private_bytes) : bytes;
 }
 
-bool object_bytes_have_ttl_claims(struct view bytes) {
-    const size_t flags_at = object_bytes_shared(bytes).size + 1;
-    return flags_at < bytes.size && (bytes.data[flags_at] & PART_HAS_TTL_CLAIMS) != 0;
-}
-
 void object_encode(struct buffer *buffer, const struct object *object) {
     size_t most = 1 + 4 * VARINT_BYTES_MOST + sizeof(object->floor) + context_encoded_most(&object->context);
     for (uint32_t i = 0; i < object->value_count; i++) {

@@ -21,7 +21,6 @@ void object_encode(struct buffer *buffer, const struct object *object);
  * *ret_object is untouched. */
 bool object_decode(struct view bytes, struct arena *arena, struct object *ret_object);
 bool object_bytes_have_collection(struct view bytes);
-bool object_bytes_have_ttl_claims(struct view bytes);
 bool object_bytes_have_lifetime(struct view bytes);
 /* The start of the encoding, which is the same at all replicas that have the same object. The rest is a replica's
  * private form of a collection part. */

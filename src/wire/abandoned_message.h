@@ -5,7 +5,7 @@
 #include "base/codec.h"
 #include "wire/frame.h"
 
-enum { MESSAGE_ABANDONED = 214, PROTOCOL_WITH_LONG_READS = 13 };
+enum { MESSAGE_ABANDONED = 214 };
 
 static inline void message_encode_abandoned(struct buffer *buffer, uint64_t request) {
     const size_t frame = frame_begin(buffer, MESSAGE_ABANDONED);

@@ -11,7 +11,6 @@
 #include "wire/message.h"
 
 enum {
-    PROTOCOL_WITH_ATTEMPTS = 13,
     MESSAGE_PROPOSAL = 217,
     MESSAGE_PROPOSAL_ANSWER = 219,
     MESSAGE_LIST_ATTEMPTS = 220, /* no body */

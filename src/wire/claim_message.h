@@ -4,8 +4,6 @@
 
 #include "wire/message.h"
 
-enum { PROTOCOL_WITH_CLAIMS = 13 };
-
 enum {
     MESSAGE_CLAIM = 18,
     MESSAGE_REVOKE = 28,

@@ -5,10 +5,9 @@
 #include "base/codec.h"
 #include "wire/frame.h"
 
-enum { MESSAGE_CLUSTER_VERSION = 210, PROTOCOL_WITH_CLUSTER_VERSION = 13 };
+enum { MESSAGE_CLUSTER_VERSION = 210 };
 
-/* The version of a new store. It is below every real version. A store or a handshake of release 0.5.0 has none, which
- * reads as 0. */
+/* The version of a new store. It is below every real version. */
 enum { CLUSTER_VERSION_UNDECIDED = 1 };
 
 static inline void message_encode_cluster_version(struct buffer *buffer, uint16_t version) {

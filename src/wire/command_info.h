@@ -33,7 +33,6 @@ enum command_flag {
     COMMAND_SECRET = 1 << 18,        /* has arguments that other clients must not see (front/access/secrets.h) */
     COMMAND_MAY_REPLICATE = 1 << 19, /* changes no key, but is a write for CLIENT PAUSE and read-only scripts */
     COMMAND_ON_COLLECTION = 1 << 20, /* is the first member of a `struct type_command` */
-    COMMAND_AFTER_0_5 = 1 << 21,     /* a write that release 0.5.0 does not know, and that is refused beside it */
     COMMAND_ACL_ADMIN = 1 << 26,     /* is in the ACL categories @admin and @dangerous, without the flag `admin` */
 
     /* ACL categories that replace the category of the command's group. */

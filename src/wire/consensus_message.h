@@ -67,8 +67,6 @@ static inline int ballot_compare(struct ballot a, struct ballot b) {
     return order != 0 ? order : (a.run > b.run) - (a.run < b.run);
 }
 
-enum { PROTOCOL_WITH_BARRIERS = 13 };
-
 /* Whether the ballot belongs to no proposer, and only ends the lesser ones (members/vote_barrier.h). */
 static inline bool ballot_is_barrier(struct ballot ballot) {
     return ballot_compare(ballot, (struct ballot){.counter = ballot.counter}) == 0;

@@ -4,7 +4,7 @@
 
 #include "wire/frame.h"
 
-enum { MESSAGE_DEMAND = 218, PROTOCOL_WITH_RATE_LIMITS = 13 };
+enum { MESSAGE_DEMAND = 218 };
 
 static inline void message_encode_demand(struct buffer *buffer, struct view report) {
     const size_t frame = frame_begin(buffer, MESSAGE_DEMAND);

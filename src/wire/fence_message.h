@@ -23,8 +23,6 @@ enum fence_message_kind {
     MESSAGE_EXPIRED_FREE = 213,
 };
 
-enum { PROTOCOL_WITH_FREED_VALUES = 13 };
-
 enum proof_aim {
     PROOF_REAPS,   /* the whole object: it is exactly this one, and deleted or expired */
     PROOF_PRUNES,  /* an entry of its vector: all of it is covered, none of it borne, and its actor is not the prover's

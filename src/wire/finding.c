@@ -173,6 +173,7 @@ static const struct {
                                "so raise your counters, then run 'gramme cluster acknowledge-loss'"},
     [FINDING_BACKUP_OVERDUE] = {"backup-overdue", SEVERITY_WARNING,
                                 "has no $: check the timer or job that runs 'gramme backup', and its log"},
+    [FINDING_OLDER_RELEASE] = {"older-release", SEVERITY_WARNING, OLDER_RELEASE_PROBLEM ": " OLDER_RELEASE_ADVICE},
 };
 
 const char *finding_name(enum finding_kind kind) {

@@ -67,8 +67,13 @@ enum finding_kind {
     FINDING_MAJORITY_LOST,
     FINDING_KEYSPACE_SWITCHING,
     FINDING_BACKUP_OVERDUE,
+    FINDING_OLDER_RELEASE,
     FINDING_KIND_COUNT,
 };
+
+/* The words for a node whose protocol is below PROTOCOL_VERSION_LEAST. The log and the command line use them too. */
+#define OLDER_RELEASE_PROBLEM "runs an older release, which cannot share a cluster with this one"
+#define OLDER_RELEASE_ADVICE  "stop all nodes, and start them with the new release"
 
 enum severity {
     SEVERITY_NOTE,     /* may be intended, so `check` still passes */

@@ -1,7 +1,5 @@
 #include "wire/group_message.h"
 
-#include "wire/operation.h"
-
 void held_message_encode(struct buffer *buffer, const struct held_message *message) {
     write_u64(buffer, message->hold);
     write_bytes(buffer, view_of(message->holder.bytes, sizeof(message->holder.bytes)));
@@ -34,18 +32,10 @@ bool held_message_decode(struct view bytes, struct arena *arena, struct held_mes
     return reader_finished(&reader);
 }
 
-void settle_begin(struct buffer *buffer, struct wall_time wall) {
-    write_u64(buffer, wall.ms);
-}
-
 void settle_add(struct buffer *buffer, const struct settle_part *part) {
     write_u64(buffer, part->hold);
     write_sized(buffer, part->key);
     write_sized(buffer, part->changes);
-}
-
-struct wall_time settle_read_time(struct reader *reader) {
-    return (struct wall_time){read_u64(reader)};
 }
 
 bool settle_read(struct reader *reader, struct settle_part *ret_part) {
@@ -61,28 +51,7 @@ bool settle_read(struct reader *reader, struct settle_part *ret_part) {
 bool settle_lets_go(struct view value) {
     struct reader reader = reader_of(value);
     struct settle_part part = {0};
-    (void)settle_read_time(&reader);
     while (part.changes.size == 0 && settle_read(&reader, &part)) {
     }
     return part.changes.size == 0;
-}
-
-void change_add(struct buffer *changes, uint64_t seed, const struct operation *operation) {
-    struct operation alone = *operation;
-    alone.key = (struct view){0};
-    write_u64(changes, seed);
-    operation_encode(changes, &alone);
-}
-
-bool change_read(struct reader *changes, struct view key, uint64_t *ret_seed, struct operation *ret_operation) {
-    if (reader_left(changes) == 0 || changes->failed) {
-        return false;
-    }
-    *ret_seed = read_u64(changes);
-    if (!operation_decode(changes, ret_operation)) {
-        changes->failed = true;
-        return false;
-    }
-    ret_operation->key = key;
-    return true;
 }

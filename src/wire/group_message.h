@@ -21,27 +21,19 @@ void held_message_encode(struct buffer *buffer, const struct held_message *messa
 /* Borrows from the bytes; arrays lie in the arena. */
 bool held_message_decode(struct view bytes, struct arena *arena, struct held_message *ret_message);
 
-/* The value of SETTLE: the time that the commands went by, and what became of each key. */
+/* The value of SETTLE: one of these for each key. */
 struct settle_part {
     uint64_t hold;
     struct view key;
-    struct view changes; /* a delta (key_delta.h), or commands in protocol 12; empty: the key is only unlocked */
+    struct view changes; /* a delta (key_delta.h); empty: the key is only unlocked */
 };
 
 /* A SETTLE that `is_decided` follows a redo record (transactions/commit/redo.h), so its changes will be written even if
- * the SETTLE fails. With commands, its `context` has a u64 for each part with changes: the result's fingerprint. */
-void settle_begin(struct buffer *buffer, struct wall_time wall);
+ * the SETTLE fails. */
 void settle_add(struct buffer *buffer, const struct settle_part *part);
-/* Of a reader at the start, before the first part. */
-struct wall_time settle_read_time(struct reader *reader);
 /* False behind the last one; look at reader_finished() then. */
 bool settle_read(struct reader *reader, struct settle_part *ret_part);
 /* It changes nothing: nobody waits for its answer, and whoever holds the keys must not do so for ever. */
 bool settle_lets_go(struct view value);
-
-/* Changes of a key in protocol 12: the operations that made them, each with the seed of its random numbers. */
-struct operation;
-void change_add(struct buffer *changes, uint64_t seed, const struct operation *operation);
-bool change_read(struct reader *changes, struct view key, uint64_t *ret_seed, struct operation *ret_operation);
 
 #endif

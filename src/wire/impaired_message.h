@@ -12,7 +12,7 @@ enum slowness { SLOWNESS_NONE, SLOWNESS_CPU, SLOWNESS_DISK };
 
 struct message_impaired {
     uint16_t lasts_ms;
-    enum slowness slowness; /* NONE: the node has a fault. Release 0.5.0 neither sends nor reads this field */
+    enum slowness slowness; /* NONE: the node has a fault */
 };
 
 static inline void message_encode_impaired(struct buffer *buffer, struct message_impaired message) {

@@ -81,7 +81,7 @@ struct intent_body {
     uint64_t epoch;                    /* the garbage-collection epoch in which its keys were read */
     struct transaction_id transaction; /* PREPARED, RECORD */
     struct view participants;          /* RECORD: a u16 for each partition */
-    struct view receipts;              /* WRITE, from PROTOCOL_WITH_ATTEMPTS on (wire/attempt_message.h) */
+    struct view receipts;              /* WRITE (wire/attempt_message.h) */
     struct view writes;
 };
 

@@ -1,4 +1,4 @@
-/* What a transaction has written to one key, as the `changes` of a SETTLE that `has_deltas` (group_message.h):
+/* What a transaction has written to one key, as the `changes` of a SETTLE (group_message.h):
  *
  *     u64 locked at, u64 actor, varint next dot, u64 next time, varint arrivals, varint staged tree, object */
 #ifndef GRAMME_WIRE_KEY_DELTA_H
@@ -6,8 +6,6 @@
 
 #include "base/codec.h"
 #include "version/object.h"
-
-enum { PROTOCOL_WITH_DELTA_BATCHES = 13 };
 
 struct key_delta {
     struct hybrid_time locked_at; /* the timestamp that the key's lock was granted with */

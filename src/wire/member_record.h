@@ -40,7 +40,7 @@ struct member_condition {
     uint64_t secret_before;  /* and of the one that it still takes; 0: none */
     uint64_t hints;          /* how many it holds for other members, at most UINT32_MAX */
     struct loss_report loss; /* of every replica of a partition */
-    bool is_behind; /* it is not ready, or may lack data of some partitions; release 0.5.0 does not report this */
+    bool is_behind;          /* it is not ready, or may lack data of some partitions */
     /* These three are zero in a cluster that has never had linearizable keys. */
     struct loss_report majority_loss;
     struct table_losses table_losses;   /* those of the lost majorities that affected the internal keys */

@@ -59,17 +59,9 @@ bool members_read_found(struct view bytes, struct members_found *ret_found) {
     return reader_finished(&reader);
 }
 
-size_t members_read_seek_suffix(struct view word, uint16_t *protocol) {
-    enum { HASH_BYTES = NODE_ID_TEXT_SIZE - 1, DIGITS_MAX = 5 };
-    struct reader reader = reader_of(word);
-    (void)read_bytes(&reader, HASH_BYTES);
-    const bool has_suffix = view_equal(read_bytes(&reader, strlen(SEEK_WANTS_ADDRESSES)), VIEW(SEEK_WANTS_ADDRESSES));
-    const struct view digits = read_bytes(&reader, reader_left(&reader));
-    uint64_t number = *protocol;
-    if (!has_suffix || digits.size > DIGITS_MAX || (digits.size > 0 && !view_to_uint64(digits, &number)) ||
-        number > UINT16_MAX) {
-        return 0;
-    }
-    *protocol = (uint16_t)number;
-    return word.size - HASH_BYTES;
+uint16_t members_read_seek_protocol(struct view suffix) {
+    const struct view mark = VIEW(SEEK_PROTOCOL_MARK);
+    uint64_t number = 0;
+    const bool is_valid = view_starts_with(suffix, mark) && view_to_uint64(view_from(suffix, mark.size), &number);
+    return is_valid && number <= UINT16_MAX ? (uint16_t)number : 0;
 }

@@ -39,15 +39,16 @@ struct members_found {
     struct digest keyspaces;
     bool is_staged;     /* it may be a member any moment */
     struct view events; /* the whole log, as membership_encode() writes it; borrowed */
-    /* Where members are now, as addresses_list_add() writes it. Sent only on request. */
+    /* Where members are now, as addresses_list_add() writes it. */
     struct view addresses;
 };
-/* That request is a suffix of SEEK's last word, because a client that has not logged in may send only ten words. */
-#define SEEK_WANTS_ADDRESSES "+addresses"
-/* From protocol 13 on, the number of the seeker's newest protocol follows the suffix. */
-enum { SEEK_PROTOCOL_DEFAULT = 12 };
-/* Returns the size of the valid suffix that follows the hash, or 0. Sets `*protocol` if the suffix names one. */
-size_t members_read_seek_suffix(struct view word, uint16_t *protocol);
+/* The seeker's newest protocol follows this mark in SEEK's last word, because a client that has not logged in may send
+ * only ten words. */
+#define SEEK_PROTOCOL_MARK "+protocol"
+/* A node below PROTOCOL_VERSION_LEAST does not know the mark and answers this, so it never admits the seeker. */
+#define SEEK_MARK_IS_UNKNOWN "ERR a node id, zone or address is too long"
+/* Reads what follows the hash in that word. Returns 0 if it names no protocol. */
+uint16_t members_read_seek_protocol(struct view suffix);
 #define MEMBERS_RELEASE_TOO_OLD "WRONGCLUSTER the joining node's release is older than the cluster version; upgrade it"
 
 void members_write_found(struct buffer *buffer, const struct members_found *found);

@@ -11,13 +11,6 @@ static bool time_is_sane(uint64_t time) {
 /* What the link is for, as one byte. */
 enum { LINK_SMALL = 0, LINK_BULK = 1, LINK_KNOCK = 2 };
 
-static void read_table_versions(struct reader *reader, uint64_t ret_versions[TABLE_COUNT]) {
-    if (reader_left(reader) >= 2 * sizeof(uint64_t)) {
-        ret_versions[TABLE_SETTINGS] = read_u64(reader);
-        ret_versions[TABLE_FUNCTIONS] = read_u64(reader);
-    }
-}
-
 void message_encode_hello(struct buffer *buffer, const struct message_hello *message) {
     size_t frame = frame_begin(buffer, MESSAGE_HELLO);
     write_u32(buffer, message->magic);
@@ -50,6 +43,27 @@ void message_encode_hello(struct buffer *buffer, const struct message_hello *mes
     frame_end(buffer, frame);
 }
 
+static void read_hello_state(struct reader *reader, struct message_hello *message) {
+    message->run = read_u64(reader);
+    message->ring = read_digest(reader);
+    message->keyspaces = read_digest(reader);
+    message->wall.ms = read_u64(reader);
+    message->now.ns = read_u64(reader);
+    message->fence = read_u64(reader);
+    const struct hybrid_time flushed = {read_u64(reader)};
+    message->keyspaces_version = read_u64(reader);
+    message->membership = read_u64(reader);
+    message->is_agreeing = read_u8(reader) != 0;
+    (void)witness_decode(reader, &message->remembered);
+    read_into(reader, message->to.bytes, sizeof(message->to.bytes));
+    message->flushed = floors_decode_rest(reader, flushed);
+    message->tables[TABLE_USERS] = read_u64(reader);
+    message->release = release_decode(reader);
+    message->tables[TABLE_SETTINGS] = read_u64(reader);
+    message->tables[TABLE_FUNCTIONS] = read_u64(reader);
+    message->cluster_version = read_u16(reader);
+}
+
 bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     struct reader reader = reader_of(body);
     struct message_hello message = {0};
@@ -64,27 +78,8 @@ bool message_decode_hello(struct view body, struct message_hello *ret_message) {
     uint8_t purpose = read_u8(&reader);
     message.is_bulk = purpose == LINK_BULK;
     message.is_knock = purpose == LINK_KNOCK;
-    message.run = read_u64(&reader);
-    message.ring = read_digest(&reader);
-    message.keyspaces = read_digest(&reader);
-    message.wall.ms = read_u64(&reader);
-    message.now.ns = read_u64(&reader);
-    message.fence = read_u64(&reader);
-    struct hybrid_time flushed = {read_u64(&reader)};
-    message.keyspaces_version = read_u64(&reader);
-    message.membership = read_u64(&reader);
-    message.is_agreeing = read_u8(&reader) != 0;
-    (void)witness_decode(&reader, &message.remembered);
-    if (reader_left(&reader) >= sizeof(message.to.bytes)) {
-        read_into(&reader, message.to.bytes, sizeof(message.to.bytes));
-    }
-    message.flushed = floors_decode_rest(&reader, flushed);
-    message.tables[TABLE_USERS] = reader_left(&reader) >= sizeof(uint64_t) ? read_u64(&reader) : 0;
-    /* The shorter handshake of an older release is decoded too, so that its refusal can name the cause. */
-    if (reader_left(&reader) >= RELEASE_BYTES) {
-        message.release = release_decode(&reader);
-        read_table_versions(&reader, message.tables);
-        message.cluster_version = reader_left(&reader) >= sizeof(uint16_t) ? read_u16(&reader) : 0;
+    if (message.version >= PROTOCOL_VERSION_LEAST) {
+        read_hello_state(&reader, &message);
     }
     /* A later protocol may append: only what this version knows is required. */
     if (reader.failed || message.magic != HELLO_MAGIC || purpose > LINK_KNOCK || message.shard_count == 0 ||

@@ -18,15 +18,14 @@
  * in its HELLO, and a connection uses the newest that both support. A node skips messages of an unknown kind, and
  * unknown tagged fields (wire/tagged.h). Bodies never change, except that HELLO and FENCE may grow at their ends.
  *
- *      12  release 0.5.0. Releases before it are refused.
- *      13  everything that is new since release 0.5.0. Each addition has its own PROTOCOL_WITH_ name.
- *      14  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
+ *      14  this release. It refuses every lower number, so the upgrade to it stops all nodes.
+ *      15  PING and PONG tell the requests that their sender has under way. Spoken by gramme-next, which exists to show
  *          that an upgrade works, and by some nodes of the simulator; the next change of the protocol takes its place.
  */
 enum {
-    PROTOCOL_VERSION_LEAST = 12,
-    PROTOCOL_VERSION = 13,
-    PROTOCOL_VERSION_NEXT = 14,
+    PROTOCOL_VERSION_LEAST = 14,
+    PROTOCOL_VERSION = 14,
+    PROTOCOL_VERSION_NEXT = 15,
 };
 
 /* What both ends speak; 0: there is none. */
@@ -138,7 +137,7 @@ enum answer_status {
      * this replica is fetching what it lacks; ask again. */
     ANSWER_OTHER = 7,
     ANSWER_COUNTED = 8,  /* PUT_TO_SENDER: stored, and the sender needs no RESULT after LEASE_RETURNED */
-    ANSWER_DEFERRED = 9, /* PUT of a hint, from protocol 13 on: see replica/hints/deferred_hints.h */
+    ANSWER_DEFERRED = 9, /* PUT of a hint: see replica/hints/deferred_hints.h */
 };
 
 struct message_put_answer {
@@ -158,14 +157,12 @@ struct message_read {
     struct view key;
 };
 
-enum { PROTOCOL_WITH_HELD_KEYS = 13 };
-
 struct message_read_answer {
     uint64_t request;
     enum answer_status status;
     bool informed;     /* its absence counts */
-    bool is_delegated; /* another replica may hold the key's lock for this one; from PROTOCOL_WITH_HELD_KEYS on */
-    bool is_held;      /* this one has a lock or an item lease on the key; from PROTOCOL_WITH_HELD_KEYS on */
+    bool is_delegated; /* another replica may hold the key's lock for this one */
+    bool is_held;      /* this one has a lock or an item lease on the key */
     uint64_t fence;    /* as of a put */
     struct view object;
 };
@@ -202,8 +199,9 @@ void message_encode_still_working(struct buffer *buffer, uint64_t request, uint3
 /* The body of a put alone, as a node gives it to itself. */
 void message_add_put(struct buffer *buffer, const struct message_put *message);
 
-/* Each decodes a frame's body; false on anything malformed. */
+/* A handshake below PROTOCOL_VERSION_LEAST is decoded only up to `is_knock`, which is enough to name its sender. */
 bool message_decode_hello(struct view body, struct message_hello *ret_message);
+/* Each decodes a frame's body; false on anything malformed. */
 bool message_decode_ping(const struct frame *frame, struct message_ping *ret_message);
 bool message_decode_put(struct view body, struct message_put *ret_message);
 bool message_decode_put_answer(struct view body, struct message_put_answer *ret_message);

@@ -189,11 +189,9 @@ static struct wire_fields wire_fields_of(const struct operation *operation) {
     case OPERATION_INSPECT:
         return (struct wire_fields){flags, operation->inspect.cell_bytes, operation->inspect.wants_leadership, at_ms};
     case OPERATION_SETTLE:
-        return (struct wire_fields){flags, operation->settle.is_decided,
-                                    (operation->settle.has_deltas ? 1U : 0U) |
-                                        (operation->settle.is_written ? 2U : 0U) |
-                                        (operation->settle.has_spare_record ? 4U : 0U),
-                                    at_ms};
+        return (struct wire_fields){
+            flags, operation->settle.is_decided,
+            (operation->settle.is_written ? 2U : 0U) | (operation->settle.has_spare_record ? 4U : 0U), at_ms};
     case OPERATION_REDO:
         return (struct wire_fields){flags, operation->redo.verb, operation->redo.layout, at_ms};
     case OPERATION_ASK_LEADER:
@@ -314,7 +312,6 @@ static void take_keyless_numbers(struct operation *operation, const struct wire_
         break;
     case OPERATION_SETTLE:
         operation->settle.is_decided = fields->offset == 1;
-        operation->settle.has_deltas = (fields->addend & 1) != 0;
         operation->settle.is_written = (fields->addend & 2) != 0;
         operation->settle.has_spare_record = (fields->addend & 4) != 0;
         break;

@@ -237,9 +237,7 @@ struct operation {
             bool wants_leadership; /* instead of the record (wire/leadership.h) */
         } inspect;
         struct {
-            bool is_decided; /* the changes are in a redo record */
-            /* From PROTOCOL_WITH_DELTA_BATCHES on: */
-            bool has_deltas;       /* each change is a struct key_delta, and not a series of commands */
+            bool is_decided;       /* the changes are in a redo record */
             bool is_written;       /* it only unlocks, and W nodes have each delta of the record */
             bool has_spare_record; /* its sender writes the deltas from a record if the answer is lost */
         } settle;

@@ -6,8 +6,7 @@
 #include "wire/frame.h"
 
 enum partition_message_kind {
-    MESSAGE_HANDED_OVER = 17, /* the former coordinator has finished its writes (handover/release_0_5.h) */
-    MESSAGE_MISSED = 153,     /* in place of a write that a coordinator leaves out (replica/sync/missed_writes.h) */
+    MESSAGE_MISSED = 153, /* in place of a write that a coordinator leaves out (replica/sync/missed_writes.h) */
 };
 
 static inline void message_encode_partition(struct buffer *buffer, enum partition_message_kind kind,

@@ -22,9 +22,9 @@ enum question {
     QUESTION_SWITCH_DRAINED, /* have all writes from before that table ended, and reached the other regions? */
     QUESTION_SWITCH_EQUAL,   /* do you durably have all that the other replicas had then? */
     QUESTION_CAUGHT_UP,      /* have you synced with each replica since you last connected to it? */
-    /* From PROTOCOL_WITH_CLUSTER_VERSION on. It is answered when the version in `time` is durable. */
+    /* It is answered when the version in `time` is durable. */
     QUESTION_CLUSTER_VERSION,
-    /* From PROTOCOL_WITH_FREED_VALUES on: the table with the version in `time` may have W=1 (shared/incidents.h). */
+    /* The table with the version in `time` may have W=1 (shared/incidents.h). */
     QUESTION_AWAIT_KEYSPACES,
     QUESTIONS,
 };

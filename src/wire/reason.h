@@ -30,9 +30,6 @@ enum reason {
     REASON_COUNT,
 };
 
-/* Older releases cannot decode a result with REASON_LOAD or a later reason. */
-enum { PROTOCOL_WITH_LOAD_REASONS = 13 };
-
 /* Nothing was written, and the operation should be routed again. */
 static inline bool reason_is_of_attempt(enum reason reason) {
     return reason == REASON_STALE_ATTEMPT || reason == REASON_NO_RECEIPT;

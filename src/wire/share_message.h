@@ -23,7 +23,7 @@ struct share_ask {
     uint16_t first;    /* partition: bit 0 of `asked`, and of the bitmaps that answer */
     uint64_t place;    /* in that one, from where on */
     struct view asked; /* bitmap of partitions */
-    struct view text;  /* KEYS: as in struct listing_ask. Release 0.3.0 ignores it */
+    struct view text;  /* KEYS: as in struct listing_ask */
 };
 
 /* A place among all keys: they are in the order of their partitions, and within one in that of their places. */
@@ -43,13 +43,12 @@ struct share {
 struct share_key {
     uint64_t time;
     bool is_shown;
-    enum value_type kind; /* then; a node that knows strings only says that it is one */
+    enum value_type kind; /* then */
     struct view key;
     bool has_gaps; /* the copy is a collection that lacks some of the writes before `time` */
 };
 
-/* A count may be followed by another with this bit in its partition, which says how many of those keys have expired.
- * Release 0.2.0 ignores it, as a partition that it did not ask about. */
+/* A count may be followed by another with this bit in its partition, which says how many of those keys have expired. */
 enum { SHARE_COUNT_EXPIRED = 0x8000 };
 
 struct share_count {

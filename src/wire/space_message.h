@@ -6,7 +6,7 @@
 #include "base/disk_space.h"
 #include "wire/frame.h"
 
-enum { MESSAGE_SPACE = 216, PROTOCOL_WITH_SPACE = 13 };
+enum { MESSAGE_SPACE = 216 };
 
 /* All zeros stand for a member without a disk. */
 struct space_report {

@@ -5,7 +5,7 @@
 #include "base/codec.h"
 #include "wire/frame.h"
 
-enum { MESSAGE_SPEED = 215, PROTOCOL_WITH_SPEED = 13 };
+enum { MESSAGE_SPEED = 215 };
 
 /* A *unit* is a fixed computation. All zeros stand for an idle shard with a fast disk, which need not report. */
 struct speed_report {

@@ -1,4 +1,4 @@
-/* The findings (wire/finding.h) that a member gossips as single bits, which releases before 0.3.0 can read too. Apart
+/* The findings (wire/finding.h) that a member gossips as single bits. Apart
  * from notes and lost data, they make it unsafe to stop another node, so `wait-healthy` waits for them to clear. */
 #ifndef GRAMME_WIRE_TROUBLES_H
 #define GRAMME_WIRE_TROUBLES_H

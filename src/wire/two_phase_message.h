@@ -16,7 +16,7 @@ enum two_phase_step {
     TWO_PHASE_QUERY,         /* from a participant to the primary: DONE means committed, and UNCHANGED aborted */
     TWO_PHASE_BARRIER,       /* DONE means that a majority's stores have every write that was acknowledged before */
     TWO_PHASE_PASS_EXPIRIES, /* the leader raises its list's time, so that keys which expired long ago can be purged */
-    /* From PROTOCOL_WITH_ATTEMPTS on. `transaction.lock` is the counter of a term. DONE means that a later term has
+    /* `transaction.lock` is the counter of a term. DONE means that a later term has
        begun, and that a majority has had the receipts of all earlier ones. */
     TWO_PHASE_END_TERM,
 };

@@ -1,5 +1,5 @@
 /* UNHEARD has no body. It follows each ping on a connection on which the sender hears nothing, so that the receiver
- * learns that the connection works in one direction only (links/keepalive.h). Release 0.5.0 ignores it. */
+ * learns that the connection works in one direction only (links/keepalive.h). */
 #ifndef GRAMME_WIRE_UNHEARD_MESSAGE_H
 #define GRAMME_WIRE_UNHEARD_MESSAGE_H
 

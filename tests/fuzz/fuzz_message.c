@@ -51,8 +51,6 @@ static void check_handover(uint8_t kind, struct view body) {
         (void)message_decode_revoke(body, &(struct message_revoke){0});
     } else if (kind == MESSAGE_ITEM_LEASE) {
         (void)message_decode_item_lease(body, &(struct message_item_lease){0});
-    } else if (kind == MESSAGE_HANDED_OVER) {
-        (void)message_decode_partition(body, &(struct partition){0});
     }
 }
 
@@ -308,24 +306,12 @@ static void check_key_delta(struct view bytes) {
     arena_release(&arena);
 }
 
-static void check_changes(const struct settle_part *part) {
-    struct reader changes = reader_of(part->changes);
-    struct operation operation;
-    uint64_t seed;
-    while (change_read(&changes, part->key, &seed, &operation)) {
-        ENSURE(view_equal(operation.key, part->key) && operation.value.size <= part->changes.size);
-    }
-    ENSURE(changes.failed || reader_finished(&changes));
-}
-
 /* The same. */
 static void check_settle(struct view value) {
     struct reader reader = reader_of(value);
     struct settle_part part;
     struct buffer again = {0};
-    settle_begin(&again, settle_read_time(&reader));
     while (settle_read(&reader, &part)) {
-        check_changes(&part);
         check_key_delta(part.changes);
         settle_add(&again, &part);
     }
@@ -495,7 +481,7 @@ static void check_request(uint8_t kind, struct view body) {
         break;
     case MESSAGE_CLUSTER_VERSION:
         (void)message_decode_cluster_version(body, &(uint16_t){0});
-        ENSURE(members_read_seek_suffix(body, &(uint16_t){0}) <= body.size);
+        (void)members_read_seek_protocol(body);
         break;
     case MESSAGE_SPACE:
         (void)message_decode_space(body);
@@ -640,8 +626,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size) {
         check_catch_up(kind, body);
     } else if (kind == MESSAGE_COMPARE || kind == MESSAGE_COMPARED) {
         check_compare(kind, body);
-    } else if (kind == MESSAGE_CLAIM || kind == MESSAGE_REVOKE || kind == MESSAGE_ITEM_LEASE ||
-               kind == MESSAGE_HANDED_OVER) {
+    } else if (kind == MESSAGE_CLAIM || kind == MESSAGE_REVOKE || kind == MESSAGE_ITEM_LEASE) {
         check_handover(kind, body);
     } else if (kind == MESSAGE_RENEW_LEASE || kind == MESSAGE_LEASE_RENEWED || kind == MESSAGE_LEASE_RETURNED) {
         (void)message_decode_lease(body, &(struct message_lease){0});

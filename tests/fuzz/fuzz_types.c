@@ -118,7 +118,7 @@ static const struct {
     {"gramme.has", 3},     {"gramme.hset", 4},
     {"gramme.leave", 3},   {"gramme.news", 5},
     {"gramme.offer", 3},   {"gramme.pop", -4},
-    {"gramme.ready", 3},   {"gramme.take", -3},
+    {"gramme.ready", 3},   {"gramme.take", 4},
     {"sort", -3},          {"gramme.encoding", 2},
     {"gramme.dump", 2},    {"gramme.usage", 2},
     {"gramme.radius", -7}, {"gramme.radiusbymember", -6},

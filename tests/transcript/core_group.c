@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { REPLY_MS_MAX = 5000 };
+enum { REPLY_MS_MAX = 10000 }; /* an inquiry about a write to all regions takes several deadlines */
 
 static struct rig *new_member(struct group *group, struct rig_options options, uint32_t index) {
     options.self = index;

@@ -122,6 +122,9 @@ static void rig_trace(void *self, const struct trace_record *record) {
     case TRACE_PEER_LEAVING:
         print_format(&rig->log, "leaving %c\n", name);
         break;
+    case TRACE_OUTDATED_PEER:
+        print_format(&rig->log, "outdated %c\n", record->text == NULL ? name : '?');
+        break;
     case TRACE_REFUSED:
         print_format(&rig->log, "refused: %s\n", record->text);
         break;
@@ -352,7 +355,8 @@ static void start_shard(struct rig *rig, struct shard_options options) {
 }
 
 static void make_shard(struct rig *rig) {
-    const uint64_t run = rig->options.regions > 0 ? PEER_RUN + rig->options.self : 7; /* WAIT compares incarnations */
+    /* WAIT and attempts compare incarnations. */
+    const uint64_t run = rig->options.regions > 0 || rig->options.keeps_messages ? PEER_RUN + rig->options.self : 7;
     struct shard_options options = {
         .ring = rig->ring,
         .log = &rig->birth,

@@ -1,6 +1,7 @@
 /* What the shard said, as lines. */
 #include "core_harness.h"
 
+#include "wire/attempt_message.h"
 #include "wire/cluster_version_message.h"
 #include "wire/catch_up_message.h"
 #include "wire/compare_message.h"
@@ -170,31 +171,20 @@ static const char *verb_of(const struct operation *operation) {
     return plain ? "set" : "put";
 }
 
-/* What became of each key: its delta, or the operations that changed it. */
-static void print_settled(struct rig *rig, struct view value, bool has_deltas) {
+/* What became of each key: its delta. */
+static void print_settled(struct rig *rig, struct view value) {
     struct reader reader = reader_of(value);
     struct settle_part part;
-    (void)settle_read_time(&reader);
     for (int count = 0; settle_read(&reader, &part); count++) {
-        struct reader changes = reader_of(part.changes);
-        struct operation change;
-        uint64_t seed;
         print_format(&rig->log, count == 0 ? "" : ", ");
         line_of_key(rig, part.key);
         print_format(&rig->log, part.changes.size == 0 ? " as it is" : "");
-        if (has_deltas && part.changes.size > 0) {
+        if (part.changes.size > 0) {
             struct key_delta delta;
             assert_true(key_delta_decode(part.changes, &rig->notation.arena, &delta));
             print_format(&rig->log, " ");
             print_object(&rig->notation, &rig->log, &delta.object);
-            continue;
         }
-        while (change_read(&changes, part.key, &seed, &change)) {
-            bool is_text = !operation_is(&change, TRAIT_COMMAND) && change.value.size > 0;
-            print_format(&rig->log, " %s%s", verb_of(&change), is_text ? " " : "");
-            print_bytes(&rig->log, is_text ? change.value : (struct view){0});
-        }
-        assert_true(reader_finished(&changes));
     }
     assert_true(reader_finished(&reader));
 }
@@ -204,7 +194,7 @@ static void print_operation(struct rig *rig, struct view body) {
     assert_true(message_decode_operation(body, &message));
     print_format(&rig->log, "operation %s ", verb_of(&message.operation));
     if (message.operation.kind == OPERATION_SETTLE) {
-        print_settled(rig, message.operation.value, message.operation.settle.has_deltas);
+        print_settled(rig, message.operation.value);
         print_format(&rig->log, message.operation.settle.is_decided ? ", decided" : "");
         print_format(&rig->log, message.operation.settle.is_written ? ", written" : "");
     } else if (message.operation.key.size > 0) {
@@ -556,8 +546,11 @@ static void print_word_of_members(struct rig *rig, const struct frame *frame) {
 
 static void print_coordination(struct rig *rig, const struct frame *frame) {
     switch (frame->kind) {
-    case MESSAGE_HANDED_OVER:
-        print_format(&rig->log, "handed over");
+    case MESSAGE_LIST_ATTEMPTS:
+    case MESSAGE_OPEN_ATTEMPTS:
+    case MESSAGE_PROPOSAL:
+    case MESSAGE_PROPOSAL_ANSWER:
+        print_format(&rig->log, "about attempts");
         break;
     case MESSAGE_LEASE_RETURNED:
         print_format(&rig->log, "lease returned");

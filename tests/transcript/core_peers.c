@@ -92,7 +92,9 @@ static void keep_message(struct rig *rig, const struct fake_link *fake, const st
     struct buffer bytes = {0};
     size_t begun = frame_begin(&bytes, frame->kind);
     buffer_append_view(&bytes, frame->body);
-    frame_end(&bytes, begun);
+    const size_t fields = buffer_size(&bytes);
+    buffer_append_view(&bytes, frame->tagged);
+    assert_true(frame->tagged.size > 0 ? frame_end_tagged(&bytes, begun, fields) : frame_end(&bytes, begun));
     assert_true(rig->sent_count < RIG_ASKED);
     rig->sent[rig->sent_count++] =
         (struct sent_message){fake->peer, frame->kind, arena_copy(&rig->notation.arena, buffer_view(&bytes))};
@@ -751,8 +753,6 @@ static void encode_delta(struct rig *rig, const struct rig_hold *hold, const str
 void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size_t count) {
     struct operation settle = {.kind = OPERATION_SETTLE, .deadline_ms = 1000, .target = rig->ids[rig->options.self]};
     struct buffer value = {0};
-    settle.settle.has_deltas = rig->shard->peers[index_of(peer)].version >= PROTOCOL_WITH_DELTA_BATCHES;
-    settle_begin(&value, rig->moment.wall);
     for (size_t i = 0; i < count; i++) {
         struct buffer changes = {0};
         struct settle_part part;
@@ -761,11 +761,7 @@ void rig_peer_settles(struct rig *rig, char peer, const char *const *texts, size
         } else {
             const struct operation change = operation_of(rig, texts[i]);
             part.key = change.key;
-            if (settle.settle.has_deltas) {
-                encode_delta(rig, hold_of(rig, peer, part.key), &change, &changes);
-            } else {
-                change_add(&changes, i, &change);
-            }
+            encode_delta(rig, hold_of(rig, peer, part.key), &change, &changes);
         }
         part.hold = hold_of(rig, peer, part.key)->hold;
         part.changes = buffer_view(&changes);

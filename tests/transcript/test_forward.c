@@ -12,6 +12,13 @@ static struct rig *outside(void) {
     return rig;
 }
 
+/* A write with W=1 has no witnesses, so no inquiry settles a doubt about it (docs/internals/failover.md). */
+static struct rig *outside_without_witnesses(void) {
+    struct rig *rig = rig_new((struct rig_options){.members = 4, .write_quorum = 1});
+    rig_key(rig, "j", "BCD");
+    return rig;
+}
+
 static void a_read_goes_to_the_fastest_owner(void **state) {
     (void)state;
     struct rig *rig = outside();
@@ -48,7 +55,7 @@ static void a_write_goes_to_the_coordinator(void **state) {
 /* SET NX and its like meet at the first owner in reach, however slow it is, so that they serialise. */
 static void conditional_writes_go_to_the_first_owner(void **state) {
     (void)state;
-    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    struct rig *rig = rig_new((struct rig_options){.members = 4, .write_quorum = 1});
     rig_key(rig, "j", "DCB");
     client(rig, "SET j v NX");
     says(rig, "D: operation setnx j v, hopped");
@@ -136,7 +143,7 @@ static void a_set_that_ran_out_of_owners_is_in_doubt(void **state) {
 
 static void a_conditional_write_whose_target_is_lost_is_in_doubt(void **state) {
     (void)state;
-    struct rig *rig = outside();
+    struct rig *rig = outside_without_witnesses();
     client(rig, "SET j v NX");
     says(rig, "B: operation setnx j v, hopped");
     peer_dies(rig, 'B');
@@ -154,7 +161,7 @@ static void so_are_a_delete_a_put_with_a_context_and_an_expire(void **state) {
         {"SET j v GET", "B: operation set j v, hopped"},
     };
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        struct rig *rig = outside();
+        struct rig *rig = outside_without_witnesses();
         client(rig, "%s", commands[i][0]);
         says(rig, commands[i][1]);
         peer_dies(rig, 'B');
@@ -166,7 +173,7 @@ static void so_are_a_delete_a_put_with_a_context_and_an_expire(void **state) {
 /* What it asked for may be done as long as the target's time is not over: no end is told before. */
 static void a_conditional_write_whose_target_falls_silent_ends_with_its_time(void **state) {
     (void)state;
-    struct rig *rig = outside();
+    struct rig *rig = outside_without_witnesses();
     client_of(rig, 0, "DEL j");
     says(rig, "B: operation del j, hopped");
     rig->is_silent[1] = true;
@@ -248,7 +255,7 @@ static void a_set_that_two_were_asked_for_is_done_when_both_have_answered(void *
 
 static void a_conditional_write_waits_for_its_one_target(void **state) {
     (void)state;
-    struct rig *rig = outside();
+    struct rig *rig = outside_without_witnesses();
     client(rig, "SET j v NX");
     rig_forget(rig);
     pass_ms(rig, 999);
@@ -368,7 +375,7 @@ static void a_late_decline_of_the_first_try_leaves_it_to_the_second(void **state
 
 static void a_doubt_is_handed_on(void **state) {
     (void)state;
-    struct rig *rig = outside();
+    struct rig *rig = outside_without_witnesses();
     client(rig, "SET j v NX");
     rig_forget(rig);
     answer(rig, 'B', "indoubt");
@@ -378,7 +385,7 @@ static void a_doubt_is_handed_on(void **state) {
 
 static void a_late_result_is_dropped(void **state) {
     (void)state;
-    struct rig *rig = outside();
+    struct rig *rig = outside_without_witnesses();
     client(rig, "SET j v NX");
     pass_ms(rig, 1000);
     rig_forget(rig);

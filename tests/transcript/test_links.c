@@ -101,7 +101,7 @@ static void a_greeting_that_does_not_fit_ends_the_link(void **state) {
         {no_member, "refused: the peer is not a member of this cluster..."},
         {our_own_id, "refused: the peer has this node's own id..."},
         {a_later_protocol, "refused: no protocol version in common..."},
-        {an_earlier_protocol, "refused: the peer runs a release before 0.5.0: upgrade all nodes to 0.5.0 first..."},
+        {an_earlier_protocol, "outdated B"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct rig *rig = alone();
@@ -234,7 +234,6 @@ static void a_link_speaks_the_latest_that_both_ends_know(void **state) {
     size_t first = ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION);
     size_t second = ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION_NEXT);
     assert_int_equal(second, first + 3);
-    assert_int_equal(ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION_LEAST), first);
     assert_int_equal(ping_bytes(PROTOCOL_VERSION, PROTOCOL_VERSION_NEXT), first);
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION), first); /* what came later must not be sent */
     assert_int_equal(ping_bytes(PROTOCOL_VERSION_NEXT, PROTOCOL_VERSION_NEXT + 7), second);

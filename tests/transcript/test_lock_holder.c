@@ -303,29 +303,23 @@ static void nothing_is_written_after_the_holder_stood_still(void **state) {
     rig_free(rig);
 }
 
-static struct rig *with_first_replica_back(uint16_t protocol) {
+static struct rig *with_first_replica_back(void) {
     struct rig *rig = rig_new((struct rig_options){.self = 1});
     peer_dies(rig, 'A');
     peer_holds(rig, 'C', "k", 1);
     answer(rig, 'C', "absent");
     says(rig, "C: read k", "C: held absent, next a1");
     rig->is_away[0] = false;
-    rig->protocols[0] = protocol;
     peer_dials(rig, 'A');
     rig_forget(rig);
     return rig;
 }
 
-static void a_lock_survives_only_if_the_first_replica_waits_for_it(void **state) {
+static void a_lock_survives_the_return_of_the_first_replica(void **state) {
     (void)state;
-    struct rig *rig = with_first_replica_back(PROTOCOL_WITH_CLAIMS);
+    struct rig *rig = with_first_replica_back();
     peer_settles(rig, 'C', "set k w");
     says(rig, "disk: write k a1=w", "A: put k a1=w", "C: put k a1=w");
-    rig_free(rig);
-
-    rig = with_first_replica_back(PROTOCOL_WITH_CLAIMS - 1);
-    peer_settles(rig, 'C', "set k w");
-    says(rig, "C: result unchanged");
     rig_free(rig);
 }
 
@@ -391,7 +385,7 @@ int main(void) {
         cmocka_unit_test(what_lies_below_a_floor_as_a_whole_is_written),
         cmocka_unit_test(nothing_is_written_once_a_set_has_stamped_again),
         cmocka_unit_test(nothing_is_written_after_the_holder_stood_still),
-        cmocka_unit_test(a_lock_survives_only_if_the_first_replica_waits_for_it),
+        cmocka_unit_test(a_lock_survives_the_return_of_the_first_replica),
         cmocka_unit_test(only_who_is_older_waits_or_who_holds_nothing_else),
         cmocka_unit_test(a_hold_waits_for_a_set_that_is_between_its_stamps),
         cmocka_unit_test(a_short_value_is_deleted_while_memory_is_short),

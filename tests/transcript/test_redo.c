@@ -465,7 +465,6 @@ static void a_lock_ends_at_once_when_another_coordinator_has_written_its_delta(v
     (void)state;
     struct rig *rig = with_lock_for_b();
     struct buffer parts = {0};
-    settle_begin(&parts, rig->moment.wall);
     settle_add(&parts, &(struct settle_part){.hold = rig->holds[0].hold, .key = rig_key_name(rig, "k")});
     send_operation(rig, rig_link(rig, 'B', 0, false),
                    &(struct operation){.kind = OPERATION_SETTLE,
@@ -489,27 +488,15 @@ static void a_delta_is_not_written_under_another_lock(void **state) {
     rig_free(rig);
 }
 
-static void a_lock_holder_applies_the_commands_of_protocol_12(void **state) {
+static void a_lock_holder_gets_deltas(void **state) {
     (void)state;
-    struct rig *rig = with_lock_for_b();
-    rig->shard->peers[1].version = 12;
-    peer_settles(rig, 'B', "set k w");
-    says(rig, "disk: write k a2=w", "B: put k a2=w", "C: put k a2=w");
+    struct rig *rig = with_two_partitions();
+    client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
+    answer(rig, 'B', "absent");
+    rig_forget(rig);
+    answer(rig, 'B', "held b1=v, next b2");
+    says(rig, "B: operation settle j b2=vw, hopped");
     rig_free(rig);
-}
-
-static void only_a_lock_holder_of_protocol_12_gets_commands(void **state) {
-    (void)state;
-    for (size_t older = 1; older <= 2; older++) {
-        struct rig *rig = with_two_partitions();
-        rig->shard->peers[older].version = 12;
-        client(rig, "EVAL return(redis.call('append',KEYS[2],'w')) 2 k j");
-        answer(rig, 'B', "absent");
-        rig_forget(rig);
-        answer(rig, 'B', "held b1=v, next b2");
-        says(rig, older == 1 ? "B: operation settle j append w, hopped" : "B: operation settle j b2=vw, hopped");
-        rig_free(rig);
-    }
 }
 
 static void a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk(void **state) {
@@ -680,8 +667,7 @@ int main(void) {
         cmocka_unit_test(a_replay_ends_the_lock_only_when_w_nodes_have_the_delta),
         cmocka_unit_test(a_lock_ends_at_once_when_another_coordinator_has_written_its_delta),
         cmocka_unit_test(a_delta_is_not_written_under_another_lock),
-        cmocka_unit_test(a_lock_holder_applies_the_commands_of_protocol_12),
-        cmocka_unit_test(only_a_lock_holder_of_protocol_12_gets_commands),
+        cmocka_unit_test(a_lock_holder_gets_deltas),
         cmocka_unit_test(a_merge_leaves_the_lock_of_a_batch_that_waits_for_the_disk),
         cmocka_unit_test(a_replay_keeps_the_source_if_the_destination_was_never_written),
         cmocka_unit_test(a_replay_deletes_the_source_if_the_destination_was_written),

@@ -58,10 +58,10 @@ static void wait_needs_every_replica_to_notice_that_the_coordinator_has_died(voi
     struct group *group = two_regions((struct region_options){0});
     group->holds[MESSAGE_SHIPMENT] = true;
     group->holds[MESSAGE_PUT] = true;
-    client(group_rig(group, 'B'), "INCR k");
+    client(group_rig(group, 'B'), "SET k 1"); /* B would be the witness of any other write, and store it */
     group_run(group, 10);
     group_deliver(group, 'C', MESSAGE_PUT);
-    assert_string_equal(group_reply(group, 'B', 0), ":1");
+    assert_string_equal(group_reply(group, 'B', 0), "OK");
     group_disconnect(group, 'A', "BDEF");
     memset(group->holds, 0, sizeof(group->holds));
     expect(group, 'B', "WAIT 2 2000", ":1"); /* only C has the write, and leaves its shipping to A */
@@ -238,7 +238,7 @@ static void wait_needs_the_only_node_that_has_what_a_repeated_write_found(void *
     group_run(group, 100);
     group->holds[MESSAGE_SHIPMENT] = true;
     group->holds[MESSAGE_PUT] = true;
-    expect_error(group, 'B', "DEL k", "INDOUBT");
+    expect_error(group, 'A', "DEL k", "INDOUBT"); /* a forwarded write would need a witness */
     expect(group, 'C', "DEL k", ":0");
     group_disconnect(group, 'A', "BCDEF");
     memset(group->holds, 0, sizeof(group->holds));
@@ -266,13 +266,16 @@ static void wait_covers_a_write_in_doubt_that_only_other_replicas_stored(void **
 
 static void a_repeated_write_to_all_regions_waits_for_what_it_found(void **state) {
     (void)state;
+    /* If a forwarded write has stored nothing, its inquiry proves that. */
+    static const char *const errors_at_c[] = {"NOREPLICAS", "NOREPLICAS", "NOREPLICAS",
+                                              "INDOUBT",    "INDOUBT",    "NOREPLICAS"};
     for (size_t i = 0; i < sizeof(repeated) / sizeof(repeated[0]); i++) {
         struct group *group = two_regions((struct region_options){.scope = WRITE_SCOPE_ALL_REGIONS});
         (void)group_ask(group, 'A', "%s", repeated[i][0]);
         group->holds[MESSAGE_SHIPMENT] = true;
         const char *doubt = strstr(repeated[i][1], "EVAL") != NULL ? "closed" : "INDOUBT";
         expect_error(group, 'A', repeated[i][1], doubt);
-        expect_error(group, 'C', repeated[i][1], doubt);
+        expect_error(group, 'C', repeated[i][1], errors_at_c[i]);
         for (const char *member = "DEF"; *member != '\0'; member++) {
             group_lose(group, *member);
         }

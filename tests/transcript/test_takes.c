@@ -16,9 +16,10 @@ static void answer_from(struct rig *rig, size_t from) {
 
 /* ---- at the client's node ---- */
 
-/* B has offered x, and the client has it, though B may never have heard that it is to go. */
+/* B has offered x, and the client has it, though B may never have heard that it is to go. With W=1, no
+ * inquiry can settle that. */
 static struct rig *rig_with_a_take_in_doubt(void) {
-    struct rig *rig = rig_new((struct rig_options){.members = 4});
+    struct rig *rig = rig_new((struct rig_options){.members = 4, .write_quorum = 1});
     rig_key(rig, "j", "BCD");
     client(rig, "BLPOP j 0");
     answer(rig, 'B', "done, replies *2\r\n$1\r\np\r\n$1\r\nx\r\n");

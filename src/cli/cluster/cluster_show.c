@@ -4,6 +4,8 @@
 #include "cli/cluster/troubles.h"
 #include "cli/units.h"
 #include "cli/cluster/picture.h"
+#include "wire/finding.h"
+#include "wire/message.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,9 +42,7 @@ static int add_verdicts(struct cluster_state *state) {
 /* ---- troubles ---- */
 
 /* Of one that the asked node does not reach: what it says itself, if anything. */
-static void probe(json_t *member) {
-    const char *problem =
-        "is running, but the queried node cannot reach it: check the network between their peer ports";
+static void probe(json_t *member, const char *problem) {
     const struct information health = member_information(member, "health", PROBE_TIMEOUT_MS);
     if (health.text == NULL) {
         json_object_set_new(member, "problem", json_sprintf("is unreachable: %s", health.error));
@@ -53,10 +53,24 @@ static void probe(json_t *member) {
     free(health.text);
 }
 
+/* A node with an older protocol has no finding for the upgraded members that it refuses. */
+static const char *problem_if_running(const struct cluster_state *state, const json_t *member) {
+    FOR_EACH(item, cluster_list(state, "findings")) {
+        if (strcmp(cluster_text(item, "name"), finding_name(FINDING_OLDER_RELEASE)) == 0 &&
+            strcmp(cluster_text(item, "member"), cluster_text(member, "client")) == 0) {
+            return "is running";
+        }
+    }
+    return cluster_number(state->status, "protocol") < PROTOCOL_VERSION_LEAST
+               ? "is running, but the queried node has an older release than this program and cannot reach "
+                 "it: " OLDER_RELEASE_ADVICE
+               : "is running, but the queried node cannot reach it: check the network between their peer ports";
+}
+
 static void add_problems(struct cluster_state *state) {
     FOR_EACH(member, cluster_list(state, "members")) {
         if (member_is_unreachable(member)) {
-            probe(member);
+            probe(member, problem_if_running(state, member));
         }
     }
 }

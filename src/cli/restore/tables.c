@@ -5,7 +5,6 @@
 #include "cli/dynamodb/definition.h"
 #include "cli/dynamodb/item_writer.h"
 #include "cli/dynamodb/live_table.h"
-#include "cli/remote/question.h"
 #include "cli/remote/topology.h"
 #include "tables/bucket.h"
 
@@ -160,40 +159,20 @@ static struct table_request request_with_history(struct table_restore *restore, 
     return table_request_run(&restore->remote, operation, request_end(&json, &restore->arena), &restore->arena);
 }
 
-static bool may_discard_history(struct table_restore *restore) {
-    if (!question_can_be_asked()) {
-        return true;
-    }
-    job_notify(&restore->run->job,
-               "replacing table %s discards its history for point-in-time recovery, because the cluster has not "
-               "finished its upgrade",
-               quote(restore->table->name).text);
-    return question_continue() || fail_table(restore, "it was kept because of its history");
-}
-
 /* The history has the only copy of what was written and overwritten since the backup. */
 static bool delete_with_history(struct table_restore *restore) {
     const struct json_value *backups =
         member(request_with_history(restore, "DescribeContinuousBackups").reply, "ContinuousBackupsDescription");
     const struct json_value *recovery = member(backups, "PointInTimeRecoveryDescription");
     const bool has_history = view_equal(member_text(recovery, "PointInTimeRecoveryStatus"), VIEW("ENABLED"));
-    const bool keeps_history = view_equal(member_text(recovery, "GrammeKeepHistory"), VIEW("true"));
-    if (has_history && !keeps_history && !may_discard_history(restore)) {
-        return false;
-    }
     const struct table_request request = request_with_history(restore, "DeleteTable");
     if (!request.was_in_doubt && !expect(restore, &request)) {
         return false;
     }
-    if (has_history && keeps_history) {
+    if (has_history) {
         restore_report_item(&restore->run->report, FINDING_NOTE, "kept-history", finding_text(restore->table->name),
                             "point-in-time recovery can still restore these tables to a time before this restore; "
                             "their history is in a backup of the type SYSTEM");
-    } else if (has_history) {
-        restore_report_item(&restore->run->report, FINDING_NOTE, "discarded-history",
-                            finding_text(restore->table->name),
-                            "these tables have lost their history for point-in-time recovery, because the cluster "
-                            "has not finished its upgrade; a backup of the type SYSTEM has their last items");
     }
     return true;
 }

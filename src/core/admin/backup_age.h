@@ -1,5 +1,5 @@
-/* Judges the age of the cluster's last backup (core_set_backup_times()). Each node does so by itself and gossips
- * nothing, so a member with an older release reports no unknown finding. */
+/* Judges the age of the cluster's last backup (core_set_backup_times()). Each node does so by itself, and gossips
+ * nothing. */
 #ifndef GRAMME_CORE_ADMIN_BACKUP_AGE_H
 #define GRAMME_CORE_ADMIN_BACKUP_AGE_H
 

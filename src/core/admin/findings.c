@@ -385,6 +385,8 @@ void findings_each(const struct shard *shard, void (*visit)(void *context, const
             emit(&survey, FINDING_DECLARED_DEAD, address_of(&survey, member), VIEW(""));
         } else if (member_set_has(&survey.running, member)) {
             report_running(&survey, member);
+        } else if (peer_is_outdated(shard, member)) {
+            emit(&survey, FINDING_OLDER_RELEASE, address_of(&survey, member), VIEW(""));
         } else if (!is_unreachable_region(&survey, ring_region_of(shard->ring, member))) {
             report_unreachable(&survey, member);
         }

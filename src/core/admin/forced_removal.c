@@ -290,6 +290,6 @@ const char *forced_removal_begin(struct shard *shard, struct view events) {
 /* ---- a lost member that returns ---- */
 
 bool forced_removal_must_expel(const struct shard *shard, const struct message_hello *hello) {
-    return hello->version >= PROTOCOL_VERSION_LEAST && ring_was_declared_dead(shard->ring, hello->node) &&
+    return ring_was_declared_dead(shard->ring, hello->node) &&
            !digest_equal(hello->ring, ring_digest_at(shard->ring, &shard->roster->log, hello->membership));
 }

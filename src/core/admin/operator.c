@@ -369,7 +369,6 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
     struct members_seeker seeker;
     struct buffer events = {0};
     struct buffer text = {0};
-    const bool wants_addresses = read_u8(reader) != 0;
     const uint16_t protocol = read_u16(reader);
     const struct view users_hash = read_sized(reader);
     const char *problem = members_read_seeker(reader, &seeker) ? seeker_problem(shard, &seeker, users_hash, protocol)
@@ -388,7 +387,7 @@ static void seek(struct shard *shard, struct reader *reader, const struct origin
         .keyspaces = keyspace_table_digest(shard->options.keyspaces),
         .is_staged = stage_has(shard, seeker.member.id),
         .events = buffer_view(&events),
-        .addresses = wants_addresses ? present_addresses(shard) : VIEW(""),
+        .addresses = present_addresses(shard),
     };
     members_write_found(&text, &found);
     answer_text(shard, origin, &text);

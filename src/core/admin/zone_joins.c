@@ -1,7 +1,6 @@
 #include "admin/zone_joins.h"
 
 #include "links/member_space.h"
-#include "members/cluster_version.h"
 #include "shared/shard_state.h"
 
 enum { GAIN_DIVISOR = 3 };
@@ -27,7 +26,7 @@ static bool is_one_of_several_zones(const struct ring *ring, struct view zone) {
 }
 
 void zone_joins_mark(const struct shard *shard, struct membership_event *events, size_t count) {
-    const bool applies = is_space_short(shard) && cluster_version_has(shard, PROTOCOL_WITH_JOINS_WITHIN_ZONE);
+    const bool applies = is_space_short(shard);
     for (size_t i = 0; i < count; i++) {
         struct membership_event *event = &events[i];
         event->is_within_zone = applies && event->kind == MEMBERSHIP_JOIN && !membership_changes_zone(event) &&

@@ -4,7 +4,8 @@
 #include "replica/sync/trees.h"
 #include "shared/shard_state.h"
 
-enum { RECORD_FORMAT = 1, RECORD_FORMAT_WITH_REWINDS = 2, LOADS_MAX = 64 };
+/* Format 1 has the same layout, but its list has no rewinds. */
+enum { RECORD_FORMAT_WITHOUT_REWINDS = 1, RECORD_FORMAT = 2, LOADS_MAX = 64 };
 /* A leader sends its list to every replica each second while the list has intents. */
 enum { LINGER_MS = 2000 };
 
@@ -18,11 +19,6 @@ struct record_key {
 static struct view key_of(struct partition partition, struct record_key *memory) {
     *memory = (struct record_key){{'v', 'o', 't', 'e', (uint8_t)partition.value, (uint8_t)(partition.value >> 8)}};
     return view_of(memory->bytes, sizeof(memory->bytes));
-}
-
-/* Release 0.4.0 can read the record for as long as its list has no rewinds. */
-static uint8_t format_for(const struct intent_list *list) {
-    return list->rewind_count > 0 ? RECORD_FORMAT_WITH_REWINDS : RECORD_FORMAT;
 }
 
 static void set_list(struct shard *shard, struct acceptor *acceptor, const struct intent_list *list) {
@@ -51,7 +47,7 @@ enum storage_status acceptor_store(struct shard *shard, struct partition partiti
     struct storage *storage = &shard->options.storage;
     struct record_key key;
     buffer_clear(&shard->record);
-    write_u8(&shard->record, format_for(&acceptor->list));
+    write_u8(&shard->record, RECORD_FORMAT);
     term_write(&shard->record, &acceptor->promise);
     intent_list_write(&shard->record, &acceptor->list);
     return storage->write(storage->self, STORAGE_HINTS, storage_votes_of(partition), key_of(partition, &key),
@@ -63,7 +59,9 @@ static bool take_record(struct shard *shard, struct acceptor *acceptor, struct v
     const uint8_t format = read_u8(&reader);
     const struct term promise = term_read(&reader);
     const struct intent_list list = intent_list_read(&reader);
-    if (format != format_for(&list) || !reader_finished(&reader)) {
+    const bool is_known =
+        format == RECORD_FORMAT || (format == RECORD_FORMAT_WITHOUT_REWINDS && list.rewind_count == 0);
+    if (!is_known || !reader_finished(&reader)) {
         return false;
     }
     acceptor->promise = promise;

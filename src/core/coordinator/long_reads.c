@@ -162,11 +162,8 @@ bool long_read_is_abandoned(const struct origin *origin) {
            (lane != NULL && (lane->generation != origin->source.generation || lane->link == NULL));
 }
 
-/* Release 0.5.0 does not wait for a read beyond its deadline. */
 bool long_read_is_allowed(const struct request *request) {
-    const struct lane *lane = request->origin.source.lane;
-    return request->read.failed_tasks < LONG_READ_TASKS_MAX &&
-           (lane == NULL || lane->peer->version >= PROTOCOL_WITH_LONG_READS || !operation_is_read(&request->operation));
+    return request->read.failed_tasks < LONG_READ_TASKS_MAX;
 }
 
 /* ---- computations of front ends ---- */

@@ -36,8 +36,7 @@ static void restart_deadline(struct shard *shard, struct request *request, struc
 }
 
 static bool sender_asks_again(const struct request *request) {
-    const struct lane *lane = request->origin.source.lane;
-    return request_is_local(request) || (lane != NULL && lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS);
+    return request_is_local(request) || request->origin.source.lane != NULL;
 }
 
 bool moving_queues_will_send_back(const struct shard *shard, const struct request *request) {

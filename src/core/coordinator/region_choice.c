@@ -2,7 +2,6 @@
 
 #include "base/mutant.h"
 #include "links/lane.h"
-#include "members/cluster_version.h"
 #include "regions/shipping.h"
 #include "replica/sync/informed.h"
 #include "ring/database.h"
@@ -174,9 +173,6 @@ const char *region_problem_of_key(const struct shard *shard, const struct operat
     struct region region;
     if (!is_coordinated_by_key(shard, operation) && operation->kind != OPERATION_INSPECT) {
         return NULL;
-    }
-    if (!cluster_version_has(shard, PROTOCOL_WITH_REGIONAL_KEYS)) {
-        return "NOREPLICAS this node's cluster version is too old for global tables; nothing was done";
     }
     if (!key_is_internal(keyspace_prefix(keyspace))) {
         return "NOREPLICAS this node does not know the keyspace of the tables yet; nothing was done";

@@ -3,7 +3,6 @@
 #include "consensus/acceptor.h"
 #include "handover/router_choice.h"
 #include "links/lane.h"
-#include "members/cluster_version.h"
 #include "members/flush.h"
 #include "replica/label.h"
 #include "shared/shard_state.h"
@@ -123,8 +122,7 @@ static struct attempt plan(const struct shard *shard, const struct operation *op
 struct open_attempt *attempt_open(struct shard *shard, const struct operation *operation, const struct ring *ring,
                                   struct partition partition, struct member_index coordinator) {
     struct attempts *attempts = shard->attempts;
-    if (!needs_attempt(operation) || attempt_exists(&operation->attempt) ||
-        !cluster_version_has(shard, PROTOCOL_WITH_ATTEMPTS)) {
+    if (!needs_attempt(operation) || attempt_exists(&operation->attempt)) {
         return NULL;
     }
     struct attempt attempt = plan(shard, operation, ring, partition, coordinator);

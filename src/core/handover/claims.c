@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "handover/lock_breaks.h"
-#include "handover/release_0_5.h"
 #include "links/lane.h"
 
 enum {
@@ -69,8 +68,7 @@ void claim_follow_ring(struct shard *shard, struct claim *claim) {
 /* A rival that loses its connection stops waiting for this node's busy keys. */
 static void follow_connection(struct shard *shard, struct claim *claim, struct rival *rival) {
     const struct peer *peer = peer_of(shard, rival->member);
-    const bool is_connected =
-        peer->version >= PROTOCOL_WITH_CLAIMS && peer_still_answers(shard, rival->member, claim->partition);
+    const bool is_connected = peer_still_answers(shard, rival->member, claim->partition);
     if (is_connected == rival->is_connected && peer->run == rival->run) {
         return;
     }
@@ -86,8 +84,7 @@ static void follow_connection(struct shard *shard, struct claim *claim, struct r
 }
 
 static bool is_expected(const struct shard *shard, const struct rival *rival, uint32_t for_ms) {
-    return rival->expected_since.ns != 0 && !shard_has_elapsed(shard, rival->expected_since, for_ms) &&
-           !release_0_5_runs_at(shard, rival->member);
+    return rival->expected_since.ns != 0 && !shard_has_elapsed(shard, rival->expected_since, for_ms);
 }
 
 /* A replica that has stayed knows better who is down, so it coordinates until all connections can be back. */
@@ -208,7 +205,7 @@ void claim_set_busy_keys(struct shard *shard, struct claim *claim, struct view b
 /* Returns whether the claim needs no more answers. A rival that has not yielded in time counts as unreachable. */
 static bool collect_answers(struct shard *shard, struct claim *claim) {
     const bool is_late = shard_has_elapsed(shard, claim->since, shard->options.deadline_ms / ANSWER_DIVISOR);
-    bool has_all = !release_0_5_is_awaited(shard, claim->partition);
+    bool has_all = true;
     RIVALS_FOR_EACH (rival, claim) {
         if (is_awaited(shard, rival) && (rival->seen < claim->asked || rival->state != CLAIM_NONE)) {
             rival->is_overdue = is_late;
@@ -244,20 +241,18 @@ static bool can_be_read(const struct shard *shard, struct partition partition, s
  * handover is about to end that, and reads wait for it. During a network partition it may never come. */
 static void find_coordinator(const struct shard *shard, struct claim *claim) {
     uint32_t count = claim->state != CLAIM_NONE ? 1 : 0;
-    bool is_mixed = false;
     bool knows_all = true;
     claim->coordinator = shard->self;
     RIVALS_FOR_EACH (rival, claim) {
         knows_all = knows_all && (rival->number != 0 || !is_expected(shard, rival, SILENCE_MS));
-        is_mixed = is_mixed || release_0_5_runs_at(shard, rival->member);
         if (rival->state != CLAIM_NONE && !rival->is_overdue) {
             claim->coordinator = rival->member;
             count++;
         }
     }
     const bool is_clear = count == 1 && can_be_read(shard, claim->partition, claim->coordinator);
-    claim->has_coordinator = is_clear && !is_mixed;
-    if (knows_all && (is_clear || count == 0 || is_mixed)) {
+    claim->has_coordinator = is_clear;
+    if (knows_all && (is_clear || count == 0)) {
         claim->disputed_until = (struct instant){0};
     } else if (claim->disputed_until.ns == 0) {
         claim->disputed_until = instant_after_ms(shard_now(shard), DISPUTE_MS);

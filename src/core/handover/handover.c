@@ -3,12 +3,10 @@
 #include "base/numbers.h"
 #include "handover/claims.h"
 #include "handover/lock_breaks.h"
-#include "handover/release_0_5.h"
 #include "handover/router_choice.h"
 #include "links/lane.h"
 #include "queues/item_leases.h"
 #include "queues/waits.h"
-#include "wire/partition_message.h"
 
 enum {
     PAUSE_MS = SILENCE_MS / 2,
@@ -107,8 +105,7 @@ static struct view found_keys(const struct claim *claim) {
 static bool pass_lease(struct shard *shard, const struct message_item_lease *lease) {
     const struct partition partition = ring_partition_of_key(shard->ring, lease->key);
     const struct claim *claim = claim_of(shard, partition);
-    if (!is_surveyed(claim) || busy_keys_have(found_keys(claim), lease->key) ||
-        release_0_5_coordinates(shard, partition)) {
+    if (!is_surveyed(claim) || busy_keys_have(found_keys(claim), lease->key)) {
         return false;
     }
     RIVALS_FOR_EACH (rival, claim) {
@@ -159,7 +156,6 @@ static void on_alarm(struct shard *shard, struct alarm *alarm) {
     list_append(&done, due);
     LIST_DRAIN (struct claim, claim, due, &done) {
         claim_send(shard, claim);
-        release_0_5_send(shard, claim);
         schedule_next(shard, claim);
     }
 }
@@ -176,12 +172,6 @@ static void for_each_claim(struct shard *shard, void (*visit)(struct shard *shar
 }
 
 void handovers_review(struct shard *shard) {
-    release_0_5_follow(shard, CHANGE_UNANNOUNCED, claim_yield);
-    for_each_claim(shard, review);
-}
-
-void handovers_follow_impairments(struct shard *shard) {
-    release_0_5_follow(shard, CHANGE_ANNOUNCED, claim_yield);
     for_each_claim(shard, review);
 }
 
@@ -197,7 +187,6 @@ void handovers_follow_ring(struct shard *shard) {
         }
     }
     for_each_claim(shard, claim_follow_ring);
-    release_0_5_follow(shard, CHANGE_ANNOUNCED, claim_yield);
     for_each_claim(shard, review);
 }
 
@@ -267,7 +256,6 @@ static struct claim *find_claim(const struct shard *shard, struct partition part
 void handovers_receive(struct shard *shard, const struct source *source, uint8_t kind, struct view body) {
     struct claim_report report;
     struct message_item_lease lease;
-    struct partition partition;
     struct claim *claim = NULL;
     if (source->lane == NULL) {
         return;
@@ -283,11 +271,6 @@ void handovers_receive(struct shard *shard, const struct source *source, uint8_t
         if (claim != NULL) {
             item_leases_take_over(shard, &lease);
             claim->may_be_busy = true;
-        }
-    } else if (kind == MESSAGE_HANDED_OVER && message_decode_partition(body, &partition)) {
-        claim = find_claim(shard, partition);
-        if (claim != NULL) {
-            release_0_5_receive(shard, partition, source->lane->peer->member);
         }
     }
     if (claim != NULL) {
@@ -305,7 +288,7 @@ bool handover_is_final(const struct shard *shard, struct partition partition) {
 bool handovers_are_unfinished(const struct shard *shard) {
     for (uint32_t i = 0; shard->item_leases->granted.size > 0 && i < ring_partition_count(shard->ring); i++) {
         const struct claim *claim = shard->handovers->claims[i];
-        if (claim == NULL || !claim->may_be_busy || release_0_5_coordinates(shard, claim->partition)) {
+        if (claim == NULL || !claim->may_be_busy) {
             continue;
         }
         RIVALS_FOR_EACH (rival, claim) {

@@ -10,10 +10,9 @@
 
 void handovers_init(struct shard *shard);
 void handovers_tick(struct shard *shard);
-/* Call these when the ring has changed, when a member has become impaired or has recovered, and when a connection has
- * come up or a member begins to stop. */
 void handovers_follow_ring(struct shard *shard);
-void handovers_follow_impairments(struct shard *shard);
+/* Call it when a member has become impaired or has recovered, when a connection has come up, and when a member begins
+ * to stop. */
 void handovers_review(struct shard *shard);
 void handovers_peer_lost(struct shard *shard, struct member_index member);
 /* This shard has reached no member, and its first connection is about to come back. */

@@ -10,7 +10,7 @@ struct rival {
     struct member_index member;
     struct instant expected_since; /* when this node returned, if the rival has not answered since; otherwise 0 */
     uint64_t run;                  /* its incarnation */
-    bool is_connected;             /* it answers, and knows this protocol */
+    bool is_connected;             /* it answers */
     bool is_overdue;               /* it has left a claim unanswered, so nothing waits for it */
 
     /* Its latest report. */
@@ -74,8 +74,6 @@ struct handovers {
     uint64_t last_pause;
     uint64_t *last_of_partition;
     uint64_t *last_of_member;
-
-    struct old_handover *old; /* by partition; NULL until a member of release 0.5.0 connects (release_0_5.h) */
 };
 
 static inline struct claim *claim_of(const struct shard *shard, struct partition partition) {

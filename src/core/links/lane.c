@@ -95,6 +95,10 @@ struct release peer_release(const struct shard *shard, struct member_index membe
     return member_index_equal(member, shard->self) ? release_of_this_build() : shard->peers[member.value].release;
 }
 
+bool peer_is_outdated(const struct shard *shard, struct member_index member) {
+    return shard_now(shard).ns < shard->peers[member.value].outdated_until.ns;
+}
+
 bool peer_first_is_reachable(const struct shard *shard, struct member_index member) {
     return lane_is_reachable(shard->peers[member.value].lanes[0][0]);
 }

@@ -48,8 +48,9 @@ enum {
     RELINK_MS = 2 * REDIAL_MOST_MS, /* between the first link that is back and the last */
     KNOCK_LEAST_MS = 1000,          /* not dialed for so long: knock; doubled each time */
     KNOCK_MOST_MS = 2000,
-    GREETING_MS = 2000,     /* a link whose HELLO does not come is closed */
-    BULK_BYTES = 64 * 1024, /* messages from this size on go by the bulk link */
+    OUTDATED_MS = 5 * KNOCK_MOST_MS, /* a refused peer dials or knocks again well within this time */
+    GREETING_MS = 2000,              /* a link whose HELLO does not come is closed */
+    BULK_BYTES = 64 * 1024,          /* messages from this size on go by the bulk link */
     LINK_OUTPUT_MOST = 256 * 1024 * 1024,
     LATER_MS = 1,                 /* what nobody waits for is sent after so long, */
     LATER_BYTES_MOST = 32 * 1024, /* or when there is so much of it */
@@ -71,9 +72,10 @@ struct peer {
     uint32_t requests;    /* that it had under way, as it said last; from PROTOCOL_VERSION_NEXT on */
     uint64_t run;         /* of the peer's process, from its last HELLO */
     uint64_t process;     /* the process_tag() of that run; 0: not heard yet */
-    struct instant process_since; /* when this shard met that process */
-    uint64_t leaving_run;         /* of the process that said it leaves (links/leaving.h); 0: none did */
-    struct release release;       /* from its last HELLO */
+    struct instant process_since;  /* when this shard met that process */
+    uint64_t leaving_run;          /* of the process that said it leaves (links/leaving.h); 0: none did */
+    struct release release;        /* from its last HELLO */
+    struct instant outdated_until; /* see peer_is_outdated() */
     struct peer_health health;
     uint64_t round_trip_ns; /* smoothed; 0: not measured yet */
     uint64_t echo_ns;       /* the latest round trip */
@@ -189,6 +191,8 @@ struct peer *peer_of(struct shard *shard, struct member_index member);
 uint64_t peer_round_trip_ns(const struct shard *shard, struct member_index member);
 /* All that this shard has received from the members of that region, without TCP and TLS headers. */
 uint64_t lanes_bytes_received_from(const struct shard *shard, struct region region);
+/* Whether the member's last handshake is recent, and was refused for a protocol below PROTOCOL_VERSION_LEAST. */
+bool peer_is_outdated(const struct shard *shard, struct member_index member);
 /* The release that the member ran when it last connected to this shard. The member may be this node. */
 struct release peer_release(const struct shard *shard, struct member_index member);
 /* The first shards hear each other; they are linked, be it silent. */

@@ -60,11 +60,7 @@ static void find_greatest_level(struct shard *shard) {
 }
 
 void member_space_greet(struct shard *shard, struct link *link) {
-    if (link->version >= PROTOCOL_WITH_SPACE) {
-        send_report(shard, link, own_report(shard));
-    } else {
-        link->lane->peer->space = (struct space_report){0}; /* it may have been rolled back */
-    }
+    send_report(shard, link, own_report(shard));
 }
 
 void member_space_tick(struct shard *shard) {
@@ -72,8 +68,7 @@ void member_space_tick(struct shard *shard) {
     for (struct list_node *node = list_first(&shard->lanes); node != NULL; node = list_next(&shard->lanes, node)) {
         const struct lane *lane = CONTAINER_OF(node, struct lane, all);
         struct link *link = lane->link;
-        if (!lane->is_bulk && link != NULL && link->state == LINK_UP && link->version >= PROTOCOL_WITH_SPACE &&
-            buffer_size(&link->output) < LINK_OUTPUT_MOST) {
+        if (!lane->is_bulk && link != NULL && link->state == LINK_UP && buffer_size(&link->output) < LINK_OUTPUT_MOST) {
             report_if_due(shard, link, report);
         }
     }
@@ -114,14 +109,8 @@ static bool majority_has_space(const struct shard *shard, struct partition parti
     return count == 0 || 2 * with_space > count;
 }
 
-/* Release 0.5.0 knows no levels, and its restores wait until every reachable replica has stored their writes. */
 bool member_space_others_suffice(const struct shard *shard, struct partition partition) {
     const struct ring *ring = shard->ring;
-    for (const struct peer *peer = shard->peers; peer < shard->peers + ring_member_count(ring); peer++) {
-        if (peer->version != 0 && peer->version < PROTOCOL_WITH_SPACE && peer_is_alive(shard, peer->member)) {
-            return false;
-        }
-    }
     uint32_t other_count;
     const struct member_index *others = ring_other_owners(ring, partition, &other_count);
     return majority_has_space(shard, partition, ring_preference(ring, partition), ring_replica_count(ring)) &&

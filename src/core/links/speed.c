@@ -103,8 +103,7 @@ static uint32_t measure_cpu(struct speed *speed) {
 /* ---- comparing ---- */
 
 static bool is_comparable(const struct shard *shard, const struct peer *peer) {
-    return peer->version >= PROTOCOL_WITH_SPEED && ring_is_local(shard->ring, peer->member) &&
-           peer_is_heard(shard, peer);
+    return ring_is_local(shard->ring, peer->member) && peer_is_heard(shard, peer);
 }
 
 static uint32_t slow_fsync_ms(const struct shard *shard) {
@@ -212,7 +211,7 @@ static bool reports_differ(const struct speed_report *a, const struct speed_repo
 }
 
 static void send_report(struct shard *shard, struct link *link) {
-    if (link->version >= PROTOCOL_WITH_SPEED && ring_is_local(shard->ring, link->lane->peer->member)) {
+    if (ring_is_local(shard->ring, link->lane->peer->member)) {
         link_wake(shard, link);
         message_encode_speed(&link->output, &speed_of(shard)->sent);
     }

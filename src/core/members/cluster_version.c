@@ -64,10 +64,8 @@ static void store(struct shard *shard, uint16_t version) {
 /* ---- spreading ---- */
 
 static void send_version(struct shard *shard, struct link *link) {
-    if (link->version >= PROTOCOL_WITH_CLUSTER_VERSION) {
-        link_wake(shard, link);
-        message_encode_cluster_version(&link->output, shard->cluster_version->current);
-    }
+    link_wake(shard, link);
+    message_encode_cluster_version(&link->output, shard->cluster_version->current);
 }
 
 /* A connection has no protocol until the peer's handshake has been accepted. */
@@ -140,12 +138,7 @@ void cluster_version_tick(struct shard *shard) {
     store(shard, shard->cluster_version->current); /* a full disk may have refused it */
 }
 
-bool core_has_protocol(const struct shard *shard, uint16_t protocol) {
-    const bool is_new_single_node = is_undecided(shard) && lanes_awaited_members(shard) == 1;
-    return cluster_version_has(shard, protocol) || (is_new_single_node && protocol <= shard_protocol(shard));
-}
-
-const char *core_require_protocol(struct shard *shard, uint16_t protocol) {
+const char *cluster_version_require(struct shard *shard, uint16_t protocol) {
     if (cluster_version_has(shard, protocol)) {
         return NULL;
     }
@@ -165,7 +158,7 @@ void cluster_version_finish_upgrade(struct shard *shard, uint32_t deadline_ms, c
     if (!everyone_begin(shard, instant_after_ms(shard_now(shard), deadline_ms), origin)) {
         return;
     }
-    const char *refusal = core_require_protocol(shard, shard_protocol(shard));
+    const char *refusal = cluster_version_require(shard, shard_protocol(shard));
     if (refusal != NULL) {
         everyone_finish(shard, OUTCOME_REFUSED, refusal);
     } else {

@@ -1,8 +1,10 @@
-/* The cluster version is the oldest protocol that a member may run. Data that an older release cannot read may be
- * stored only once the cluster version excludes that release.
+/* The cluster version is the lowest protocol that a member may run. Data that needs a protocol may be stored only once
+ * the cluster version has reached that protocol.
  *
- *      undecided --+-- a peer has a version --------> that version --- the operator finishes the upgrade, --> newest
- *     (new store)  +-- all members are undecided ---> newest           or asks for a new feature
+ *      undecided --+-- a peer has a version --------> that version --- the operator finishes the upgrade --> newest
+ *     (new store)  +-- all members are undecided ---> newest
+ *
+ * A stored version below PROTOCOL_VERSION_LEAST, or none, counts as PROTOCOL_VERSION_LEAST.
  *
  * A shard raises the version only while every member is connected, and has confirmed in its handshake that it supports
  * the new one. All other shards adopt the greatest version that they hear of, and each stores it.
@@ -11,7 +13,7 @@
  * - The version never falls, and never exceeds the node's own protocol.
  * - No connection uses a protocol below it.
  * - A shard sends the version on each connection before any data that needs it.
- * - Restarting or replacing nodes with a newer release does not raise it, so the operator can still roll back. */
+ * - Restarting or replacing nodes with a newer protocol does not raise it, so the operator can still roll back. */
 #ifndef GRAMME_CORE_MEMBERS_CLUSTER_VERSION_H
 #define GRAMME_CORE_MEMBERS_CLUSTER_VERSION_H
 
@@ -23,7 +25,7 @@ struct link;
 
 struct cluster_version {
     uint16_t current;
-    uint16_t written; /* storage has accepted it, so older releases already refuse the data folder */
+    uint16_t written; /* storage has accepted it, so a node with a lower protocol refuses the data folder */
     uint16_t durable;
     struct everyone_debts debts;
 };
@@ -31,8 +33,10 @@ struct cluster_version {
 void cluster_version_init(struct shard *shard);
 void cluster_version_tick(struct shard *shard);
 
-/* Whether the shard may store data that needs the protocol. To raise the version, use core_require_protocol(). */
+/* Whether the shard may store data that needs the protocol. */
 bool cluster_version_has(const struct shard *shard, uint16_t protocol);
+/* Raises the version to the protocol if necessary. Returns NULL, or an error if a member may lack the protocol. */
+const char *cluster_version_require(struct shard *shard, uint16_t protocol);
 /* The oldest protocol that a connection may use. */
 uint16_t cluster_version_oldest_protocol(const struct shard *shard);
 /* The version for operators and for nodes that want to join. An undecided cluster counts as new. */

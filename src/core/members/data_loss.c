@@ -8,7 +8,7 @@
 #include "wire/recovery_message.h"
 
 /* Format 1 of the stored record is the first report alone, without a number. Each later format appends its number and
- * its fields, which older releases ignore. The fields of format 3 take the rest of the record, so they come last. */
+ * its fields. The fields of format 3 take the rest of the record, so they come last. */
 enum { FORMAT_WITH_MAJORITY = 2, FORMAT_WITH_TABLES = 3, FORMAT_WITH_REGIONS = 4 };
 
 static bool reports_equal(struct loss_report a, struct loss_report b) {
@@ -54,18 +54,12 @@ static void store(struct shard *shard) {
     struct storage *storage = &shard->options.storage;
     buffer_clear(&shard->encoded);
     loss_report_encode(&shard->encoded, loss->report);
-    if (loss->majority.found_ms != 0 || !region_losses_is_empty(&loss->regions)) {
-        write_u8(&shard->encoded, FORMAT_WITH_MAJORITY);
-        loss_report_encode(&shard->encoded, loss->majority);
-    }
-    if (!region_losses_is_empty(&loss->regions)) {
-        write_u8(&shard->encoded, FORMAT_WITH_REGIONS);
-        write_sized_regions(&shard->encoded, &loss->regions);
-    }
-    if (loss->tables.everywhere_ms != loss->majority.found_ms) {
-        write_u8(&shard->encoded, FORMAT_WITH_TABLES);
-        table_losses_encode(&shard->encoded, &loss->tables);
-    }
+    write_u8(&shard->encoded, FORMAT_WITH_MAJORITY);
+    loss_report_encode(&shard->encoded, loss->majority);
+    write_u8(&shard->encoded, FORMAT_WITH_REGIONS);
+    write_sized_regions(&shard->encoded, &loss->regions);
+    write_u8(&shard->encoded, FORMAT_WITH_TABLES);
+    table_losses_encode(&shard->encoded, &loss->tables);
     struct view record = buffer_view(&shard->encoded);
     if (storage->remember_membership(storage->self, STORAGE_MEMBERSHIP_DATA_LOSS, record, 0) != STORAGE_ERROR) {
         loss->stored = loss->report;

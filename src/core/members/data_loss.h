@@ -13,7 +13,7 @@
  * (repair/majority_watch.h). One acknowledgement covers both.
  *
  * The nodes likewise share which partitions have lost a majority in the home region of the DynamoDB tables, and when
- * (wire/table_losses.h). Release 0.5.0 does not, so every loss that it stores or gossips affects all tables.
+ * (wire/table_losses.h). A loss that was stored without its partitions affects all tables.
  *
  * They also share when each region last lost a majority, which concerns its regional keys (wire/region_losses.h). A
  * wiped region cannot know whether it had any, so every such loss is recorded. It opens the second report only if some

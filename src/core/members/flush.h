@@ -23,11 +23,7 @@
  *
  * Flushes of one database and of another may run at once and be heard of in any order: floors rise each by itself, and
  * no word of one says anything of another. ASK and HOLD delay additions in every database, but they name the databases
- * being flushed, so that counters in the others keep their actors. Releases before 0.3.0 name none, which counts as
- * all, and ignore the names. A member that knows one floor alone would take DO for a flush of everything, and lose what
- * was acknowledged in the other databases; so DO of some databases is a question of its own, which it cannot read, and
- * is not asked while such a member is known. FLUSHDB in database 0 is then what it was before there were others, a
- * flush of everything, unless there are keys in others.
+ * being flushed, so that counters in the others keep their actors.
  *
  * A counter's sum (version/counter.h) contains what its actor added before, so one above the floor must contain nothing
  * from below. From ASK to HOLD, when no shard knows the floor yet, additions wait; from then on they begin with new

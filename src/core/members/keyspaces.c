@@ -120,21 +120,10 @@ static void send_table(struct shard *shard, const struct keyspace_table *table) 
     buffer_release(&bytes);
 }
 
-/* While a member runs release 0.5.0, the others have an open incident anyway. */
-static bool all_can_await(const struct shard *shard) {
-    for (struct member_index member = {0}; member.value < ring_member_count(shard->ring); member.value++) {
-        if (ring_is_awaited(shard->ring, member) && !member_index_equal(member, shard->self) &&
-            shard->peers[member.value].version < PROTOCOL_WITH_FREED_VALUES) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* A member that alone had got a table with W=1 could acknowledge writes that the others believe impossible. */
 void keyspaces_publish(struct shard *shard, const struct keyspace_table *table) {
     struct keyspaces *keyspaces = shard->keyspaces;
-    if (!incidents_concern_keyspaces(table) || !all_can_await(shard)) {
+    if (!incidents_concern_keyspaces(table)) {
         send_table(shard, table);
         return;
     }

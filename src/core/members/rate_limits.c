@@ -15,9 +15,7 @@ static void send_to_shard(void *self, uint32_t shard, struct view report) {
 static void send_to_nodes(void *self, struct view report) {
     struct shard *shard = self;
     for (struct member_index member = {0}; member.value < (uint16_t)ring_member_count(shard->ring); member.value++) {
-        const bool takes_reports =
-            !member_index_equal(member, shard->self) && shard->peers[member.value].version >= PROTOCOL_WITH_RATE_LIMITS;
-        struct buffer *output = takes_reports ? lane_first_output(shard, member) : NULL;
+        struct buffer *output = member_index_equal(member, shard->self) ? NULL : lane_first_output(shard, member);
         if (output != NULL) {
             message_encode_demand(output, report);
         }

@@ -6,10 +6,8 @@
 /* Each raise can defeat a running proposal, so the time between two of them doubles. */
 enum { RETRY_MS = 100, DOUBLINGS_MAX = 6 };
 
-/* Release 0.5.0 takes a barrier for an ordinary PREPARE, which only voters answer. */
-static bool must_promise(struct shard *shard, struct member_index member) {
-    return !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
-           (ring_is_voter(shard->ring, member) || peer_of(shard, member)->version >= PROTOCOL_WITH_BARRIERS);
+static bool must_promise(const struct shard *shard, struct member_index member) {
+    return !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member);
 }
 
 /* The first ballot is below that of every proposal, so it disturbs none. */

@@ -2,7 +2,6 @@
 
 #include "base/numbers.h"
 #include "consensus/acceptor.h"
-#include "members/cluster_version.h"
 #include "orset/print.h"
 #include "orset/upkeep.h"
 #include "replica/collections/collections.h"
@@ -73,8 +72,7 @@ struct expired_key expired_copy_describe(struct shard *shard, struct partition p
                                          const struct object *object) {
     const struct wall_time safe = safe_time(shard);
     struct expired_key expired = {.partition = partition, .key = key, .until = collection_cutoff(shard, object, safe)};
-    const bool needs_proof = expired.until.ms != 0 || keyspace_is_linearizable(keyspace_of(shard, &expired)) ||
-                             !cluster_version_has(shard, PROTOCOL_WITH_FREED_VALUES);
+    const bool needs_proof = expired.until.ms != 0 || keyspace_is_linearizable(keyspace_of(shard, &expired));
     for (uint32_t i = 0; i < object->value_count; i++) {
         if (object->values[i].type == VALUE_STRING && expiry_is_due(object->values[i].expiry.at, safe)) {
             expired.until.ms = max_u64(expired.until.ms, object->values[i].expiry.at.ms);

@@ -3,7 +3,6 @@
 #include "base/numbers.h"
 #include "consensus/leader.h"
 #include "links/clocks.h"
-#include "members/cluster_version.h"
 #include "repair/expired_copy.h"
 #include "repair/reaper.h"
 #include "repair/recovery.h"
@@ -59,6 +58,7 @@ void expired_values_init(struct shard *shard) {
     for (size_t i = 0; i < shard_member_capacity(shard); i++) {
         values->replaced_at[i] = values->starts_at;
     }
+    /* A store without a record of incidents may have had any. */
     const bool is_new = shard->options.is_refilling && shard->options.refill_cause == REFILL_NEW_STORE;
     if ((!is_new && (shard->options.is_refilling || !shard->incidents->is_stored)) ||
         informed_started_with_damage(shard) || !unsynced_keys_is_empty(&shard->informed->unsynced)) {
@@ -86,11 +86,6 @@ static void report(struct shard *shard, enum expired_obstacle obstacle) {
 
 /* ---- messages ---- */
 
-static bool runs_old_release(const struct shard *shard, struct member_index member) {
-    return !member_index_equal(member, shard->self) && peer_is_alive(shard, member) &&
-           shard->peers[member.value].version < PROTOCOL_WITH_FREED_VALUES;
-}
-
 static void encode(struct buffer *output, enum fence_message_kind kind, const struct message_proof *message) {
     const size_t begun = message_begin_proof(output, kind, message);
     buffer_append_view(output, message->list);
@@ -100,7 +95,7 @@ static void encode(struct buffer *output, enum fence_message_kind kind, const st
 static bool send_to(struct shard *shard, struct member_index member, enum fence_message_kind kind,
                     const struct message_proof *message) {
     const bool can_send = !member_index_equal(member, shard->self) && ring_is_awaited(shard->ring, member) &&
-                          peer_is_reachable(shard, member, message->partition) && !runs_old_release(shard, member);
+                          peer_is_reachable(shard, member, message->partition);
     struct buffer *output = can_send ? lane_output(shard, member, message->partition, message->list.size) : NULL;
     if (output != NULL) {
         encode(output, kind, message);
@@ -175,7 +170,6 @@ struct tally {
     uint32_t members;
     uint32_t voted;
     uint32_t vouched;
-    uint32_t old; /* they cannot vote */
     bool has_objection;
 };
 
@@ -188,7 +182,6 @@ static struct tally tally_of(const struct shard *shard, const struct expired_bat
             tally.members++;
             tally.voted += vote != EXPIRED_NO_VOTE ? 1 : 0;
             tally.vouched += vote == EXPIRED_VOUCHES ? 1 : 0;
-            tally.old += vote == EXPIRED_NO_VOTE && runs_old_release(shard, member) ? 1 : 0;
             tally.has_objection = tally.has_objection || vote == EXPIRED_OBJECTS;
         }
     }
@@ -210,8 +203,8 @@ static enum expired_obstacle obstacle_to_proof(const struct shard *shard, const 
     if (is_proven) {
         return OBSTACLE_NONE;
     }
-    if (tally.old > 0 || tally.voted == 0) {
-        return tally.old > 0 ? OBSTACLE_OLD_RELEASE : OBSTACLE_REGION_ABSENT;
+    if (tally.voted == 0) {
+        return OBSTACLE_REGION_ABSENT;
     }
     return tally.members - tally.voted < write_quorum ? OBSTACLE_CATCHING_UP : OBSTACLE_WRITE_QUORUM_ABSENT;
 }
@@ -238,13 +231,13 @@ static enum verdict judge(struct shard *shard, const struct expired_batch *batch
         }
     }
     if (clocks < 2 || local.voted <= local.members / 2) {
-        obstacle = local.old > 0 ? OBSTACLE_OLD_RELEASE : OBSTACLE_NO_MAJORITY;
+        obstacle = OBSTACLE_NO_MAJORITY;
     }
     const bool relies_on_quorum = expired->ttl_hash != 0 && !is_unanimous &&
                                   !keyspace_is_linearizable(keyspace_of_key(shard->options.keyspaces, expired->key));
     if (obstacle == OBSTACLE_NONE && relies_on_quorum &&
         batch->histories[index].first_write.ms < batch->quiet_since.ms) {
-        obstacle = cluster_version_has(shard, PROTOCOL_WITH_FREED_VALUES) ? OBSTACLE_INCIDENT : OBSTACLE_OLD_RELEASE;
+        obstacle = OBSTACLE_INCIDENT;
     }
     report(shard, obstacle);
     if (obstacle != OBSTACLE_NONE) {
@@ -480,8 +473,7 @@ static void choose_partitions(struct shard *shard, bool frees) {
     }
 }
 
-/* An empty store is no incident if the node has never had another one, which takes all members to confirm. Release
- * 0.5.0 records no incidents and acknowledges late renewals, so an upgrade is an incident until it is finalised. */
+/* An empty store is no incident if the node has never had another one, which takes all members to confirm. */
 static void watch_incidents(struct shard *shard) {
     enum { FOUNDING_MS = 60000 };
     struct expired_values *values = state_of(shard);
@@ -492,9 +484,7 @@ static void watch_incidents(struct shard *shard) {
         values->may_be_first_store = false;
         incidents_note(shard);
     }
-    if (cluster_version_shown(shard) < PROTOCOL_WITH_FREED_VALUES) {
-        incidents_note(shard);
-    } else if (!clocks_await_peers(shard)) {
+    if (!clocks_await_peers(shard)) {
         incidents_close(shard);
     }
 }

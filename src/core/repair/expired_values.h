@@ -11,8 +11,8 @@
  * A string needs no more than that. It becomes a tombstone with the same dot and TTL, and a copy with a later TTL wins
  * over that tombstone (version/freed.h). Every renewal carries the value, so it brings the bytes back.
  *
- * The renewal of a collection carries no elements, and release 0.5.0 lets the tombstone of a string always win. These
- * cases need a *proof* that no renewal was acknowledged. A member *vouches* if it has no copy with a longer or newer
+ * The renewal of a collection carries no elements, so a collection needs a *proof* that no renewal was acknowledged. A
+ * member *vouches* if it has no copy with a longer or newer
  * TTL, and no pending write of the key. The proof holds if all members vouch; in a move, a former replica's copy is
  * like a hint. If the ring is at rest, one member of each region may fail to vouch, provided that W is at least 2 and
  * the collection was first written after every voter's last incident:
@@ -48,8 +48,7 @@ enum expired_obstacle {
     OBSTACLE_INCIDENT,
     OBSTACLE_MEMBERSHIP_CHANGE,
     OBSTACLE_CATCHING_UP,
-    OBSTACLE_OLD_RELEASE,
-    OBSTACLE_WRITE_QUORUM_ABSENT,
+    OBSTACLE_WRITE_QUORUM_ABSENT = 8, /* 7 is retired */
     OBSTACLE_REGION_ABSENT,
     OBSTACLE_NO_MAJORITY,
     EXPIRED_OBSTACLES,

@@ -165,7 +165,6 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
     if (page->status == STORAGE_ERROR || (sweep->state != SWEEP_PROBING && sweep->state != SWEEP_NODES &&
                                           !note_headers(shard, page->records, page->count))) {
         enter(shard, SWEEP_IDLE);
-        shard->tree_nodes->has_any = true;
         tree_nodes_note_orphans(shard, sweep->partition); /* it is tried again after the other partitions */
         return;
     }
@@ -174,7 +173,6 @@ static void on_scanned(struct shard *shard, const struct scan_page *page) {
     }
     sweep->next_hash = page->next_hash;
     if (sweep->state == SWEEP_PROBING) {
-        shard->tree_nodes->has_any = shard->tree_nodes->has_any || page->count > 0;
         enter(shard, page->count == 0 && page->is_end ? SWEEP_IDLE : next);
     } else if (page->is_end) {
         enter(shard, next);

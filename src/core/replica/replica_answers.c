@@ -707,7 +707,7 @@ void replica_on_read(struct shard *shard, const struct source *source, struct vi
     if (!message_decode_read(body, &read)) {
         shard->replica->refusals++;
     } else if (prepare_answer(shard, &read, &answer)) {
-        if (source->lane == NULL || source->lane->peer->version < PROTOCOL_WITH_HELD_KEYS) {
+        if (source->lane == NULL) {
             answer.is_delegated = false;
             answer.is_held = false;
         }

@@ -360,7 +360,6 @@ static void let_go(struct shard *shard, const struct relay *relay, const struct 
     if (result->outcome != OUTCOME_DONE || !held_message_decode(result->object, &shard->scratch, &held)) {
         return;
     }
-    settle_begin(&message, shard_wall(shard));
     settle_add(&message, &(struct settle_part){.hold = held.hold, .key = key});
     const struct operation operation = {
         .kind = OPERATION_SETTLE,

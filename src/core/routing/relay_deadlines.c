@@ -41,8 +41,7 @@ void router_on_still_working(struct shard *shard, const struct source *source, s
         relay->operation.first_try = (struct instant){0}; /* long work has no such limit, and an inquiry needs time */
     }
     router_ask_for_time(shard, &relay->origin, extra_ms);
-    if (relay->operation.kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin) &&
-        (source->lane == NULL || source->lane->peer->version >= PROTOCOL_WITH_LONG_READS)) {
+    if (relay->operation.kind == OPERATION_QUERY && long_read_is_abandoned(&relay->origin)) {
         struct buffer *output = source_output(shard, source, 0);
         if (output != NULL) {
             message_encode_abandoned(output, id);

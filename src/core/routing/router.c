@@ -4,7 +4,6 @@
 #include "coordinator/consistency.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/large_reads.h"
-#include "handover/release_0_5.h"
 #include "routing/read_batch.h"
 #include "coordinator/region_choice.h"
 #include "routing/relay.h"
@@ -20,12 +19,9 @@
 #include "coordinator/coordinator_state.h"
 
 /* The client's shard cannot see whether this one is saturated (coordinator/rerouting.h). */
-static enum reason reason_to_send(const struct shard *shard, const struct lane *lane, const struct result *result) {
+static enum reason reason_to_send(const struct shard *shard, const struct result *result) {
     const bool has_timed_out = result->outcome == OUTCOME_NOREPLICAS || result->outcome == OUTCOME_NOQUORUM;
-    const enum reason reason =
-        has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard) ? REASON_LOAD : result->reason;
-    const bool is_unknown = reason >= REASON_LOAD && lane != NULL && lane->peer->version < PROTOCOL_WITH_LOAD_REASONS;
-    return is_unknown ? REASON_NONE : reason;
+    return has_timed_out && result->reason == REASON_NONE && speed_is_saturated(shard) ? REASON_LOAD : result->reason;
 }
 
 void router_send_result(struct shard *shard, const struct origin *origin, const struct result *result) {
@@ -36,7 +32,7 @@ void router_send_result(struct shard *shard, const struct origin *origin, const 
         if (result->carries_floors) {
             message.flushed = &shard->floor.of;
         }
-        message.result.reason = reason_to_send(shard, lane, result);
+        message.result.reason = reason_to_send(shard, result);
         message.result.delay_us = load_delay_to_report_us(shard, result);
         message_encode_result(output, &message);
         if (lane == NULL) {
@@ -132,12 +128,6 @@ void router_route_again(struct shard *shard, const struct operation *operation, 
     relay_to_replica(shard, operation, origin, partition, shard->ring);
 }
 
-static bool is_left_to_old_release(const struct shard *shard, const struct operation *operation,
-                                   struct partition partition) {
-    return shard->handovers->old != NULL && release_0_5_refuses(shard, partition) &&
-           admission_needs_claim(shard, operation);
-}
-
 void router_route_key(struct shard *shard, const struct operation *operation, const struct origin *origin,
                       struct partition partition, bool hopped) {
     if (operation_place(operation) == PLACE_TARGET) {
@@ -146,8 +136,7 @@ void router_route_key(struct shard *shard, const struct operation *operation, co
     }
     if (!hopped) {
         route_by_owner(shard, operation, origin, partition);
-    } else if (operation_is_linearizable(operation) || (router_may_take_over(shard, operation, partition) &&
-                                                        !is_left_to_old_release(shard, operation, partition))) {
+    } else if (operation_is_linearizable(operation) || router_may_take_over(shard, operation, partition)) {
         coordinator_begin(shard, operation, origin, partition);
     } else if (load_fits_disk(shard, operation)) {
         origin_answer_outcome(shard, origin, OUTCOME_NOREPLICAS, "");

@@ -101,7 +101,6 @@ struct shard_options {
     uint64_t scrub_period_ms; /* in which every partition is read anew */
     uint32_t outline_bytes;   /* objects of so many are compared by outline; the same on all nodes */
     size_t heads_bytes;       /* memory for heads of large objects (replica/heads.h); 0: none are kept */
-    bool has_trees;           /* the store may hold tree nodes */
     struct forest_limits tree_limits;
     size_t tree_step_bytes;       /* that work on a collection reads before it pauses (orset/orset.h) */
     uint32_t long_write_elements; /* a write of more elements runs as a long task (replica/collections/long_tasks.h) */

@@ -208,9 +208,7 @@ bool lock_leases_restart_deadline(struct shard *shard, struct transaction *trans
 }
 
 bool lock_leases_must_return(const struct shard *shard, const struct transaction *transaction) {
-    const struct lane *lane = transaction->origin.source.lane;
-    return lane != NULL && lane->peer->version >= PROTOCOL_WITH_LOAD_REASONS &&
-           transaction->operation.kind == OPERATION_PROGRAM &&
+    return transaction->origin.source.lane != NULL && transaction->operation.kind == OPERATION_PROGRAM &&
            transaction_left_ms(shard, transaction) < lock_leases_period_ms(shard, transaction) * 3 / 4;
 }
 
@@ -270,7 +268,6 @@ static uint32_t unlock_from(struct shard *shard, struct transaction_key *first) 
     if (first->state != KEY_HELD) {
         return 0;
     }
-    settle_begin(&message, first->transaction->chance.wall);
     for (struct transaction_key *key = first; key != NULL && count < KEYS_PER_MESSAGE; key = key->next_in_partition) {
         if (key->state == KEY_HELD && transaction_keys_share_holder(first, key)) {
             key->state = KEY_FREE;

@@ -42,7 +42,6 @@ struct transaction_key {
     uint32_t renewal_round;  /* the latest that has included it (lock_leases.h) */
     uint32_t holder_attempt; /* the first key of a partition only: the attempt in which `partition_holder` was set */
     struct node_id partition_holder; /* likewise: the holder of the partition's first lock */
-    bool needs_commands;             /* likewise: that holder may not take deltas (protocol_12.h) */
     bool is_guess;                   /* only a rehearsal has used it so far */
     bool has_blocked;                /* clients, when it was locked */
     bool awaits_regions;             /* no_op_keys.h */

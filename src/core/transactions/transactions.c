@@ -18,7 +18,6 @@
 #include "transactions/commit/commit_pause.h"
 #include "transactions/lock_leases.h"
 #include "transactions/no_op_keys.h"
-#include "transactions/protocol_12.h"
 #include "transactions/execution/runners.h"
 #include "transactions/execution/single_key.h"
 #include "transactions/execution/snapshots.h"
@@ -695,12 +694,11 @@ static bool take_turn(struct shard *shard) {
 /* ---- answers ---- */
 
 /* Keys of one partition that have different holders cannot be written together. */
-static void note_holder(const struct shard *shard, struct transaction_key *key) {
+static void note_holder(struct transaction_key *key) {
     struct transaction_key *first = key->first_in_partition;
     if (first->holder_attempt != key->transaction->attempt) {
         first->holder_attempt = key->transaction->attempt;
         first->partition_holder = key->holder;
-        first->needs_commands = protocol_12_is_needed(shard, key->holder);
     } else if (!node_id_equal(first->partition_holder, key->holder)) {
         key->transaction->must_restart = true;
     }
@@ -730,7 +728,7 @@ static void take_held(struct shard *shard, struct transaction_key *key, const st
             transaction->queue_has_moved = true;
         }
         transaction->waits_alone = false;
-        note_holder(shard, key);
+        note_holder(key);
     } else if (result->outcome == OUTCOME_UNCHANGED) {
         transaction->queue_has_moved |= result->reason == REASON_LOAD;
         note_collision(shard, key);

@@ -20,9 +20,6 @@ const struct table *backup_source(struct api_call *call, const struct table *bac
 
 /* ---- restores.c ---- */
 
-/* Whether DeleteTable follows `GrammeKeepHistory`. `gramme restore` asks DescribeContinuousBackups before it deletes.
- */
-bool call_can_keep_history(const struct api_call *call);
 /* A copy would otherwise show a user the items of a table that is closed to that user. */
 bool call_may_copy(struct api_call *call, struct view table);
 /* The latest definition of a table that is to be copied. If the field has a time before that table's creation, it is

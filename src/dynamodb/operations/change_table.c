@@ -252,7 +252,7 @@ static void mark_deleted(struct api_call *call, struct table *table) {
     if (table_is_global(table) && !remove_own_region(call, table)) {
         return;
     }
-    if (field_bool(fields_of(call), "GrammeKeepHistory", false) && call_can_keep_history(call)) {
+    if (field_bool(fields_of(call), "GrammeKeepHistory", false)) {
         table_add_tag(table, KEEP_HISTORY_TAG, call->arena);
     }
     table->is_deleting = true;

@@ -73,12 +73,6 @@ static void add_region(struct api_call *call, struct table *original, struct vie
         (void)api_check(call, FORMAT(call->arena, "The table % already has a replica in %", original->name, region));
         return;
     }
-    const char *refusal = core_require_protocol(core_of(call), PROTOCOL_WITH_GLOBAL_TABLES);
-    if (refusal != NULL) {
-        (void)api_check_result(call,
-                               &(struct result){.outcome = OUTCOME_NOREPLICAS, .detail = view_of_string(refusal)});
-        return;
-    }
     if (!table_is_global(original)) {
         original_add_region(core_of(call), original, first, call->arena);
     }
@@ -178,7 +172,7 @@ static void edit_replica(struct fields element, struct table *original) {
 bool edit_replicas(struct fields fields, struct table *original) {
     const struct json_value *given = json_value_field(fields.object, VIEW("ReplicaUpdates"));
     if (given != NULL && given->count == 0 && given->text.size == 0) {
-        return true; /* release 0.5.0 accepts an empty value of any type */
+        return true; /* an empty value of any type is accepted */
     }
     struct field_list list =
         field_list(fields, "ReplicaUpdates", OPTIONAL, AT_LEAST(0), JSON_IS_OBJECT, "ReplicationGroupUpdate");

@@ -26,11 +26,6 @@ static struct history_span read_period(struct api_call *call, const struct table
     return span;
 }
 
-/* A member that runs release 0.5.0 could finish the deletion, and would drop the history. */
-bool call_can_keep_history(const struct api_call *call) {
-    return core_has_protocol(call->task.scheduler->core, PROTOCOL_WITH_TALLIES);
-}
-
 /* The table is NULL after an error, for which these operations have names of their own. */
 static void describe_recovery(struct api_call *call, const struct table *table) {
     struct json *output = &call->output;
@@ -44,9 +39,6 @@ static void describe_recovery(struct api_call *call, const struct table *table) 
         json_number(output, VIEW("RecoveryPeriodInDays"), table->recovery_days);
         write_time(call, VIEW("EarliestRestorableDateTime"), rounded_up_ms(span.earliest_us));
         write_time(call, VIEW("LatestRestorableDateTime"), rounded_up_ms(span.latest_us));
-    }
-    if (field_bool(fields_of(call), "GrammeKeepHistory", false)) {
-        json_bool(output, VIEW("GrammeKeepHistory"), call_can_keep_history(call));
     }
     json_end(output, '}');
     json_end(output, '}');

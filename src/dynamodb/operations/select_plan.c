@@ -310,7 +310,7 @@ static bool start_merge_after(struct select_plan *plan, struct attribute key, st
     return has_partition;
 }
 
-/* The key need not be within a range, because a token from release 0.4.0 can name an item between two ranges. */
+/* The key need not be within a range, because a client's token can name an item between two ranges. */
 bool select_plan_start_after(struct select_plan *plan, struct attribute key, struct arena *arena) {
     const struct view name =
         plan->count > 0 ? row_of_item(plan->ranges->table, plan->ranges->index, key, arena) : VIEW("");

@@ -1,8 +1,5 @@
 /* The settings of a table that have no effect in Gramme, and OnDemandThroughput. Tools such as Terraform compare them
- * with their templates, so they are stored as JSON in the table's `echoed`, and reported back.
- *
- * Release 0.4.0 copies every entry of that map into DescribeTable. An entry therefore has either the name and the shape
- * of a field of that reply, or a name that clients ignore. */
+ * with their templates, so they are stored as JSON in the table's `echoed`, and reported back. */
 #include "dynamodb/operations/table_fields.h"
 #include "items/text.h"
 

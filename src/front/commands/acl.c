@@ -312,19 +312,6 @@ static bool rules_are_good(struct call *call, struct user *user, const struct vi
     return true;
 }
 
-static bool members_support_rules(struct call *call, const struct view *rules, size_t count) {
-    struct shard *core = call->front->port.core;
-    for (size_t i = 0; core != NULL && i < count; i++) {
-        const char *error =
-            rule_is_rate_limit(rules[i]) ? core_require_protocol(core, PROTOCOL_WITH_RATE_LIMITS) : NULL;
-        if (error != NULL) {
-            call_error(call, view_of_string(error));
-            return false;
-        }
-    }
-    return true;
-}
-
 void acl_set_user(struct call *call, struct view name, const struct view *typed, size_t count) {
     struct view *rules = ARENA_ARRAY(call->turn->arena, struct view, count + 1);
     struct user_line line;
@@ -337,7 +324,7 @@ void acl_set_user(struct call *call, struct view name, const struct view *typed,
     bool is_good =
         replace_passwords(call, name, &user, rules, count) && rules_are_good(call, &user, typed, rules, count);
     user_release(&user);
-    if (is_good && members_support_rules(call, rules, count)) {
+    if (is_good) {
         submit_change(call, &(struct users_change){.name = name, .words = rules, .count = count}, VIEW("+OK\r\n"));
     }
 }

@@ -164,8 +164,7 @@ void run_function_restore(struct call *call) {
 
 /* ---- deleting ---- */
 
-/* Frameworks clean up when they start. Until the first library is loaded, that needs neither a majority nor a finished
- * upgrade, as in the releases without functions. */
+/* Frameworks clean up when they start. Until the first library is loaded, that needs no majority. */
 static bool may_have_libraries(const struct front *front) {
     return front->functions.version > 0;
 }

@@ -52,8 +52,7 @@ static struct view next_word(struct words *words) {
     return words->call->has_failed ? (struct view){0} : words->call->arguments[words->next++];
 }
 
-static void read_text(struct words *words, char *text, size_t size) {
-    struct view word = next_word(words);
+static void store_text(struct words *words, struct view word, char *text, size_t size) {
     if (!words->call->has_failed && word.size >= size) {
         call_fail(words->call, VIEW("ERR a node id, zone or address is too long"));
     } else if (!words->call->has_failed && word.size > 0) {
@@ -61,11 +60,14 @@ static void read_text(struct words *words, char *text, size_t size) {
     }
 }
 
-static struct node_id read_suffixed_id(struct words *words, size_t suffix_bytes) {
-    char text[NODE_ID_TEXT_SIZE + sizeof(SEEK_WANTS_ADDRESSES "65535")] = {0};
+static void read_text(struct words *words, char *text, size_t size) {
+    store_text(words, next_word(words), text, size);
+}
+
+static struct node_id parse_id(struct words *words, struct view word) {
+    char text[NODE_ID_TEXT_SIZE] = {0};
     struct node_id id = {{0}};
-    read_text(words, text, NODE_ID_TEXT_SIZE + suffix_bytes);
-    text[NODE_ID_TEXT_SIZE - 1] = '\0';
+    store_text(words, word, text, sizeof(text));
     if (!words->call->has_failed && !node_id_from_text(text, &id)) {
         call_fail(words->call, VIEW("ERR a node id must be 32 hexadecimal digits"));
     }
@@ -73,7 +75,7 @@ static struct node_id read_suffixed_id(struct words *words, size_t suffix_bytes)
 }
 
 static struct node_id read_id(struct words *words) {
-    return read_suffixed_id(words, 0);
+    return parse_id(words, next_word(words));
 }
 
 static void read_hex16(struct words *words, uint8_t ret[16]) {
@@ -274,7 +276,7 @@ void run_gramme_members_finish_upgrade(struct call *call) {
 
 /* ---- who wants to join ---- */
 
-/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+addresses[protocol]]] */
+/* SEEK cluster-id proof id zone weight client-address peer-address [hash-of-users[+protocolNUMBER]] */
 void run_gramme_members_seek(struct call *call) {
     struct words words = {.call = call, .next = 2};
     struct membership log = {0};
@@ -287,9 +289,11 @@ void run_gramme_members_seek(struct call *call) {
     read_hex16(&words, seeker.proof);
     read_member(&words, &event);
     const bool names_users = words.next < call->count;
-    uint16_t protocol = SEEK_PROTOCOL_DEFAULT;
-    const size_t suffix_bytes = names_users ? members_read_seek_suffix(call->arguments[words.next], &protocol) : 0;
-    const struct node_id users_hash = names_users ? read_suffixed_id(&words, suffix_bytes) : (struct node_id){0};
+    const struct view last = names_users ? next_word(&words) : VIEW("");
+    const size_t hash_bytes = view_find(last, '+');
+    const uint16_t protocol = members_read_seek_protocol(view_from(last, hash_bytes));
+    const struct node_id users_hash =
+        names_users ? parse_id(&words, view_slice(last, 0, hash_bytes)) : (struct node_id){0};
     if (!call->has_failed && words.next < call->count) {
         call_fail(call, VIEW("ERR syntax error"));
     }
@@ -299,7 +303,6 @@ void run_gramme_members_seek(struct call *call) {
         seeker.member = event.member;
         buffer_clear(value);
         write_u8(value, MEMBERS_SEEK);
-        write_u8(value, suffix_bytes > 0 ? 1 : 0);
         write_u16(value, protocol);
         write_sized(value, view_of(users_hash.bytes, names_users ? sizeof(users_hash.bytes) : 0));
         members_write_seeker(value, &seeker);

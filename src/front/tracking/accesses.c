@@ -29,7 +29,6 @@ void accesses_end_command(struct session *session, const struct command *command
 
 /* ---- operations ---- */
 
-/* During a downgrade the operation stays unmarked, so its result has no version and is invalidated at once. */
 void accesses_prepare(struct front *front, uint64_t token, struct operation *operation) {
     struct flight *flight = flight_find(&front->flights, token);
     if (operation->kind == OPERATION_PROGRAM) {

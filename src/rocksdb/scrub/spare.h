@@ -1,6 +1,6 @@
 /* A *spare* is a second copy of the bytes without which a whole file is unreadable: the structure of a table or blob
  * file (rocksdb/scrub/file_check.h), or all of the MANIFEST. It is named after RocksDB's number for that file, as in
- * "000123.spare". Older releases ignore spares.
+ * "000123.spare".
  *
  * Spares are not synced, and nothing depends on them: one that is missing or damaged is written again.
  *

@@ -65,7 +65,7 @@ static const char *check_rule(const struct command_index *commands, struct user 
     if (rule_is_of_access_key(rule)) {
         return "Access keys cannot be set in the configuration; use GRAMME.ACCESSKEY CREATE";
     }
-    if (rule_is_rate_limit(rule)) { /* only the command can check that all members support the rule */
+    if (rule_is_rate_limit(rule)) {
         return "Rate limits cannot be set in the configuration; use ACL SETUSER";
     }
     const char *problem = command_rule_problem(commands, rule);

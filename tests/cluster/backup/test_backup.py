@@ -454,7 +454,7 @@ def test_what_a_backup_refuses():
             assert "already exists" in refused(connection, "GRAMME.BACKUP", folder)
             assert "ERR backup failed" in refused(connection, "GRAMME.BACKUP", "/proc/nowhere/backup")
             text = connection.command("GRAMME.BACKUP", folder + "/new/one").decode()
-            assert text.startswith("gramme-backup 1\n") and f"cluster-id {cluster.cluster_id}\n" in text, text
+            assert text.startswith("gramme-backup 5\n") and f"cluster-id {cluster.cluster_id}\n" in text, text
             assert f"node-id {node.id}\n" in text and cluster.secret not in text
             with open(folder + "/new/one/gramme.backup", encoding="ascii") as file:
                 assert file.read() == text
@@ -508,7 +508,7 @@ def test_a_stop_waits_for_a_backup_that_is_being_made():
                 connection.send(encode("GRAMME.BACKUP", folder + "/b"))
                 wait_until(lambda: "event=backup-begun" in node.log_text(), "it began")
                 node.signal(signal.SIGTERM)
-                assert connection.read_reply().startswith(b"gramme-backup 1")
+                assert connection.read_reply().startswith(b"gramme-backup 5")
             assert node.process.wait(WAIT_SECONDS) == 0, node.log_text()[-1000:]
             assert sorted(os.listdir(folder)) == ["b"] and "clean=yes" in node.log_text()
     finally:

@@ -93,11 +93,10 @@ def test_an_unreachable_region_fails_a_restore_and_a_backup_of_all_regions():
     with Folder() as folder, RegionCluster({"east": 1, "west": 1}, 1, 0, {"partitions": 16, "shards": 1}) as cluster:
         east, west = cluster.nodes
         wait_healthy(east)
-        assert east.ask("GRAMME.MEMBERS", "FINISH-UPGRADE") == "OK"  # waits until the cluster version is stored
         run(east, [["SET", "key", "old"]])
-        assert formats(collect(cluster, folder)["path"]) == {"4"}
+        assert formats(collect(cluster, folder)["path"]) == {"5"}
         result_of("backup", address(cluster), "--cluster", "--regions", folder + "/all")
-        assert formats(folder + "/all") == {"4"} and missing(f"{folder}/all/{east.id}") == {"other-region"}
+        assert formats(folder + "/all") == {"5"} and missing(f"{folder}/all/{east.id}") == {"other-region"}
         west.kill()
         assert result_of("backup", address(cluster), "--cluster", folder + "/east")["complete"]
         assert kinds(collect(cluster, folder)["notes"]) == {"other-region", "transactions"}

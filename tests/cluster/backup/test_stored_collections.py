@@ -80,7 +80,7 @@ def test_streams_of_any_size_are_restored():
             paths = back_up(old, folder)
             expected = contents(first, keys)
             assert [len(expected[key][2]) for key in keys] == [9998, 1000, 0, 600, 0, 0, 3, 1]
-        assert {manifest_format(path) for path in paths} == {"gramme-backup 4"}
+        assert {manifest_format(path) for path in paths} == {"gramme-backup 5"}
         with Cluster(3, settings=SETTINGS) as new:
             wait_healthy(new.nodes[0])
             told = restore(new, [stale, *paths])
@@ -131,7 +131,7 @@ def is_marked(node):
     """RocksDB's MANIFEST names the column families."""
     with open(node.folder + "/db/CURRENT", encoding="ascii") as current:
         with open(f"{node.folder}/db/{current.read().strip()}", "rb") as manifest:
-            return b"data format 2" in manifest.read()
+            return b"data format 5" in manifest.read()
 
 
 def test_a_new_cluster_has_all_collections_before_every_member_has_connected():
@@ -145,11 +145,11 @@ def test_a_new_cluster_has_all_collections_before_every_member_has_connected():
         assert first.ask("RPUSH", "list", *[b"x" * 100000] * 20) == 20
 
 
-def test_the_format_changes_with_the_first_collection():
+def test_a_folder_and_its_backups_have_the_newest_format_from_the_start():
     with Folder() as folder, Cluster(1, settings=ALONE) as cluster:
         node = cluster.nodes[0]
         say(node, [encode("SET", "string", "a")])
-        assert not is_marked(node) and manifest_format(back_up(cluster, folder, "before")[0]) == "gramme-backup 1"
+        assert is_marked(node) and manifest_format(back_up(cluster, folder, "before")[0]) == "gramme-backup 5"
         say(node, [encode("HSET", "hash", "a", "b")])
         add(node, "log", range(1, 501), 100)
         for end in (node.kill, node.stop):

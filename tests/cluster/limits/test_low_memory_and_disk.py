@@ -59,7 +59,7 @@ def test_a_full_disk_refuses_values_and_takes_them_again():
         wait_until(lambda: "disk is full" in refusal(node, "SET", "key1", "v"), "it says so")
         with node.connect() as connection:
             assert connection.command("DEL", "key2") == 1, "what gives room is taken"
-            assert connection.command("DEL", "hash") == 1, "the first deleted collection also marks the data format"
+            assert connection.command("DEL", "hash") == 1
             assert len(connection.command("GET", "key3")) == 100
         disk.does("work")
         wait_until(lambda: "OK" in refusal(node, "SET", "key1", "v"), "it takes values again")

@@ -247,7 +247,7 @@ def test_a_backup_on_a_file_system_that_can_only_replace():
         backup = os.path.join(cluster.folder, "backup")
         with node.connect() as connection:
             connection.command("SET", "a", "b")
-            assert connection.command("GRAMME.BACKUP", backup).startswith(b"gramme-backup 1")
+            assert connection.command("GRAMME.BACKUP", backup).startswith(b"gramme-backup 5")
             assert os.path.exists(backup + "/gramme.backup") and os.path.exists(backup + "/db/CURRENT")
             shutil.rmtree(backup)
             os.mkdir(backup)

@@ -25,7 +25,7 @@ def spoken(node):
 
 
 def protocol_of(binary):
-    return 14 if binary == NEXT else 13
+    return 15 if binary == NEXT else 14
 
 
 def check_links(cluster):
@@ -89,13 +89,13 @@ def test_a_finished_upgrade_outlives_restarts_and_excludes_the_older_protocol():
         change_each(cluster, [first, second], NEXT)
         assert "older release" in refusal("finish-upgrade", address(first))[1]
         change_each(cluster, [last], NEXT)
-        assert cluster_version(first) == 13
-        assert gramme_cluster("finish-upgrade", "--json", address(second)) == '{"cluster-version":14}\n'
+        assert cluster_version(first) == 14
+        assert gramme_cluster("finish-upgrade", "--json", address(second)) == '{"cluster-version":15}\n'
         for node in cluster.nodes:
             node.kill()
         first.start()
         wait_until(lambda: has_counted_hints(first), "the node has started")
-        assert cluster_version(first) == 14
+        assert cluster_version(first) == 15
         cluster.write_config(last, {}, [first])
         for event in ("data-unusable", "join-refused"):
             ended = subprocess.run([BINARY, "server", "--config", last.config], stdout=subprocess.PIPE, text=True,
@@ -114,7 +114,7 @@ def test_a_restarted_node_has_all_features_while_a_member_is_down():
         first.start()
         wait_until(lambda: has_counted_hints(first), "the node has started")
         assert first.ask("SET", "has-quorum", 1) == "OK"
-        assert cluster_version(first) == 13
+        assert cluster_version(first) == 14
         client = Client(first)
         client.CreateTable(TableName="logged", KeySchema=key_schema("id"), AttributeDefinitions=definitions(id="N"),
                            BillingMode="PAY_PER_REQUEST",

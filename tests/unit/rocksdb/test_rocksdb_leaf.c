@@ -267,7 +267,7 @@ static void a_checkpoint_opens_as_a_database(void **state) {
     folder_remove(&folder);
 }
 
-/* As version 0.1.0 opens a database: NULL when it does, or why not. */
+/* As a program that knows no marks opens a database: NULL when it does, or why not. */
 static char *open_as_before(const char *path) {
     static const char *const names[] = {"objects", "hints", "metadata", "default"};
     rocksdb_options_t *options = rocksdb_options_create();
@@ -285,23 +285,22 @@ static char *open_as_before(const char *path) {
     return error;
 }
 
-/* It would not find what the journal has. A copy of an open database stands for one that was not stopped. */
-static void an_older_version_waits_for_a_clean_stop(void **state) {
+static void only_the_format_mark_keeps_older_programs_out(void **state) {
     (void)state;
     struct folder folder;
     folder_make(&folder);
-    struct folder copy = folder;
     char text[ROCKSDB_LEAF_TEXT_BYTES] = "";
-    snprintf(copy.database, sizeof(copy.database), "%s/copy", folder.path);
-    struct rocksdb_leaf *leaf = leaf_open(&folder);
-    assert_true(rocksdb_leaf_checkpoint(leaf, copy.database, text));
-    assert_true(rocksdb_leaf_close(leaf));
-    char *error = open_as_before(copy.database);
-    assert_non_null(error);
-    assert_non_null(strstr(error, "a newer Gramme"));
-    free(error);
-    assert_true(rocksdb_leaf_close(leaf_open(&copy)));
-    assert_null(open_as_before(copy.database));
+    assert_true(rocksdb_leaf_close(leaf_open(&folder)));
+    assert_null(open_as_before(folder.database));
+    for (int start = 0; start < 2; start++) {
+        struct rocksdb_leaf *leaf = leaf_open(&folder);
+        assert_true(rocksdb_leaf_mark_format(leaf, text));
+        assert_true(rocksdb_leaf_close(leaf));
+        char *error = open_as_before(folder.database);
+        assert_non_null(error);
+        assert_non_null(strstr(error, "data format 5"));
+        free(error);
+    }
     folder_remove(&folder);
 }
 
@@ -488,7 +487,7 @@ int main(void) {
         cmocka_unit_test(interval_writes_wait_for_a_sync_that_is_stuck),
         cmocka_unit_test(interval_writes_are_synced_in_time),
         cmocka_unit_test(a_checkpoint_opens_as_a_database),
-        cmocka_unit_test(an_older_version_waits_for_a_clean_stop),
+        cmocka_unit_test(only_the_format_mark_keeps_older_programs_out),
         cmocka_unit_test(a_large_value_costs_its_neighbours_nothing),
         cmocka_unit_test(a_burst_of_reads_leaves_no_buffers_for_later_writes),
         cmocka_unit_test(a_clean_stop_is_known_after_a_restart),

@@ -4,7 +4,6 @@
 #include "ring/regional_key.h"
 #include "sim/checkers/divergence.h"
 #include "sim/checkers/final.h"
-#include "sim/faults/upgrades.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -64,7 +63,7 @@ static const struct cluster_options options = {
     .long_write_elements = 4096,
 };
 
-struct rig *rig_new(void **state, uint16_t protocol) {
+struct rig *rig_new(void **state) {
     struct rig *rig = *state = heap_take_zeroed(sizeof(*rig));
     struct cluster *cluster = &rig->cluster;
     struct keyspace_table keyspaces;
@@ -86,7 +85,6 @@ struct rig *rig_new(void **state, uint16_t protocol) {
         cluster->network.links[from][to].delay_ns = from != to ? 20 * NS_PER_MS : 0;
     }
     rig_pass_ms(rig, 1000); /* the core reads instant 0 as never */
-    upgrades_prepare(cluster, protocol);
     rig_start(rig, NODES_OF_R0 | NODES_OF_R1);
     steward_init(&rig->steward, &rig->world, cluster, rng);
     rig->steward.is_resting = true;
@@ -220,7 +218,6 @@ void rig_crash(struct rig *rig, uint32_t nodes, bool wipes) {
         struct node *node = &rig->cluster.nodes[__builtin_ctz(nodes)];
         node_crash(node, 0);
         if (wipes) {
-            node->has_trees = false;
             memory_leaf_wipe(node->leaf);
         }
     }

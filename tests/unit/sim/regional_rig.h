@@ -20,7 +20,7 @@ struct rig {
     char violation[160];
 };
 
-struct rig *rig_new(void **state, uint16_t protocol);
+struct rig *rig_new(void **state);
 /* A cmocka teardown. */
 int rig_free(void **state);
 /* Fails the test if a checker of the cluster reports anything. */

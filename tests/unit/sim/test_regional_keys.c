@@ -94,7 +94,7 @@ static struct shard *core_of(struct rig *rig, uint32_t node, uint32_t shard) {
 /* ---- regional keys ---- */
 
 static void any_node_reaches_the_keys_of_a_region(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     const struct view a = rig_key(rig, "r1", 1);
     const struct view b = rig_key(rig, "r1", 2);
     for (uint32_t node = 0; node < R2; node++) {
@@ -125,14 +125,8 @@ static void any_node_reaches_the_keys_of_a_region(void **state) {
     assert_int_equal(__builtin_popcount(rig_holders(rig, rig_key(rig, "", 1))), 6);
 }
 
-static void an_unfinished_upgrade_rules_them_out(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION - 1);
-    expect_refused_at_once(rig, R0, put_of(rig_key(rig, "r1", 1), VIEW("v")));
-    expect_refused_at_once(rig, R1, read_of(rig_key(rig, "r1", 1), true));
-}
-
 static void a_region_serves_them_while_it_is_cut_off(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     fill(rig, R0, "", VIEW("v"));
     fill(rig, R1, "r1", VIEW("old"));
     rig_pass_ms(rig, 2000);
@@ -159,7 +153,7 @@ static void a_region_serves_them_while_it_is_cut_off(void **state) {
 
 /* Trees are kept up by writes, loaded after a restart, built after a wipe, and scrubbed. */
 static void syncs_between_regions_find_nothing_to_do(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     fill(rig, R0, "", VIEW("v"));
     fill(rig, R0, "r0", VIEW("v"));
     fill(rig, R1, "r1", VIEW("v"));
@@ -186,7 +180,7 @@ static void syncs_between_regions_find_nothing_to_do(void **state) {
 }
 
 static void a_region_purges_them_by_itself(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     for (uint32_t i = 0; i < 3 * KEYS; i++) {
         struct operation put = put_of(rig_key(rig, (const char *[]){"", "r0", "r1"}[i % 3], i / 3), VIEW("v"));
         put.expires_at_ms = i < KEYS ? node_wall_ms(&rig->cluster.nodes[R0]) + 1000 : 0;
@@ -202,7 +196,7 @@ static void a_region_purges_them_by_itself(void **state) {
 }
 
 static void a_region_frees_their_expired_values_while_purging_is_blocked(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     struct operation put = put_of(rig_key(rig, "r1", 0), VIEW("v"));
     put.expires_at_ms = node_wall_ms(&rig->cluster.nodes[R0]) + 1000;
     expect_done(rig, R1, put);
@@ -212,7 +206,7 @@ static void a_region_frees_their_expired_values_while_purging_is_blocked(void **
 }
 
 static void they_are_served_while_the_tables_move_home(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     rig_set_home(rig, "r1");
     rig_pass_ms(rig, 200);
     assert_int_equal(rig_call(rig, R0, put_of(rig_key(rig, "", 0), VIEW("v"))), OUTCOME_REFUSED);
@@ -228,7 +222,7 @@ static void they_are_served_while_the_tables_move_home(void **state) {
 
 /* Transactions go on in r1 while it is removed, so its leaders still have writes to merge when it stops serving. */
 static void they_stay_behind_when_regions_come_and_go(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     fill(rig, R0, "r0", VIEW("v"));
     fill(rig, R1, "r1", VIEW("v"));
     rig_change_members(rig, " REGION r2 3", "JOIN", NODES_OF_R2);
@@ -258,7 +252,7 @@ static void they_stay_behind_when_regions_come_and_go(void **state) {
 }
 
 static void the_checker_notices_a_key_in_another_region(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     regional_keys_check_stored(&rig->cluster.nodes[R1], rig_key(rig, "r1", 0));
     assert_false(rig->world.failed);
     regional_keys_check_stored(&rig->cluster.nodes[R0], rig_key(rig, "r1", 0));
@@ -287,7 +281,7 @@ static void wipe_and_refill(struct rig *rig, uint32_t nodes) {
 }
 
 static void a_loss_concerns_only_its_region(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     const uint64_t revision = core_loss_revision(core_of(rig, R0, 1));
     wipe_and_refill(rig, 1U << R1);
     assert_int_equal(lost_ms(rig, FOUNDERS, "r1"), 0);
@@ -313,7 +307,7 @@ static void a_loss_concerns_only_its_region(void **state) {
 }
 
 static void a_region_knows_of_its_loss_before_it_serves(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     const struct view key = rig_key(rig, "r1", 0);
     expect_done(rig, R1, put_of(key, VIEW("v")));
     const uint32_t replicas = cluster_replicas(&rig->cluster, key);
@@ -327,7 +321,7 @@ static void a_region_knows_of_its_loss_before_it_serves(void **state) {
 }
 
 static void a_dead_region_is_a_loss(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     fill(rig, R1, "r1", VIEW("v"));
     rig_pass_ms(rig, 3000);
     rig_crash(rig, 3U << R1, false);
@@ -347,7 +341,7 @@ static void a_dead_region_is_a_loss(void **state) {
 }
 
 static void the_lag_of_the_tables_is_only_reported(void **state) {
-    struct rig *rig = rig_new(state, PROTOCOL_VERSION);
+    struct rig *rig = rig_new(state);
     core_set_table_lag(core_of(rig, R1 + 1, 1), VIEW("r0"), 15000);
     rig_pass_ms(rig, 2000);
     assert_true(node_has_finding(&rig->cluster.nodes[R0], FINDING_REGION_BEHIND));
@@ -360,7 +354,6 @@ static void the_lag_of_the_tables_is_only_reported(void **state) {
 int main(void) {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(any_node_reaches_the_keys_of_a_region, rig_free),
-        cmocka_unit_test_teardown(an_unfinished_upgrade_rules_them_out, rig_free),
         cmocka_unit_test_teardown(a_region_serves_them_while_it_is_cut_off, rig_free),
         cmocka_unit_test_teardown(syncs_between_regions_find_nothing_to_do, rig_free),
         cmocka_unit_test_teardown(a_region_purges_them_by_itself, rig_free),

@@ -135,9 +135,6 @@ static void damaged_partitions_outlive_the_shards_that_found_them(void **state) 
     }
     clean_stop(leaf);
     assert_true(open_as(leaf, node, cluster).doubts_unsynced);
-    struct view stored;
-    assert_true(memory_leaf_durable(leaf, LEAF_METADATA, METADATA_DOUBT_KEY, &stored));
-    assert_int_equal(stored.data[SEAL_BYTES], 1); /* release 0.5.0 then distrusts all partitions */
     memory_leaf_free(leaf);
 }
 

@@ -207,8 +207,8 @@ struct example {
     /* On a large collection, neither the calls nor the elements read may exceed this. */
     uint32_t cost;
     /* The key k has the collection. A command on several keys has one source for each of its arguments k and s, where s
-     * has the first ten elements. The argument @ is the position of list item 0, and a leading ? marks a reply that
-     * depends on the storage order. */
+     * has the first ten elements. The argument @ is the position of list item 0, # is its digest, and a leading ? marks
+     * a reply that depends on the storage order. */
     const char *line;
 };
 
@@ -304,7 +304,7 @@ static const struct example examples[] = {
     {LIST, 1, "gramme.pop k k left"},
     {LIST, 3, "gramme.pop k k right 3"},
     {LIST, 1, "gramme.offer k left"},
-    {LIST, 1, "gramme.take k @"},
+    {LIST, 1, "gramme.take k # @"},
     {LIST, 1, "gramme.leave k @"},
     /* The last five rows from 01 to ff, and one row to set (types/rows.h). */
     {LIST, 5, "gramme.rows k \1\1\1\377\1\5\177"},
@@ -412,6 +412,8 @@ static size_t split(struct world *world, const char *line, struct view *argument
         size_t end = view_find(rest, ' ');
         arguments[count] = view_slice(rest, 0, end);
         arguments[count] = view_equal(arguments[count], VIEW("@")) ? position_of(world, 0) : arguments[count];
+        arguments[count] =
+            view_equal(arguments[count], VIEW("#")) ? queue_item_digest(VIEW("v0"), &world->arena) : arguments[count];
         rest = end < rest.size ? view_slice(rest, end + 1, rest.size - end - 1) : (struct view){0};
     }
     return count;

@@ -94,14 +94,12 @@ static void a_held_key_that_was_cut_does_not(void **state) {
 static void what_became_of_keys_comes_back(void **state) {
     struct fixture *fixture = *state;
     struct settle_part part = {.hold = 5, .key = VIEW("k"), .changes = VIEW("some")};
-    settle_begin(&fixture->bytes, (struct wall_time){777});
     settle_add(&fixture->bytes, &part);
     size_t first = buffer_size(&fixture->bytes);
     part = (struct settle_part){.hold = 6, .key = VIEW("")};
     settle_add(&fixture->bytes, &part);
     struct view bytes = buffer_view(&fixture->bytes);
     struct reader reader = reader_of(bytes);
-    assert_int_equal(settle_read_time(&reader).ms, 777);
     assert_true(settle_read(&reader, &part));
     assert_true(part.hold == 5 && view_equal(part.key, VIEW("k")) && view_equal(part.changes, VIEW("some")));
     assert_true(settle_read(&reader, &part));
@@ -110,43 +108,14 @@ static void what_became_of_keys_comes_back(void **state) {
     assert_true(reader_finished(&reader));
     for (size_t size = 0; size < bytes.size; size++) {
         reader = reader_of(view_slice(bytes, 0, size));
-        (void)settle_read_time(&reader);
         while (settle_read(&reader, &part)) {
-        }
-        assert_true(reader_finished(&reader) == (size == sizeof(uint64_t) || size == first));
-    }
-}
-
-static void changes_come_back(void **state) {
-    struct fixture *fixture = *state;
-    const struct operation set = {
-        .kind = OPERATION_PUT, .flags = OPERATION_PLAIN, .key = VIEW("left out"), .value = VIEW("v")};
-    const struct operation expire = {.kind = OPERATION_EXPIRE, .key = VIEW("left out"), .expires_at_ms = 99};
-    struct operation read;
-    uint64_t seed;
-    change_add(&fixture->bytes, 3, &set);
-    size_t first = buffer_size(&fixture->bytes);
-    change_add(&fixture->bytes, 4, &expire);
-    struct view bytes = buffer_view(&fixture->bytes);
-    assert_true(view_find(bytes, 'f') == bytes.size); /* the key is named once, beside them */
-    struct reader reader = reader_of(bytes);
-    assert_true(change_read(&reader, VIEW("k"), &seed, &read));
-    assert_true(seed == 3 && read.kind == OPERATION_PUT && read.flags == OPERATION_PLAIN);
-    assert_true(view_equal(read.key, VIEW("k")) && view_equal(read.value, VIEW("v")));
-    assert_true(change_read(&reader, VIEW("k"), &seed, &read));
-    assert_true(seed == 4 && read.kind == OPERATION_EXPIRE && read.expires_at_ms == 99);
-    assert_false(change_read(&reader, VIEW("k"), &seed, &read));
-    assert_true(reader_finished(&reader));
-    for (size_t size = 0; size < bytes.size; size++) {
-        reader = reader_of(view_slice(bytes, 0, size));
-        while (change_read(&reader, VIEW("k"), &seed, &read)) {
         }
         assert_true(reader_finished(&reader) == (size == 0 || size == first));
     }
 }
 
 /* A later version's operation must not be done in part. */
-static void changes_with_unknown_bits_do_not(void **state) {
+static void an_operation_with_unknown_bits_does_not(void **state) {
     struct fixture *fixture = *state;
     const struct {
         uint8_t kind;
@@ -154,16 +123,13 @@ static void changes_with_unknown_bits_do_not(void **state) {
     } strange[] = {{2, UINT32_C(1) << 31}, {20, 0}, {0, 0}};
     for (size_t i = 0; i < sizeof(strange) / sizeof(strange[0]); i++) {
         struct operation read;
-        uint64_t seed;
         buffer_clear(&fixture->bytes);
-        write_u64(&fixture->bytes, 1);
         write_u8(&fixture->bytes, strange[i].kind);
         write_bytes(&fixture->bytes, VIEW("\0\0\0\0\0"));
         write_varint(&fixture->bytes, strange[i].flags);
         write_bytes(&fixture->bytes, VIEW("\0\0\0"));
         struct reader reader = reader_of(buffer_view(&fixture->bytes));
-        assert_false(change_read(&reader, VIEW("k"), &seed, &read));
-        assert_false(reader_finished(&reader));
+        assert_false(operation_decode(&reader, &read));
     }
 }
 
@@ -172,8 +138,7 @@ int main(void) {
         cmocka_unit_test_setup_teardown(a_held_key_comes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(a_held_key_that_was_cut_does_not, setup, teardown),
         cmocka_unit_test_setup_teardown(what_became_of_keys_comes_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(changes_come_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(changes_with_unknown_bits_do_not, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_operation_with_unknown_bits_does_not, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Every kind of operation has the encoding that release 0.3.0 gives it. The numbers below are that release's. */
+/* Every kind of operation has a fixed encoding, on which the next release relies during a rolling upgrade. */
 #include "wire/operation.h"
 
 #include <setjmp.h>
@@ -58,7 +58,7 @@ static const struct example {
     {{.kind = OPERATION_READ_NODES}, {4, BIT(25), 0, 0, 0}},
     {{.kind = OPERATION_TRANSFER_STEP}, {4, BIT(29), 0, 0, 0}},
     {{.kind = OPERATION_SETTLE, .settle.is_decided = true}, {11, 0, 1, 0, 0}},
-    {{.kind = OPERATION_SETTLE, .settle = {true, true, true, false}}, {11, 0, 1, 3, 0}},
+    {{.kind = OPERATION_SETTLE, .settle = {true, true, false}}, {11, 0, 1, 2, 0}},
     {{.kind = OPERATION_SETTLE, .settle.has_spare_record = true}, {11, 0, 0, 4, 0}},
     {{.kind = OPERATION_REDO, .redo = {REDO_DROP, 0}}, {13, 0, 1, 0, 0}},
     {{.kind = OPERATION_REDO, .redo = {REDO_WRITE, 7}}, {13, 0, 2, 7, 0}},

@@ -41,7 +41,7 @@ static void save(struct shard *shard) {
     }
 }
 
-/* A horizon that no list accounts for was stored by release 0.3.0. It applies to all keys. */
+/* A horizon that was stored without a list applies to all keys. */
 static void load(const struct shard *shard, struct hybrid_time ret_times[LIMIT_KEYSPACES]) {
     const struct keyspace_table *table = shard->horizons->table;
     struct hybrid_time listed = {0};

@@ -63,7 +63,6 @@ void collection_work_found(struct shard *shard, struct partition partition, stru
     if (part == NULL) {
         return;
     }
-    shard->tree_nodes->has_any = shard->tree_nodes->has_any || part->generation != 0;
     if ((part->flags & PART_IS_UNTIDY) != 0 || collections_need_preparing(shard, key, object)) {
         collection_work_add(shard, partition, key, WORK_TIDY);
     }

@@ -53,7 +53,6 @@ void tree_nodes_init(struct shard *shard) {
     list_init(&nodes->staged);
     tree_snapshots_init(&nodes->snapshots, &shard->blobs,
                         shard->load.budget.reply_bytes / SNAPSHOTS_DIVISOR / shard->options.shard_count);
-    nodes->has_any = shard->options.has_trees;
 }
 
 void tree_nodes_release(struct shard *shard) {
@@ -93,7 +92,7 @@ uint64_t tree_nodes_new_generation(struct shard *shard) {
 
 void tree_nodes_note_orphans(struct shard *shard, struct partition partition) {
     struct tree_nodes *nodes = shard->tree_nodes;
-    if (nodes->has_any && !nodes->has_orphans[partition.value]) {
+    if (!nodes->has_orphans[partition.value]) {
         nodes->has_orphans[partition.value] = true;
         nodes->orphaned++;
         cleanup_note_pending(shard, partition);
@@ -280,7 +279,6 @@ static enum forest_status load(struct shard *shard, struct node_owner owner, str
     struct tree_nodes *nodes = shard->tree_nodes;
     struct pin *pin = find_pin(nodes, owner.generation, id);
     uint8_t key[TREE_NODE_KEY_BYTES_MAX];
-    nodes->has_any = true;
     nodes->reads++;
     if (pin != NULL) {
         pin->used_round = pin->owner->round;
@@ -387,6 +385,5 @@ void tree_nodes_store(struct shard *shard, struct node_owner owner, const struct
         }
     }
     cache_index_nodes_stored(shard, owner.key, owner.generation, changes, count);
-    nodes->has_any = nodes->has_any || count > 0;
     nodes->writes += count;
 }

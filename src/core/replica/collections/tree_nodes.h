@@ -22,7 +22,6 @@ struct tree_nodes {
     struct map owners; /* struct pin_owner by generation */
     struct pool pin_pool;
     struct pool owner_pool;
-    bool has_any;       /* the store may have tree nodes */
     bool *has_orphans;  /* by partition: a header with nodes may have been deleted (repair/node_sweep.h) */
     uint32_t orphaned;  /* partitions */
     bool notes_births;  /* the node sweep is running, and must spare the generations that begin meanwhile */

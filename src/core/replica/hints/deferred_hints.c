@@ -23,8 +23,7 @@ static bool only_purges_wait_for(const struct shard *shard, struct view key, con
 bool deferred_hints_add(struct shard *shard, const struct source *source, const struct message_put *put,
                         const struct object *stored, const struct object *hint) {
     if (disk_space_takes_handoffs(&shard->load.disk) || source->lane == NULL || source->is_shipment ||
-        !wire_id_is_delivery(put->request) || source->lane->peer->version < PROTOCOL_WITH_FREED_VALUES ||
-        !ring_is_owner(shard->ring, put->partition, shard->self) ||
+        !wire_id_is_delivery(put->request) || !ring_is_owner(shard->ring, put->partition, shard->self) ||
         !only_purges_wait_for(shard, put->key, stored, hint)) {
         return false;
     }

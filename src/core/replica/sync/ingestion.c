@@ -47,7 +47,6 @@ static struct copied_tree *tree_of(struct shard *shard, struct ingestion *ingest
     struct copied_tree *tree = ARENA_ARRAY(&ingestion->memory, struct copied_tree, 1);
     *tree = (struct copied_tree){.generation = tree_nodes_new_generation(shard)};
     map_insert(&ingestion->trees, &tree->node, hash);
-    shard->tree_nodes->has_any = true;
     tree_nodes_note_orphans(shard, ingestion->partition);
     return tree;
 }

@@ -11,7 +11,7 @@
 #include "replica/collections/collections.h"
 #include "replica/collections/staging.h"
 #include "replica/unsynced_batches.h"
-#include "transactions/protocol_12.h"
+#include "transactions/execution/drafts.h"
 #include "wire/group_message.h"
 #include "wire/limit_errors.h"
 
@@ -19,12 +19,10 @@ struct atomic_batch {
     struct map_node node;
     uint64_t id;
     struct origin origin;
-    struct blob message;      /* of the SETTLE */
-    struct blob fingerprints; /* protocol_12.h */
-    uint32_t count;           /* keys that change */
-    uint32_t pending;         /* keys whose commit has not ended */
+    struct blob message; /* of the SETTLE */
+    uint32_t count;      /* keys that change */
+    uint32_t pending;    /* keys whose commit has not ended */
     uint32_t done;
-    bool has_deltas;
     bool is_decided;
     bool has_spare_record;
     bool is_committing;
@@ -53,20 +51,12 @@ static struct atomic_batch *find(const struct shard *shard, uint64_t id) {
     return CONTAINER_OF(node, struct atomic_batch, node);
 }
 
-/* A reader for settle_read(). */
-static struct reader parts_of(struct view message) {
-    struct reader reader = reader_of(message);
-    (void)settle_read_time(&reader);
-    return reader;
-}
-
 /* ---- ending ---- */
 
 static void end(struct shard *shard, struct atomic_batch *batch, struct result result) {
     struct origin origin = batch->origin;
     map_remove(&shard->atomic_batches->map, &batch->node);
     blob_give(&shard->blobs, &batch->message);
-    blob_give(&shard->blobs, &batch->fingerprints);
     pool_give(&shard->atomic_batches->pool, batch);
     origin_answer(shard, &origin, &result);
 }
@@ -80,11 +70,9 @@ enum lock_ending {
 };
 
 /* For a commit with a redo record. That has no delta for a key that is only read, or that gets a staged tree. */
-static enum lock_ending ending_of(struct shard *shard, const struct settle_part *part, bool has_deltas) {
+static enum lock_ending ending_of(struct shard *shard, const struct settle_part *part) {
     struct key_delta delta;
-    const bool is_in_record = has_deltas
-                                  ? key_delta_decode(part->changes, &shard->scratch, &delta) && delta.staged_tree == 0
-                                  : part->changes.size > 0 && !protocol_12_installs_tree(part);
+    const bool is_in_record = key_delta_decode(part->changes, &shard->scratch, &delta) && delta.staged_tree == 0;
     return is_in_record ? LOCK_AWAITS_DELTA : LOCK_IN_DOUBT;
 }
 
@@ -108,15 +96,14 @@ static void unlock(struct shard *shard, struct request *request, enum lock_endin
 
 /* Unlocks all keys of a batch that has written nothing. */
 static void fail_with(struct shard *shard, struct atomic_batch *batch, struct result result) {
-    struct reader parts = parts_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
+    struct reader parts = reader_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         struct request *request = request_find(shard, part.hold);
         if (request != NULL && origin_has(&request->origin, REQUESTER_COMMITS_LOCKS) &&
             request->origin.token == batch->id) {
             unlock(shard, request,
-                   batch->is_decided ? ending_of(shard, &part, batch->has_deltas)
-                                     : undecided_ending(batch->has_spare_record));
+                   batch->is_decided ? ending_of(shard, &part) : undecided_ending(batch->has_spare_record));
         }
     }
     end(shard, batch, result);
@@ -153,8 +140,7 @@ struct change {
     struct settle_part part;
     struct copy copy;
     struct key_delta delta;
-    struct draft draft;   /* the copy with the delta */
-    uint64_t fingerprint; /* protocol_12.h */
+    struct draft draft; /* the copy with the delta */
 };
 
 /* Returns true for FOUND. Otherwise the batch waits for the disk or has failed. ABSENT makes its transaction restart.
@@ -225,8 +211,7 @@ static bool is_of_lock(const struct key_delta *delta, const struct stamp *grante
 }
 
 /* Returns ABSENT if the delta is not for the key as it is now. */
-static enum storage_status take_delta(struct shard *shard, const struct atomic_batch *batch, struct wall_time wall,
-                                      struct change *change) {
+static enum storage_status take_delta(struct shard *shard, struct change *change) {
     const struct request *request = change->request;
     const struct object *stored = &change->copy.object;
     struct object read;
@@ -235,20 +220,12 @@ static enum storage_status take_delta(struct shard *shard, const struct atomic_b
         was_rewritten(&read, stored) || !has_same_part(&read, stored)) {
         return STORAGE_ABSENT;
     }
-    enum storage_status status = STORAGE_ABSENT;
-    if (!batch->has_deltas) {
-        const struct protocol_12_commands sent = {change->part.changes, wall,
-                                                  batch->is_decided ? &change->fingerprint : NULL};
-        read.collection = stored->collection;
-        status = protocol_12_make_delta(collections_access(shard, request->partition, request->operation.key), sent,
-                                        &granted, &read, &change->delta);
-    } else if (key_delta_decode(change->part.changes, &shard->scratch, &change->delta) &&
-               is_of_lock(&change->delta, &granted.stamp)) {
-        status = STORAGE_FOUND;
+    if (!key_delta_decode(change->part.changes, &shard->scratch, &change->delta) ||
+        !is_of_lock(&change->delta, &granted.stamp)) {
+        return STORAGE_ABSENT;
     }
-    const bool makes_part =
-        status == STORAGE_FOUND && stored->collection == NULL && change->delta.object.collection != NULL;
-    return makes_part && !context_equal(&read.context, &stored->context) ? STORAGE_ABSENT : status;
+    const bool makes_part = stored->collection == NULL && change->delta.object.collection != NULL;
+    return makes_part && !context_equal(&read.context, &stored->context) ? STORAGE_ABSENT : STORAGE_FOUND;
 }
 
 /* Returns ABSENT if the delta cannot be merged completely, as when its staged tree has expired. */
@@ -281,10 +258,10 @@ static enum storage_status merge_delta(struct shard *shard, struct change *chang
 }
 
 /* Returns false if the batch waits for the disk or has failed. */
-static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct wall_time wall, struct change *change) {
+static bool make_draft(struct shard *shard, struct atomic_batch *batch, struct change *change) {
     const struct request *request = change->request;
     const struct draft *draft = &change->draft;
-    if (!goes_on(shard, batch, change, take_delta(shard, batch, wall, change)) ||
+    if (!goes_on(shard, batch, change, take_delta(shard, change)) ||
         !goes_on(shard, batch, change, merge_delta(shard, change))) {
         return false;
     }
@@ -351,15 +328,12 @@ static void pin_loaded_keys(struct shard *shard, uint64_t id, const struct chang
 static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
     struct change *changes = ARENA_ARRAY(&shard->scratch, struct change, batch->count);
     struct reader reader = reader_of(arena_copy(&shard->scratch, blob_view(&batch->message)));
-    struct reader fingerprints = reader_of(blob_view(&batch->fingerprints));
-    struct wall_time wall = settle_read_time(&reader);
     const uint64_t id = batch->id;
     struct settle_part part;
     uint32_t count = 0;
     while (count < batch->count && settle_read(&reader, &part)) {
         if (part.changes.size > 0) {
-            changes[count] = (struct change){
-                .request = request_find(shard, part.hold), .part = part, .fingerprint = read_u64(&fingerprints)};
+            changes[count] = (struct change){.request = request_find(shard, part.hold), .part = part};
             ENSURE(changes[count].request != NULL);
             if (!load(shard, batch, &changes[count])) {
                 pin_loaded_keys(shard, id, changes, count, &changes[count]);
@@ -373,7 +347,7 @@ static void try_to_commit(struct shard *shard, struct atomic_batch *batch) {
         return;
     }
     for (uint32_t i = 0; i < count; i++) {
-        if (!make_draft(shard, batch, wall, &changes[i])) {
+        if (!make_draft(shard, batch, &changes[i])) {
             pin_loaded_keys(shard, id, changes, count, &changes[i]);
             return;
         }
@@ -406,7 +380,7 @@ struct survey {
 
 static struct survey survey_of(const struct shard *shard, struct view message) {
     struct survey survey = {.has_all_locks = true};
-    struct reader parts = parts_of(message);
+    struct reader parts = reader_of(message);
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         const struct request *request = locks_find(shard, part.hold, part.key);
@@ -425,7 +399,7 @@ static struct survey survey_of(const struct shard *shard, struct view message) {
 }
 
 static void unlock_all(struct shard *shard, const struct operation *settle) {
-    struct reader parts = parts_of(settle->value);
+    struct reader parts = reader_of(settle->value);
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
@@ -433,14 +407,14 @@ static void unlock_all(struct shard *shard, const struct operation *settle) {
             unlock(shard, request,
                    !settle->settle.is_decided  ? undecided_ending(settle->settle.has_spare_record)
                    : settle->settle.is_written ? LOCK_WRITTEN
-                                               : ending_of(shard, &part, settle->settle.has_deltas));
+                                               : ending_of(shard, &part));
         }
     }
 }
 
 /* The keys that change join the batch, and the others are unlocked. */
 static void take_keys(struct shard *shard, const struct operation *settle, const struct survey *survey, uint64_t id) {
-    struct reader parts = parts_of(settle->value);
+    struct reader parts = reader_of(settle->value);
     struct settle_part part;
     while (settle_read(&parts, &part)) {
         struct request *request = locks_find(shard, part.hold, part.key);
@@ -472,8 +446,6 @@ void atomic_batch_begin(struct shard *shard, const struct operation *operation, 
     batch->id = shard->next_request++;
     batch->origin = asker;
     batch->message = blob_copy(&shard->blobs, settle.value);
-    batch->fingerprints = blob_copy(&shard->blobs, settle.context);
-    batch->has_deltas = settle.settle.has_deltas;
     batch->is_decided = settle.settle.is_decided;
     batch->has_spare_record = settle.settle.has_spare_record;
     batch->count = survey.changed_keys;

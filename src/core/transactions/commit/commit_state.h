@@ -51,7 +51,6 @@ struct key_commit {
     struct hybrid_time locked_at; /* the timestamp that its lock was granted with */
     size_t written_bytes;         /* of the operations that have changed it; 0: it is unchanged */
     uint64_t staged_tree;         /* the id of the one that replaces it, or 0 */
-    uint64_t fingerprint;         /* protocol_12.h */
     bool is_in_batch;             /* it has been sent in the atomic batch */
     struct wall_time judged_at;   /* linearizable: its leader counts what was due by then as expired */
     struct wall_time relied_on;   /* linearizable: the latest expiry after that which the run has seen, or 0 */

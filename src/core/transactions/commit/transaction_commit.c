@@ -13,8 +13,8 @@
 #include "replica/label.h"
 #include "shared/renewals.h"
 #include "shared/shard_state.h"
-#include "transactions/protocol_12.h"
 #include "transactions/commit/redo.h"
+#include "transactions/execution/drafts.h"
 #include "transactions/transaction_queue.h"
 #include "transactions/commit/transaction_receipts.h"
 #include "transactions/execution/transfer.h"
@@ -103,11 +103,8 @@ static bool takes(enum batch_kind kind, const struct transaction_key *key) {
 static void send_batch(struct shard *shard, struct transaction_key *lead, enum batch_kind kind) {
     const struct transaction *transaction = lead->transaction;
     const bool writes = kind == BATCH_WRITES;
-    const bool has_deltas = !lead->first_in_partition->needs_commands;
     struct buffer parts = {0};
-    struct buffer fingerprints = {0};
     bool has_changes = false;
-    settle_begin(&parts, transaction->chance.wall);
     for (struct transaction_key *key = lead->first_in_partition; key != NULL; key = key->next_in_partition) {
         if (key->state != KEY_HELD || !transaction_keys_share_holder(lead, key) || !takes(kind, key)) {
             continue;
@@ -115,9 +112,6 @@ static void send_batch(struct shard *shard, struct transaction_key *lead, enum b
         const struct view changes = writes ? buffer_view(&key->changes) : (struct view){0};
         ENSURE(!writes || is_changed(key) == (changes.size > 0));
         settle_add(&parts, &(struct settle_part){.hold = key->hold, .key = blob_view(&key->name), .changes = changes});
-        if (changes.size > 0 && is_decided(transaction) && !has_deltas) {
-            write_u64(&fingerprints, key->commit.fingerprint);
-        }
         has_changes = has_changes || is_changed(key);
         key->state = KEY_FREE;
         key->commit.is_in_batch = writes;
@@ -125,16 +119,13 @@ static void send_batch(struct shard *shard, struct transaction_key *lead, enum b
     const bool is_written = transaction->commit.stage == STAGE_MERGING && !transaction->is_in_doubt;
     const struct operation operation = {
         .value = buffer_view(&parts),
-        .context = buffer_view(&fingerprints),
         .settle = {.is_decided = has_changes && is_decided(transaction),
-                   .has_deltas = has_deltas && writes,
                    .has_spare_record = writes && transaction->commit.is_record_spare,
-                   .is_written = has_deltas && has_changes && is_written},
+                   .is_written = has_changes && is_written},
     };
     ENSURE(!operation.settle.is_written || transaction->awaited == 0);
     send_settle(shard, lead, operation, writes);
     buffer_release(&parts);
-    buffer_release(&fingerprints);
 }
 
 static void unlock_unchanged(struct shard *shard, struct transaction *transaction) {
@@ -233,7 +224,7 @@ static struct changed_keys survey_changes(const struct transaction *transaction,
 /* The commit can then be finished if the lock holder fails. A staged tree does not fit into a record. */
 static bool wants_spare_record(const struct shard *shard, const struct transaction_key *first) {
     const struct transaction_commit *commit = &first->transaction->commit;
-    return !commit->has_transferred && !first->first_in_partition->needs_commands &&
+    return !commit->has_transferred &&
            (commit->needs_witness || !node_id_equal(first->holder, ring_member(shard->ring, shard->self)->id));
 }
 
@@ -326,9 +317,7 @@ bool transaction_commit_prepare_key(struct shard *shard, struct transaction_key 
     if (transaction->commit.redo != NULL && delta.staged_tree == 0) {
         record_key(shard, key, before, after, &delta.object);
     }
-    if (key->first_in_partition->needs_commands) {
-        key->commit.fingerprint = protocol_12_fingerprint(after);
-    } else if (takes(BATCH_WRITES, key)) {
+    if (takes(BATCH_WRITES, key)) {
         key_delta_encode(&key->changes, &delta);
     }
     return true;

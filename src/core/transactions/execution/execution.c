@@ -7,10 +7,10 @@
 #include "queues/woken_clients.h"
 #include "replica/key_version.h"
 #include "shared/shard_state.h"
-#include "transactions/protocol_12.h"
 #include "transactions/execution/recipes.h"
 #include "transactions/execution/runners.h"
 #include "transactions/execution/temporaries.h"
+#include "transactions/execution/drafts.h"
 #include "transactions/transaction_group.h"
 #include "wire/limit_errors.h"
 #include "coordinator/large_writes.h"
@@ -162,8 +162,7 @@ struct apply_env execution_env(struct execution *execution, const struct executi
     };
 }
 
-static void record_change(struct execution_run *run, struct execution_key *key, const struct operation *operation,
-                          uint64_t seed) {
+static void record_change(struct execution_run *run, struct execution_key *key, const struct operation *operation) {
     run->changed_bytes -= key->changed_bytes;
     const struct collection_part *part = key->copy.object.collection;
     key->changed_bytes = object_value_bytes(&key->copy.object) + (part != NULL ? part_changed_bytes(part) : 0);
@@ -171,9 +170,6 @@ static void record_change(struct execution_run *run, struct execution_key *key, 
     if (key->written_bytes != NULL) {
         *key->written_bytes += WRITE_OVERHEAD_BYTES + operation->value.size;
         run->written_bytes += WRITE_OVERHEAD_BYTES + operation->value.size;
-    }
-    if (key->commands != NULL) {
-        protocol_12_add_command(key->commands, seed, operation);
     }
 }
 
@@ -239,7 +235,7 @@ static struct result apply_to_copy(struct execution *execution, struct execution
         check_blocked(execution, key, operation, key->copy.arrivals > arrivals);
     }
     if (key->copy.is_changed) {
-        record_change(&execution->run, key, operation, seed);
+        record_change(&execution->run, key, operation);
     } else if (key->copy.trees->failed == NULL &&
                operation_was_no_op(execution->shard, operation, &key->before.object, &result)) {
         key->has_no_op = true;

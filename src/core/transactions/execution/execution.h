@@ -23,11 +23,10 @@ struct execution_key {
     struct draft copy;
     const struct view *reserved; /* elements that are on their way elsewhere (item_leases.h) */
     size_t reserved_count;
-    uint64_t absent_since;   /* at the lock holder (replica/absences.h) */
-    size_t *written_bytes;   /* counts the operations that change the copy; may be NULL */
-    struct buffer *commands; /* gets those operations (protocol_12.h); usually NULL */
-    bool has_no_op;          /* coordinator/no_ops.h */
-    bool has_remote_nodes;   /* locked_nodes.h */
+    uint64_t absent_since; /* at the lock holder (replica/absences.h) */
+    size_t *written_bytes; /* counts the operations that change the copy; may be NULL */
+    bool has_no_op;        /* coordinator/no_ops.h */
+    bool has_remote_nodes; /* locked_nodes.h */
     enum blocked_clients blocked;
     /* Set by execution_add_key(): */
     struct draft before;

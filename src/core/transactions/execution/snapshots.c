@@ -5,7 +5,6 @@
 #include "coordinator/locks.h"
 #include "coordinator/region_choice.h"
 #include "links/lane.h"
-#include "members/cluster_version.h"
 #include "members/flush.h"
 #include "replica/change_times.h"
 #include "replica/collections/collection_parts.h"
@@ -23,17 +22,12 @@ static bool can_validate(const struct shard *shard, struct view key) {
            region_choose_for_lock(shard, key) == shard->ring && !flush_may_be_missed(shard, key);
 }
 
-/* Release 0.5.0 does not say that a key is locked or leased. A single node has no cluster version. */
-static bool replicas_report_held_keys(const struct shard *shard) {
-    return cluster_version_has(shard, PROTOCOL_WITH_HELD_KEYS) || lanes_awaited_members(shard) == 1;
-}
-
 /* WATCH and CLIENT TRACKING compare versions with those at the lock holder. */
 bool snapshot_is_worth_trying(struct shard *shard, const struct operation *operation,
                               const struct script_message *message) {
     return operation->transaction.failed_snapshots < SNAPSHOT_TRIES_MAX && commit_waits_are_on(shard) &&
-           replicas_report_held_keys(shard) && message->watched_count == 0 && operation->client == 0 &&
-           can_validate(shard, operation->key) && execution_expects_only_reads(shard, message);
+           message->watched_count == 0 && operation->client == 0 && can_validate(shard, operation->key) &&
+           execution_expects_only_reads(shard, message);
 }
 
 /* A replica that is new or has restarted does not know when its keys last changed. */

@@ -11,7 +11,7 @@ const EXPIRED_REASONS = [
     'they are older than the last loss of data or change of the cluster',
     'a membership change is running',
     'a member is catching up',
-    'the upgrade from release 0.5.0 has not been finalised',
+    '', // retired
     'the unreachable members could have acknowledged a longer TTL',
     'another region is unreachable',
     'no majority of the region confirms the time',
