@@ -162,6 +162,7 @@ void cluster_version_finish_upgrade(struct shard *shard, uint32_t deadline_ms, c
     if (refusal != NULL) {
         everyone_finish(shard, OUTCOME_REFUSED, refusal);
     } else {
+        cluster_version_adopt(shard, shard_protocol(shard)); /* an undecided node has stored no version yet */
         everyone_ask(shard, QUESTION_CLUSTER_VERSION, (struct hybrid_time){shard_protocol(shard)}, VIEW(""));
     }
 }

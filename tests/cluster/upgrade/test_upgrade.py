@@ -126,5 +126,10 @@ def test_a_restarted_node_has_all_features_while_a_member_is_down():
         client.CreateBackup(TableName="orders", BackupName="daily")
 
 
+def test_a_new_single_node_can_finish_an_upgrade():
+    with Cluster(1, settings={"replicas": 1}) as cluster:
+        assert gramme_cluster("finish-upgrade", "--json", address(cluster.nodes[0])) == '{"cluster-version":14}\n'
+
+
 if __name__ == "__main__":
     sys.exit(run_tests(globals()))
